@@ -436,7 +436,11 @@ let package = Package(
         module("Fuzzing/JMXFuzzer", ["JMXWire"]),
 
         // Tests. Those that depend on `selfheal` run the program.
-        module("Tests/Support/TestSupport", ["Crypto", "LabBrokers", "RunVocabulary", "RunbookSource"]),
+        module("Tests/Support/TestSupport", ["RunbookSource"]),
+        module(
+            "Tests/Support/ServerFixtures",
+            ["Crypto", "CurlTransfer", "LabBrokers", "RunVocabulary", "SSHClient", "TestSupport"]
+        ),
         module(
             "Tests/Support/RunTestSupport",
             ["RunCore", "RunPlan", "RunPorts", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource"]
@@ -451,15 +455,15 @@ let package = Package(
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Doctor", "DoctorChecks", "HTTPRequests",
                 "HostCommands", "LabBrokers", "LiveProbes", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore",
-                "RunPlan", "RunPorts", "RunStorage",
-                "RunVocabulary", "SQLiteStorage", "SSHClient", "SelfhealEngine", "SystemIO", "TestSupport",
+                "RunPlan", "RunPorts", "RunStorage", "RunVocabulary", "SQLiteStorage", "SSHClient", "SelfhealEngine",
+                "ServerFixtures", "SystemIO", "TestSupport",
             ]
         ),
         tests(
             "AuditLogTests",
             [
                 "AuditLog", "RunStorage", "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
-                "selfheal",
+                "ServerFixtures", "TestSupport", "selfheal",
             ]
         ),
         tests("CELExpressionsTests", ["CELExpressions"]),
@@ -472,25 +476,25 @@ let package = Package(
             "CompatibilityTests",
             [
                 "Monitoring", "RunCore", "RunPlan", "RunStorage", "RunTestSupport", "RunVocabulary", "SQLiteStorage",
-                "SelfhealEngine", "TestSupport", "selfheal",
+                "SelfhealEngine", "ServerFixtures", "TestSupport", "selfheal",
             ],
             exclude: ["Fixtures"]
         ),
         tests("ControlSocketTests", ["ControlSocket"]),
         tests("CronCalendarTests", ["CronCalendar", "RunVocabulary"]),
-        tests("CurlTransferTests", ["CurlTransfer", "RunVocabulary", "TestSupport"]),
+        tests("CurlTransferTests", ["CurlTransfer", "RunVocabulary", "ServerFixtures"]),
         tests(
             "ExternalSourcesTests",
             [
                 "CurlTransfer", "LabBrokers", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "SSHClient",
-                "SelfhealConfiguration", "TestSupport", "selfheal",
+                "SelfhealConfiguration", "ServerFixtures", "TestSupport", "selfheal",
             ]
         ),
         tests(
             "DiagnosisTests",
             [
-                "CurlTransfer", "RootCauses", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "TestSupport",
-                "selfheal",
+                "RootCauses", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "ServerFixtures",
+                "TestSupport", "selfheal",
             ]
         ),
         tests("DoctorTests", ["Doctor", "RunVocabulary"]),
@@ -501,7 +505,10 @@ let package = Package(
                 "RunbookCompiler", "RunbookSource", "RunbookYAML",
             ]
         ),
-        tests("FailoverTests", ["Failover", "LabBrokers", "RunVocabulary", "SSHClient", "TestSupport", "selfheal"]),
+        tests(
+            "FailoverTests",
+            ["Failover", "LabBrokers", "RunVocabulary", "ServerFixtures", "TestSupport", "selfheal"]
+        ),
         tests(
             "GeneratedFilesTests",
             [
@@ -513,12 +520,12 @@ let package = Package(
             "KubernetesTests",
             [
                 "CurlTransfer", "KubernetesAPI", "LabBrokers", "NodeDiscovery", "RunPlan", "RunVocabulary",
-                "SelfhealConfiguration", "TestSupport", "selfheal",
+                "SelfhealConfiguration", "ServerFixtures", "TestSupport", "selfheal",
             ]
         ),
         tests("JMXWireTests", ["JMXFuzzer", "JMXWire", "TestSupport"]),
-        tests("PluginTests", ["TestSupport", "selfheal"]),
-        tests("HTTPServiceTests", ["HTTPService", "TestSupport"]),
+        tests("PluginTests", ["ServerFixtures", "TestSupport", "selfheal"]),
+        tests("HTTPServiceTests", ["HTTPService", "ServerFixtures", "TestSupport"]),
         tests(
             "InventoryImportTests",
             [
@@ -529,11 +536,11 @@ let package = Package(
         tests(
             "WebTests",
             [
-                "Console", "ControlAPI", "CurlTransfer", "JWTKit", "OIDCClient", "RunVocabulary", "TestSupport",
-                "selfheal",
+                "Console", "ControlAPI", "CurlTransfer", "JWTKit", "OIDCClient", "RunVocabulary", "ServerFixtures",
+                "TestSupport", "selfheal",
             ]
         ),
-        tests("IntegrationTests", ["LabBrokers", "SSHClient", "TestSupport", "selfheal"]),
+        tests("IntegrationTests", ["LabBrokers", "ServerFixtures", "TestSupport", "selfheal"]),
         tests(
             "LanguageServerTests",
             [
@@ -544,12 +551,18 @@ let package = Package(
         tests("OutboxTests", ["Outbox", "RunVocabulary"]),
         tests(
             "NotificationsTests",
-            ["CurlTransfer", "Notifications", "Outbox", "RunPlan", "RunVocabulary", "TestSupport", "WebSocketClient"]
+            [
+                "CurlTransfer", "Notifications", "Outbox", "RunPlan", "RunVocabulary", "ServerFixtures",
+                "WebSocketClient",
+            ]
         ),
-        tests("LabBrokersTests", ["LabBrokers", "ProbeKafka", "Probes", "TestSupport"]),
+        tests("LabBrokersTests", ["LabBrokers", "ProbeKafka", "Probes", "ServerFixtures"]),
         tests("LabClusterTests", ["LabCluster", "ProbeZooKeeper"]),
-        tests("ProbeKafkaTests", ["Failover", "LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "TestSupport"]),
-        tests("ProbeZooKeeperTests", ["ProbeZooKeeper", "Probes", "RunVocabulary", "TestSupport"]),
+        tests(
+            "ProbeKafkaTests",
+            ["Failover", "LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "ServerFixtures", "TestSupport"]
+        ),
+        tests("ProbeZooKeeperTests", ["ProbeZooKeeper", "Probes", "RunVocabulary", "ServerFixtures", "TestSupport"]),
         tests("ProbesTests", ["Probes", "RunVocabulary", "SystemIO", "TestSupport"]),
         tests(
             "RunCoreTests",
@@ -561,14 +574,14 @@ let package = Package(
         ),
         tests(
             "RunExecutorTests",
-            ["RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunTestSupport", "RunVocabulary"]
+            ["RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunTestSupport", "RunVocabulary", "TestSupport"]
         ),
-        tests("PostgresClientTests", ["PostgresClient", "RunVocabulary", "TestSupport"]),
+        tests("PostgresClientTests", ["PostgresClient", "RunVocabulary", "ServerFixtures"]),
         tests(
             "StoreTests",
             [
                 "ControlAPI", "Leadership", "Outbox", "PostgresClient", "PostgresStorage", "RunPlan", "RunStorage",
-                "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "TestSupport", "selfheal",
+                "RunVocabulary", "SQLiteStorage", "SelfhealConfiguration", "ServerFixtures", "TestSupport", "selfheal",
             ]
         ),
         tests(
@@ -587,7 +600,7 @@ let package = Package(
             "RunVerifierTests",
             [
                 "RunCore", "RunPlan", "RunSimulator", "RunTestSupport", "RunVerifier", "RunVocabulary",
-                "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML",
+                "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML", "TestSupport",
             ]
         ),
         tests("RunVocabularyTests", ["RunVocabulary"]),
@@ -618,7 +631,7 @@ let package = Package(
             ]
         ),
         tests("RunbookYAMLTests", ["RunbookSource", "RunbookYAML", "TestSupport"]),
-        tests("SSHClientTests", ["RunVocabulary", "SSHClient", "TestSupport", "selfheal"]),
+        tests("SSHClientTests", ["RunVocabulary", "SSHClient", "ServerFixtures", "TestSupport", "selfheal"]),
         tests(
             "SchemaTests",
             [
@@ -639,28 +652,32 @@ let package = Package(
                 "CELExpressions", "ControlAPI", "ControlService", "Doctor", "HTTPService", "Logging", "Monitoring",
                 "NodeDiscovery", "Notifications", "Outbox", "Peers", "ProjectFiles", "RunCore", "RunPlan", "RunPorts",
                 "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage",
-                "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
+                "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "ServerFixtures", "SocketAPI", "SystemIO",
+                "TestSupport",
             ]
         ),
         tests(
             "SelfhealEngineTests",
             [
                 "ControlAPI", "ControlService", "ControlSocket", "Monitoring", "Outbox", "ProjectFiles", "RunCore",
-                "RunExecutor",
-                "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource",
-                "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO",
-                "TestSupport",
+                "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTestSupport", "RunVocabulary",
+                "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
+                "ServerFixtures", "SocketAPI", "SystemIO", "TestSupport",
             ]
         ),
         tests(
             "BackupTests",
             [
-                "Backups", "RunVocabulary", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
-                "TestSupport",
+                "Backups", "RunVocabulary", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine", "ServerFixtures",
+                "SystemIO", "TestSupport", "selfheal",
             ]
         ),
-        tests("ObservabilityTests", ["RunTracing", "RunVocabulary", "SelfhealDaemon", "TestSupport", "selfheal"]),
-        tests("TidyTests", ["RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]),
+        tests(
+            "ObservabilityTests",
+            ["RunTracing", "RunVocabulary", "SelfhealDaemon", "ServerFixtures", "TestSupport", "selfheal"]
+        ),
+        tests("TestSupportTests", ["TestSupport"]),
+        tests("TidyTests", ["RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML", "TestSupport"]),
     ],
     swiftLanguageModes: [.v6]
 )
@@ -692,12 +709,37 @@ for (repository, version, product) in indirectPackages {
         .append(.product(name: product, package: name(of: repository), condition: .when(platforms: [.wasi])))
 }
 
+// `scripts/build` optimizes the Base layer. It is small and rarely edited, and tests spend much of their time in it.
+if Context.environment["SELFHEAL_OPTIMIZE_BASE"] != nil {
+    for target in package.targets where target.path?.hasPrefix("Sources/Base/") == true {
+        target.swiftSettings?.append(.unsafeFlags(["-O", "-assert-config", "Debug"]))
+    }
+}
+
+// SwiftPM recompiles a module only if the interface of a direct dependency has changed. But a struct's size also depends
+// on the modules of its properties' types, so every indirect dependency is declared as a direct one.
+let directImports: [String: [String]] = package.targets.reduce(into: [:]) { imports, target in
+    imports[target.name] = target.dependencies.compactMap { if case .targetItem(let name, _) = $0 { name } else { nil } }
+}
+for target in package.targets {
+    var pending = directImports[target.name, default: []]
+    var known = Set(pending)
+    // Tests run the program, and do not import it.
+    pending.removeAll { $0 == "selfheal" }
+    while let module = pending.popLast() {
+        for indirect in directImports[module, default: []] where known.insert(indirect).inserted {
+            target.dependencies.append(.target(name: indirect))
+            pending.append(indirect)
+        }
+    }
+}
+
 // `scripts/test NAME …` compiles only the named test targets, because compiling all of them takes minutes.
 if let names = Context.environment["SELFHEAL_TESTS"] {
     package.targets.removeAll { $0.type == .test && !names.split(separator: " ").contains(Substring($0.name)) }
 }
 
-// A quick build writes no index, but SwiftPM needs one of each test target, in which it looks for XCTest cases.
+// `scripts/build` writes no index, but SwiftPM needs one of each test target, in which it looks for XCTest cases.
 if let path = Context.environment["SELFHEAL_TEST_INDEX"] {
     for target in package.targets where target.type == .test {
         target.swiftSettings = strict + [.unsafeFlags(["-index-store-path", path, "-index-ignore-system-modules"])]

@@ -123,7 +123,7 @@ struct BecomeTests {
 
     @Test func `sudo gets its password only if it asks, and a wrong one only once`() async throws {
         let password = "it's a $ecret \\ pass!"
-        try self.host.requirePassword(password)
+        try await self.host.requirePassword(password)
         try (password + "\n").write(toFile: self.host.file("password"), atomically: true, encoding: .utf8)
         for user in [self.host.forbidden, self.host.service] {
             for repeating in [RepeatPolicy.guarded, .never] {
@@ -144,7 +144,7 @@ struct BecomeTests {
     }
 
     @Test func `a login that the host refuses is quoted, and not blamed on sudo`() async throws {
-        try self.host.changeLogin("-s", "/usr/sbin/nologin")
+        try await self.host.changeLogin("-s", "/usr/sbin/nologin")
         for repeating in [RepeatPolicy.guarded, .never] {
             let reason = try await self.refusal(becoming: self.host.service, repeating)
             #expect(reason.contains("not available") && !reason.contains("sudo "), "\(reason)")

@@ -5,7 +5,7 @@ import Foundation
 import RunCore
 import RunPlan
 import RunVocabulary
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import LiveProbes
@@ -24,7 +24,7 @@ import Testing
     }
 
     @Test func `a real server returns A and AAAA records, follows aliases, and reports missing names`() async throws {
-        let port = try TestServer.freePort()
+        let port = try ClosedPort.reserve()
         let options = [
             "--no-daemon", "--conf-file=/dev/null", "--no-hosts", "--no-resolv", "--listen-address=127.0.0.1",
             "--bind-interfaces", "--port=\(port)", "--user=root", "--pid-file=",

@@ -6,7 +6,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 import SSHClient
-import TestSupport
+import ServerFixtures
 import Testing
 
 /// The probes that read the disk of a broker or a ZooKeeper member, through a real sshd.
@@ -31,7 +31,7 @@ import Testing
             )
             try Data(text.utf8).write(to: file)
         }
-        let server = try TestServer(
+        let server = try await TestServer(
             options: [#"ForceCommand \#(login); sh -c "$SSH_ORIGINAL_COMMAND""#],
             home: home.path
         )

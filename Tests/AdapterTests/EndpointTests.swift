@@ -6,8 +6,8 @@ import Foundation
 import RunCore
 import RunPlan
 import RunVocabulary
+import ServerFixtures
 import Synchronization
-import TestSupport
 import Testing
 
 @Suite struct EndpointTests {

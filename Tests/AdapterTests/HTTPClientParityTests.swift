@@ -4,8 +4,8 @@
 import RunCore
 import RunPlan
 import RunVocabulary
+import ServerFixtures
 import Synchronization
-import TestSupport
 import Testing
 
 /// Holds the probe loop's HTTP client and libcurl to the same behaviour.

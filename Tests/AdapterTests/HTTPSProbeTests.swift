@@ -8,6 +8,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 import SSHClient
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -42,16 +43,13 @@ import Testing
             .path()
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: directory) }
-        let certificate = try MailSink.Certificate(in: directory)
+        let certificate = try await MailSink.Certificate(in: directory)
         let place = "\(directory)/port"
-        let server = try startProgram(
+        let server = try TestProcess(
             "/usr/bin/python3",
             ["-c", Self.program, certificate.certificate, certificate.key, place]
         )
-        defer {
-            kill(server, SIGKILL)
-            waitForEnd(of: server)
-        }
+        defer { server.stop() }
         // The server listens before it writes its address.
         let end = ContinuousClock.now + .seconds(60)
         while !FileManager.default.fileExists(atPath: place), ContinuousClock.now < end {

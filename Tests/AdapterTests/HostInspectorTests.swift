@@ -8,6 +8,7 @@ import HostCommands
 import RunPlan
 import RunVocabulary
 import SSHClient
+import ServerFixtures
 import Testing
 
 /// Tests hosts in every bad state that can be reproduced, each with a real sshd.
@@ -50,15 +51,15 @@ import Testing
     }
 
     /// Returns a server with its own home directory, so that the account's real receipts are not inspected.
-    private func server(saying words: String = "") throws -> (TestServer, home: URL) {
+    private func server(saying words: String = "") async throws -> (TestServer, home: URL) {
         let directory = FileManager.default.temporaryDirectory.appending(path: "selfheal-home-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         let command = "ForceCommand \(words)HOME=\(directory.path) sh -c \"$SSH_ORIGINAL_COMMAND\""
-        return (try TestServer(options: [command]), directory)
+        return (try await TestServer(options: [command]), directory)
     }
 
     @Test func `a healthy host passes, and nothing is created on it`() async throws {
-        let (server, home) = try self.server()
+        let (server, home) = try await self.server()
         defer { try? FileManager.default.removeItem(at: home) }
         let host = try await self.visit(try self.node(server))
         #expect(host.grade == .fine, "\(host)")
@@ -68,23 +69,23 @@ import Testing
     }
 
     @Test func `a closed port fails the connection check`() async throws {
-        let server = try TestServer()
-        let host = try await self.visit(try self.node(server, port: try TestServer.freePort()))
+        let server = try await TestServer()
+        let host = try await self.visit(try self.node(server, port: try ClosedPort.reserve()))
         #expect(self.stop(host) == .tcp)
         #expect(host.marks[.name]?.word == "ok")
         #expect(host.findings.first?.remedy?.contains("sshd is running there") == true, "\(host)")
     }
 
     @Test func `an unresolvable name fails the name check`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         var node = try self.node(server)
         node.ssh?.address = "no-such-host.invalid"
         #expect(self.stop(try await self.visit(node)) == .name)
     }
 
     @Test func `a host key that differs from the pinned one fails the key check`() async throws {
-        let server = try TestServer()
-        try server.makeKey("stranger", type: "ed25519")
+        let server = try await TestServer()
+        try await server.makeKey("stranger", type: "ed25519")
         let host = try await self.visit(try self.node(server, hostKey: "stranger"))
         #expect(self.stop(host) == .key)
         #expect(host.marks[.tcp]?.word == "ok" && host.marks[.login] == nil)
@@ -92,20 +93,20 @@ import Testing
     }
 
     @Test func `a rejected key fails the login check`() async throws {
-        let server = try TestServer()
-        try server.makeKey("outsider", type: "ed25519")
+        let server = try await TestServer()
+        try await server.makeKey("outsider", type: "ed25519")
         let host = try await self.visit(try self.node(server, identity: "outsider"))
         #expect(self.stop(host) == .login)
         #expect(host.findings.first?.remedy?.contains("authorized_keys") == true, "\(host)")
     }
 
     @Test func `a missing key file fails the login check`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         #expect(self.stop(try await self.visit(try self.node(server, identity: "nothing"))) == .login)
     }
 
     @Test func `an account that runs no commands fails the shell check`() async throws {
-        let server = try TestServer(options: ["ForceCommand echo This account is not available; exit 1"])
+        let server = try await TestServer(options: ["ForceCommand echo This account is not available; exit 1"])
         let host = try await self.visit(try self.node(server))
         #expect(self.stop(host) == .shell)
         #expect(host.findings.first?.detail.contains("This account is not available") == true, "\(host)")
@@ -114,19 +115,19 @@ import Testing
     @Test(arguments: ["fish", "tcsh"])
     func `a login shell that is not POSIX passes the shell check`(shell: String) async throws {
         let command = #"ForceCommand SHELL=/usr/bin/\#(shell) \#(shell) -c "$SSH_ORIGINAL_COMMAND""#
-        let server = try TestServer(options: [command])
+        let server = try await TestServer(options: [command])
         let host = try await self.visit(try self.node(server))
         #expect(self.stop(host) == nil, "\(host)")
     }
 
     @Test func `login output is not parsed as a response`() async throws {
-        let (server, home) = try self.server(saying: "echo hello 1; echo answer refused shell x; ")
+        let (server, home) = try await self.server(saying: "echo hello 1; echo answer refused shell x; ")
         defer { try? FileManager.default.removeItem(at: home) }
         #expect(try await self.visit(try self.node(server)).grade == .fine)
     }
 
     @Test func `a receipt directory that cannot be created is reported`() async throws {
-        let (server, home) = try self.server()
+        let (server, home) = try await self.server()
         defer { try? FileManager.default.removeItem(at: home) }
         // A plain file prevents even root from creating the directory.
         try Data().write(to: home.appending(path: ".selfheal"))
@@ -145,14 +146,14 @@ import Testing
                 withDestinationPath: "/bin/\(program)"
             )
         }
-        let server = try TestServer(options: [#"ForceCommand PATH=\#(bin.path) sh -c "$SSH_ORIGINAL_COMMAND""#])
+        let server = try await TestServer(options: [#"ForceCommand PATH=\#(bin.path) sh -c "$SSH_ORIGINAL_COMMAND""#])
         let host = try await self.visit(try self.node(server))
         #expect(self.stop(host) == .needs)
         #expect(host.findings.first?.detail.contains("setsid") == true, "\(host)")
     }
 
     @Test func `an unresponsive host times out without delaying the others`() async throws {
-        let (server, home) = try self.server()
+        let (server, home) = try await self.server()
         defer { try? FileManager.default.removeItem(at: home) }
         let silent = try Listener(backlog: 8)
         let begin = ContinuousClock.now
@@ -173,8 +174,8 @@ import Testing
     }
 
     @Test func `hosts beyond the concurrency limit are all inspected`() async throws {
-        let port = try TestServer.freePort()
-        let server = try TestServer()
+        let port = try ClosedPort.reserve()
+        let server = try await TestServer()
         let nodes = try (0..<150).map { try self.node(server, name: NodeName("host\($0)"), port: port) }
         let hosts = try await self.visit(nodes)
         #expect(hosts.map(\.node) == nodes.map(\.name.text))

@@ -5,7 +5,7 @@ import Foundation
 import RunCore
 import RunPlan
 import RunVocabulary
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import LiveProbes

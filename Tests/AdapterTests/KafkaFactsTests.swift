@@ -9,7 +9,7 @@ import RunPlan
 import RunPorts
 import RunVocabulary
 import SSHClient
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import LiveProbes

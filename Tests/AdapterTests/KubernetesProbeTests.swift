@@ -9,7 +9,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 import SSHClient
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import LiveProbes
@@ -303,8 +303,8 @@ import Testing
 
     @Test func `an untrusted API server gives no facts`() async throws {
         try await ProbeFixture.inDirectory { directory in
-            let certificate = try MailSink.Certificate(in: directory)
-            let port = try TestServer.freePort()
+            let certificate = try await MailSink.Certificate(in: directory)
+            let port = try ClosedPort.reserve()
             try Self.pod("kafka-0").write(toFile: "\(directory)/kafka-0", atomically: true, encoding: .utf8)
             let program = """
                 import http.server, ssl, sys

@@ -8,6 +8,7 @@ import RunPlan
 import RunPorts
 import RunVocabulary
 import SSHClient
+import ServerFixtures
 import Synchronization
 import SystemIO
 import Testing
@@ -18,9 +19,9 @@ import Testing
     private let server: TestServer
     private let node: Node
 
-    init() throws {
+    init() async throws {
         try FileManager.default.createDirectory(atPath: self.directory, withIntermediateDirectories: true)
-        self.server = try TestServer(home: self.directory)
+        self.server = try await TestServer(home: self.directory)
         var node = Node(name: "alpha", host: "127.0.0.1", roles: [])
         node.ssh = SSHAccess(
             address: "127.0.0.1",
@@ -94,7 +95,7 @@ import Testing
         async let stopped: Void = runner.stop(act.effect)
         // The command keeps running without the connection.
         #expect(kill(pid, 0) == 0)
-        try self.server.start()
+        try await self.server.start()
         await stopped
         #expect(await report.ending == .stopped)
         #expect(kill(pid, 0) != 0)
@@ -133,7 +134,7 @@ import Testing
             try #require(ContinuousClock.now < end)
             try await Task.sleep(for: .milliseconds(20))
         }
-        try self.server.start()
+        try await self.server.start()
         #expect(await report.ending == .timedOut)
     }
 

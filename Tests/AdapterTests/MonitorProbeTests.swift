@@ -9,7 +9,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 import SSHClient
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import LiveProbes
@@ -140,7 +140,7 @@ import Testing
     }
 
     @Test func `a command monitor checks the exit status or the output`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let key = try String(contentsOf: server.file("host_ed25519.pub"), encoding: .utf8)
         var node = ProbeFixture.node()
         node.ssh = SSHAccess(
@@ -167,7 +167,7 @@ import Testing
         )
         #expect(printed["serving"] == .bool(true), "\(printed)")
         // If the host does not answer, the node's health is unknown.
-        node.ssh?.port = Int(try TestServer.freePort())
+        node.ssh?.port = Int(try ClosedPort.reserve())
         let silent = try await Self.observe(node, by: [monitor(["true"], nil)])
         #expect(silent["serving"] == nil && !silent.problemText.isEmpty, "\(silent)")
     }

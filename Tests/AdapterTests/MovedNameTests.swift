@@ -8,6 +8,7 @@ import RunPlan
 import RunPorts
 import RunVocabulary
 import SSHClient
+import ServerFixtures
 import Synchronization
 import SystemIO
 import TestSupport
@@ -21,9 +22,9 @@ import Testing
     private let address = Mutex<String?>("127.0.0.1")
     private let memory = FakeIncarnations()
 
-    init() throws {
+    init() async throws {
         try FileManager.default.createDirectory(atPath: "\(self.directory)/other", withIntermediateDirectories: true)
-        self.server = try TestServer(
+        self.server = try await TestServer(
             options: [
                 "MaxStartups 100", "ListenAddress 127.0.0.2", "ListenAddress 127.0.0.3", "Match LocalAddress 127.0.0.2",
                 "SetEnv SHLVL=2 HOME=\(self.directory)/other",
@@ -140,7 +141,7 @@ import Testing
         let file = self.server.file("sshd_config")
         try String(contentsOf: file, encoding: .utf8).replacing("ListenAddress 127.0.0.3", with: "")
             .write(to: file, atomically: true, encoding: .utf8)
-        try self.server.start()
+        try await self.server.start()
         self.move(to: "127.0.0.1")
         #expect(try await self.runner(self.client()).inquire(act, on: node).standardOutput == "127.0.0.3")
     }

@@ -8,6 +8,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 import SSHClient
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -54,24 +55,15 @@ enum ProbeFixture {
     }
 
     /// Runs a program that listens on a port until the body returns.
-    ///
-    /// It is then killed, because a child may block other signals.
     static func serving(
         _ port: UInt16,
         _ program: String,
         _ arguments: [String],
         _ work: () async throws -> Void
     ) async throws {
-        let server = try startProgram(program, arguments)
-        defer {
-            kill(server, SIGKILL)
-            waitForEnd(of: server)
-        }
-        let end = ContinuousClock.now + .seconds(300)
-        while try await !Self.isOpen(port) {
-            try #require(ContinuousClock.now < end, "\(program) does not listen on \(port)")
-            try await Task.sleep(for: .milliseconds(10))
-        }
+        let server = try TestProcess(program, arguments)
+        defer { server.stop() }
+        try await waitUntil("\(program) to listen on \(port)", within: .seconds(300)) { try await Self.isOpen(port) }
         try await work()
     }
 

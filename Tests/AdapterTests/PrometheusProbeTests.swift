@@ -5,7 +5,7 @@ import Foundation
 import RunCore
 import RunPlan
 import RunVocabulary
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import LiveProbes
@@ -27,7 +27,7 @@ import Testing
         try await ProbeFixture.inDirectory { directory in
             let configuration = "\(directory)/prometheus.yml"
             try "scrape_configs: []\n".write(toFile: configuration, atomically: true, encoding: .utf8)
-            let port = try TestServer.freePort()
+            let port = try ClosedPort.reserve()
             let options = [
                 "--config.file=\(configuration)", "--storage.tsdb.path=\(directory)/data",
                 "--web.listen-address=127.0.0.1:\(port)", "--web.external-url=http://127.0.0.1:\(port)/metrics/",

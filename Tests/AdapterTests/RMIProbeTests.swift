@@ -5,6 +5,7 @@ import Foundation
 import RunCore
 import RunPlan
 import RunVocabulary
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -63,7 +64,7 @@ import Testing
                 "password.file=\(directory)/passwords", "access.file=\(directory)/access",
             ]
             var arguments = (common + properties).map { "-Dcom.sun.management.jmxremote.\($0)" }
-            if !properties.contains("ssl=false") { arguments += try self.makeKeyStore(for: agent) }
+            if !properties.contains("ssl=false") { arguments += try await self.makeKeyStore(for: agent) }
             arguments += [
                 "-Djava.rmi.server.hostname=127.0.0.2", "-Dzookeeper.admin.enableServer=false",
                 "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
@@ -75,7 +76,7 @@ import Testing
     }
 
     /// Makes one self-signed certificate for both sides, and returns the JVM's options for it.
-    private static func makeKeyStore(for agent: Agent) throws -> [String] {
+    private static func makeKeyStore(for agent: Agent) async throws -> [String] {
         let store = "\(agent.directory)/store.p12"
         let commands = [
             "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=jmx "
@@ -83,7 +84,7 @@ import Testing
             "pkcs12 -export -in \(agent.certificate) -inkey \(agent.key) -out \(store) -passout pass:changeit",
         ]
         for command in commands {
-            try #require(try runProgram("/usr/bin/openssl", command.split(separator: " ").map(String.init)) == 0)
+            try #require(try await runProgram("/usr/bin/openssl", command.split(separator: " ").map(String.init)) == 0)
         }
         return ["keyStore", "trustStore"].flatMap {
             ["-Djavax.net.ssl.\($0)=\(store)", "-Djavax.net.ssl.\($0)Password=changeit"]

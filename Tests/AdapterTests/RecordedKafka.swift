@@ -5,8 +5,8 @@ import Foundation
 import LabBrokers
 import RunPlan
 import RunVocabulary
+import ServerFixtures
 import Synchronization
-import TestSupport
 import Testing
 
 /// Servers that replay the responses of a real Kafka cluster in one state.

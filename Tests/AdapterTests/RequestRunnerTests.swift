@@ -5,9 +5,9 @@ import CurlTransfer
 import HTTPRequests
 import RunCore
 import RunVocabulary
+import ServerFixtures
 import Synchronization
 import SystemIO
-import TestSupport
 import Testing
 
 /// Tests requests against a scripted server on loopback.

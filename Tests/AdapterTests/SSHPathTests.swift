@@ -10,6 +10,7 @@ import RunPlan
 import RunPorts
 import RunVocabulary
 import SSHClient
+import ServerFixtures
 import SystemIO
 import TestSupport
 import Testing
@@ -23,11 +24,11 @@ import Testing
         var node = Node(name: "alpha", host: "127.0.0.1", roles: [])
 
         /// `login` is what the account runs; `run` in it stands for the command that was sent.
-        init(login: String = "run") throws {
+        init(login: String = "run") async throws {
             self.home = FileManager.default.temporaryDirectory.appending(path: "selfheal-path-\(UUID().uuidString)")
             try FileManager.default.createDirectory(at: self.home, withIntermediateDirectories: true)
             let command = #"ForceCommand run() { PATH=$HOME:$PATH sh -c "$SSH_ORIGINAL_COMMAND"; }; "# + login
-            self.server = try TestServer(options: [command], home: self.home.path)
+            self.server = try await TestServer(options: [command], home: self.home.path)
             self.node.ssh = SSHAccess(
                 address: "127.0.0.1",
                 port: Int(self.server.port),
@@ -41,8 +42,8 @@ import Testing
             try? FileManager.default.removeItem(at: self.home)
         }
 
-        func write(_ name: String, _ text: String) throws {
-            try writeProgram(text, to: self.home.appending(path: name).path)
+        func write(_ name: String, _ text: String) async throws {
+            try await writeProgram(text, to: self.home.appending(path: name).path)
         }
 
         func engine() throws -> ReceiptCommandRunner {
@@ -90,7 +91,7 @@ import Testing
     private static let modes = [RepeatPolicy.guarded, .safe, .never]
 
     @Test func `login noise is not output, and the login's status is not the command's`() async throws {
-        let host = try Host(login: "printf before; printf before >&2; run; echo after; echo after >&2")
+        let host = try await Host(login: "printf before; printf before >&2; run; echo after; echo after >&2")
         let script = "#!/bin/bash\n[[ 1 ]] && echo out; printf err >&2; exit 3"
         let facts = try await host.probe([script])
         #expect(
@@ -106,7 +107,7 @@ import Testing
     }
 
     @Test func `a login that runs nothing gives no exit status`() async throws {
-        let host = try Host(login: "echo Use another account.")
+        let host = try await Host(login: "echo Use another account.")
         let facts = try await host.probe(["false"])
         #expect(facts.keys.sorted() == ["problem"])
         #expect("\(facts)".contains("Use another account."))
@@ -120,14 +121,14 @@ import Testing
     }
 
     @Test func `more output than the connection keeps does not hide the exit status`() async throws {
-        let host = try Host()
+        let host = try await Host()
         let report = try await host.run(host.act("head -c 9000000 /dev/zero; echo last; exit 4", .never))
         #expect(report.ending == .exited(status: 4))
         #expect(report.isOutputCut && report.standardOutput.hasSuffix("last\n"))
     }
 
     @Test func `a timeout kills a probe and a command without a receipt on the host`() async throws {
-        let host = try Host()
+        let host = try await Host()
         let script = "sleep 600 & echo $! >>\"$HOME/pids\"; wait"
         #expect(try await host.run(host.act(script, .never, timeout: .seconds(1))).ending == .timedOut)
         #expect(try await host.probe(["sh", "-c", script], timeout: .seconds(2))["exit_status"] == nil)
@@ -143,14 +144,14 @@ import Testing
     }
 
     @Test func `probes and doctor go through sudo, unless the probe opts out`() async throws {
-        let host = try Host()
+        let host = try await Host()
         host.node.ssh?.become = Become(user: "zookeeper")
-        try host.write("sudo", "#!/bin/sh\nexport BECAME=$4\nshift 5\nexec \"$@\"\n")
+        try await host.write("sudo", "#!/bin/sh\nexport BECAME=$4\nshift 5\nexec \"$@\"\n")
         let words = ["sh", "-c", "printf %s \"$BECAME\""]
         #expect(try await host.probe(words)["stdout"] == .string("zookeeper"))
         #expect(try await !host.doctor().contains("sudo"))
 
-        try host.write("sudo", "#!/bin/sh\necho 'sudo: a password is required' >&2\nexit 1\n")
+        try await host.write("sudo", "#!/bin/sh\necho 'sudo: a password is required' >&2\nexit 1\n")
         let refused = try await host.probe(words)
         #expect(refused["exit_status"] == nil && "\(refused)".contains("a password is required"))
         #expect(try await host.doctor().contains("a password is required"))
@@ -159,16 +160,16 @@ import Testing
     }
 
     @Test func `doctor finds a data directory that cannot be read`() async throws {
-        let host = try Host()
+        let host = try await Host()
         // A file in the way stops root, too.
-        try host.write("data", "")
+        try await host.write("data", "")
         host.node.dataDir = host.home.path + "/data"
         #expect(try await host.doctor().contains("cannot read \(host.home.path)/data"))
     }
 
     @Test func `only a repeatable command runs when its receipt cannot be written`() async throws {
-        let host = try Host()
-        try host.write(".selfheal", "in the way")
+        let host = try await Host()
+        try await host.write(".selfheal", "in the way")
         let script = "rm \"$HOME/.selfheal\""
         guard case .notSent = try await host.run(host.act(script, .guarded)).ending else {
             Issue.record("a guarded command needs its receipt")

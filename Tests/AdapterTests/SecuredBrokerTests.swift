@@ -9,7 +9,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 import SSHClient
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import LiveProbes
@@ -136,7 +136,7 @@ import Testing
         var wish = wish
         for id in [1, 2] as [Int32] {
             stage.offer(id, KafkaResponses.offered.merging([17: 0...1, 36: sasl]) { $1 })
-            wish.places.append([try TestServer.freePort(), stage.port(id)])
+            wish.places.append([try ClosedPort.reserve(), stage.port(id)])
         }
         var inventory = Inventory(clusterName: "test", clusterID: "c1", nodes: [], services: [])
         inventory.kafka = access
@@ -201,7 +201,7 @@ import Testing
 
     @Test func `brokers are probed over TLS only if their certificate is trusted`() async throws {
         try await ProbeFixture.inDirectory { directory in
-            let certificate = try MailSink.Certificate(in: directory)
+            let certificate = try await MailSink.Certificate(in: directory)
             var wish = BrokerOptions()
             (wish.certificate, wish.key) = (certificate.certificate, certificate.key)
             let trusting = RunPlan.KafkaAccess(encryption: .init(authorities: certificate.certificate))
@@ -232,7 +232,7 @@ import Testing
 
     @Test func `TLS and SASL work together`() async throws {
         try await ProbeFixture.inDirectory { directory in
-            let certificate = try MailSink.Certificate(in: directory)
+            let certificate = try await MailSink.Certificate(in: directory)
             var wish = BrokerOptions()
             (wish.certificate, wish.key) = (certificate.certificate, certificate.key)
             wish.mechanism = "SCRAM-SHA-512"

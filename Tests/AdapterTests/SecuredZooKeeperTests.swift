@@ -10,6 +10,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 import SSHClient
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -53,7 +54,7 @@ import Testing
     @Test func `words, sessions and doctor use TLS, and a refused certificate leaves the state unknown`() async throws {
         let (prober, client) = (try SocketProber(), try SSHClient())
         let runner = LiveProbeRunner(prober: prober, client: client)
-        let port = try TestServer.freePort()
+        let port = try ClosedPort.reserve()
         func facts(_ encryption: TLSOptions, _ timeout: Milliseconds = .minutes(2)) async -> [String: Fact] {
             let order = ProbeRequest(
                 question: .zookeeper([.srvr, .mntr, .clusterID]),
@@ -63,7 +64,7 @@ import Testing
             return await runner.probe(order, in: Self.inventory(port, encryption))[0].facts
         }
         try await ProbeFixture.inDirectory { directory in
-            let own = try MailSink.Certificate(in: directory)
+            let own = try await MailSink.Certificate(in: directory)
             let known = TLSOptions(authorities: own.certificate, certificate: own.certificate, key: own.key)
             try await ProbeFixture.serving(port, "/usr/bin/java", try Self.prepare(port, own, in: directory)) {
                 try await waitUntil("ZooKeeper serves") { await facts(known, .seconds(5))["serving"] == .bool(true) }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 
 /// A real sshd on loopback, with a login user and other users that it may or may not become through sudo.
@@ -17,7 +18,7 @@ final class SudoHost: @unchecked Sendable {
     let service: String
     /// A user that the login user may not become.
     let forbidden: String
-    private var daemon: pid_t?
+    private var daemon: TestProcess?
 
     struct Failure: Error {
         let description: String
@@ -27,19 +28,19 @@ final class SudoHost: @unchecked Sendable {
         let mark = UUID().uuidString.prefix(8).lowercased()
         self.directory = URL(filePath: "/tmp/selfheal-sudo-\(mark)")
         (self.login, self.service, self.forbidden) = ("shl\(mark)", "shs\(mark)", "shf\(mark)")
-        self.port = try TestServer.freePort()
+        self.port = try ClosedPort.reserve()
         try FileManager.default.createDirectory(at: self.directory, withIntermediateDirectories: true)
         for user in [self.login, self.service, self.forbidden] {
             // Like real service accounts, this one has no login shell.
             let shell = user == self.login ? "/bin/sh" : "/usr/sbin/nologin"
             let home = self.directory.appending(path: user).path
-            try Self.run(["/usr/sbin/useradd", "-m", "-d", home, "-s", shell, "-p", "*", user])
+            try await Self.run(["/usr/sbin/useradd", "-m", "-d", home, "-s", shell, "-p", "*", user])
         }
         let rule = "\(self.login) ALL=(\(self.service)) NOPASSWD: ALL\n"
         try rule.write(toFile: self.ruleFile, atomically: true, encoding: .utf8)
         chmod(self.ruleFile, 0o440)
         for key in ["host", "user"] {
-            try Self.run(["/usr/bin/ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.file(key)])
+            try await Self.run(["/usr/bin/ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.file(key)])
         }
         try FileManager.default.copyItem(atPath: self.file("user.pub"), toPath: self.file("authorized_keys"))
         try FileManager.default.createDirectory(atPath: "/run/sshd", withIntermediateDirectories: true)
@@ -49,7 +50,7 @@ final class SudoHost: @unchecked Sendable {
             "PasswordAuthentication no", "MaxStartups 100",
         ]
         try (lines.joined(separator: "\n") + "\n").write(toFile: self.file("config"), atomically: true, encoding: .utf8)
-        self.daemon = try startProgram("/usr/sbin/sshd", ["-D", "-f", self.file("config"), "-E", self.file("log")])
+        self.daemon = try TestProcess("/usr/sbin/sshd", ["-D", "-f", self.file("config"), "-E", self.file("log")])
         var log: String { (try? self.text("log")) ?? "" }
         do {
             try await self.wait { log.contains("Server listening") }
@@ -59,23 +60,18 @@ final class SudoHost: @unchecked Sendable {
     }
 
     deinit {
-        if let daemon = self.daemon {
-            kill(daemon, SIGTERM)
-            waitForEnd(of: daemon)
-        }
-        for user in [self.login, self.service, self.forbidden] {
-            try? Self.run(["/usr/bin/pkill", "-KILL", "-u", user])
-            try? Self.run(["/usr/sbin/userdel", "-f", user])
-        }
+        self.daemon?.stop()
+        let removal = #"for user; do /usr/bin/pkill -KILL -u "$user"; /usr/sbin/userdel -f "$user"; done"#
+        try? TestProcess("/bin/sh", ["-c", removal, "sh", self.login, self.service, self.forbidden]).blockUntilExit()
         try? FileManager.default.removeItem(atPath: self.ruleFile)
         try? FileManager.default.removeItem(at: self.directory)
     }
 
     /// Gives the login user a password and tcsh, and lets it become ``forbidden`` with that password.
-    func requirePassword(_ password: String) throws {
+    func requirePassword(_ password: String) async throws {
         try "\(self.login):\(password)\n".write(toFile: self.file("account"), atomically: true, encoding: .utf8)
-        try Self.run(["/bin/sh", "-c", "/usr/sbin/chpasswd <\(self.file("account"))"])
-        try self.changeLogin("-s", "/usr/bin/tcsh")
+        try await Self.run(["/bin/sh", "-c", "/usr/sbin/chpasswd <\(self.file("account"))"])
+        try await self.changeLogin("-s", "/usr/bin/tcsh")
         let rules = [
             "Defaults:\(self.login) timestamp_timeout=0, logfile=\(self.file("sudo.log")), loglinelen=0",
             "\(self.login) ALL=(\(self.service)) NOPASSWD: ALL", "\(self.login) ALL=(\(self.forbidden)) ALL\n",
@@ -84,18 +80,16 @@ final class SudoHost: @unchecked Sendable {
         chmod(self.ruleFile, 0o440)
     }
 
-    func changeLogin(_ options: String...) throws {
-        try Self.run(["/usr/sbin/usermod"] + options + [self.login])
+    func changeLogin(_ options: String...) async throws {
+        try await Self.run(["/usr/sbin/usermod"] + options + [self.login])
     }
 
     /// Makes the login user's password expire, and restarts sshd with PAM, without which a key login ignores that.
     func expirePassword() async throws {
-        try Self.run(["/usr/bin/chage", "-d", "0", self.login])
+        try await Self.run(["/usr/bin/chage", "-d", "0", self.login])
         let configuration = try self.text("config").replacing("UsePAM no", with: "UsePAM yes")
         try configuration.write(toFile: self.file("config"), atomically: true, encoding: .utf8)
-        if let daemon = self.daemon {
-            kill(daemon, SIGHUP)
-        }
+        self.daemon?.signal(SIGHUP)
         try await self.wait { ((try? self.text("log")) ?? "").ranges(of: "Server listening").count > 1 }
     }
 
@@ -121,18 +115,12 @@ final class SudoHost: @unchecked Sendable {
         }
     }
 
-    /// Waits without blocking a thread, because the tests share only a few.
     func wait(until holds: () -> Bool) async throws {
-        let end = ContinuousClock.now + .seconds(90)
-        while ContinuousClock.now < end {
-            if holds() { return }
-            try await Task.sleep(for: .milliseconds(10))
-        }
-        throw Failure(description: "the condition was not met within 90 s")
+        try await waitUntil("a change on the host", within: .seconds(90)) { holds() }
     }
 
-    private static func run(_ words: [String]) throws {
-        let status = try runProgram(words[0], Array(words.dropFirst()))
+    private static func run(_ words: [String]) async throws {
+        let status = try await runProgram(words[0], Array(words.dropFirst()))
         guard status == 0 else { throw Failure(description: "\(words) ended with \(status)") }
     }
 }

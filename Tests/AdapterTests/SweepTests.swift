@@ -12,6 +12,7 @@ import RunVocabulary
 import SQLiteStorage
 import SSHClient
 import SelfhealEngine
+import ServerFixtures
 import Synchronization
 import SystemIO
 import Testing
@@ -42,7 +43,7 @@ import Testing
         let node: Node?
         private let server: TestServer?
 
-        init(overSSH: Bool) throws {
+        init(overSSH: Bool) async throws {
             self.directory = "/tmp/selfheal-sweep-\(UUID().uuidString.prefix(8))"
             self.home = "\(self.directory)/home"
             try FileManager.default.createDirectory(atPath: self.home, withIntermediateDirectories: true)
@@ -52,7 +53,7 @@ import Testing
                 self.server = nil
                 return
             }
-            let server = try TestServer(home: self.home)
+            let server = try await TestServer(home: self.home)
             var node = Node(name: "alpha", host: "127.0.0.1", roles: [])
             node.ssh = SSHAccess(
                 address: "127.0.0.1",
@@ -155,7 +156,7 @@ import Testing
 
     @Test(arguments: [true, false])
     func `the end of a run sweeps the receipts of runs that ended over a week ago`(overSSH: Bool) async throws {
-        let place = try Place(overSSH: overSSH)
+        let place = try await Place(overSSH: overSSH)
         let old = try await place.run("20260101-old")
         // The first sweep only records its time, because nothing can be old yet.
         #expect(await place.sweep(old.runner) == 0)
@@ -174,7 +175,7 @@ import Testing
     // A swept command is not repeated by an engine with a restored store or with a wrong clock.
     @Test(arguments: [true, false])
     func `a swept command is in doubt for every later engine, and is not repeated`(overSSH: Bool) async throws {
-        let place = try Place(overSSH: overSSH)
+        let place = try await Place(overSSH: overSSH)
         let old = try await place.run("20260101-old")
         _ = await place.sweep(old.runner)
         place.calendar.wait(days: 8)
@@ -206,7 +207,7 @@ import Testing
     @Test func `a six-day-old action without a receipt is in doubt even if nothing was swept`()
         async throws
     {
-        let place = try Place(overSSH: false)
+        let place = try await Place(overSSH: false)
         _ = try await place.run("run")
         let lost = place.act("run.lost")
         place.calendar.wait(days: 6)
@@ -219,7 +220,7 @@ import Testing
     }
 
     @Test func `a run that the store does not know keeps its receipts`() async throws {
-        let place = try Place(overSSH: false)
+        let place = try await Place(overSSH: false)
         let known = try await place.run("20260101-known")
         _ = await place.sweep(known.runner)
         let unexpected = place.act("20260101-stranger")
@@ -235,7 +236,7 @@ import Testing
     }
 
     @Test func `an unreachable host blocks nothing and is swept later`() async throws {
-        let place = try Place(overSSH: true)
+        let place = try await Place(overSSH: true)
         let old = try await place.run("20260101-old")
         _ = await place.sweep(old.runner)
         place.calendar.wait(days: 8)

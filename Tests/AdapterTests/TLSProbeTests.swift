@@ -6,6 +6,7 @@ import Foundation
 import RunCore
 import RunPlan
 import RunVocabulary
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -25,7 +26,7 @@ import Testing
     ) async throws {
         try await ProbeFixture.inDirectory { directory in
             let (certificate, key) = ("\(directory)/certificate.pem", "\(directory)/key.pem")
-            let status = try runProgram(
+            let status = try await runProgram(
                 "/usr/bin/openssl",
                 [
                     "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
@@ -35,7 +36,7 @@ import Testing
                 ]
             )
             try #require(status == 0)
-            let port = try TestServer.freePort()
+            let port = try ClosedPort.reserve()
             try await ProbeFixture.serving(
                 port,
                 "/usr/bin/openssl",

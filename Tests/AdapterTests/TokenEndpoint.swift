@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ServerFixtures
 import Synchronization
-import TestSupport
 
 /// An OAuth token endpoint on loopback that records its requests.
 final class TokenEndpoint: Sendable {

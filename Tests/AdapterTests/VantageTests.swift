@@ -8,7 +8,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 import SSHClient
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import LiveProbes

@@ -8,6 +8,8 @@ import RunVocabulary
 import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
+import ServerFixtures
+import TestSupport
 
 /// An encrypted audit log of 19 records: 4 pruned ones, the record of that, and 2 checkpoints among the rest.
 final class SampleLog: Sendable {

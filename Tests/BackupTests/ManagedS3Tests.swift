@@ -4,6 +4,7 @@
 import Backups
 import Foundation
 import SelfhealConfiguration
+import ServerFixtures
 import Synchronization
 import TestSupport
 import Testing

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -10,7 +11,7 @@ import Testing
     private static func host(steps: String) async throws -> ServiceHost {
         let host = try await ServiceHost()
         for number: UInt16 in [1, 2] {
-            try host.add("web\(number)", role: "web", port: number, command: ["true"])
+            try await host.add("web\(number)", role: "web", port: number, command: ["true"])
         }
         try host.configure()
         let note = "cd \"${0%/*}\"; echo $1 >>ledger; while [ -e hold-$1 ]; do sleep 0.05; done"

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 
 /// A real SeaweedFS with its S3 gateway on loopback ports, and the bucket `backups`.
@@ -17,7 +18,7 @@ final class S3Server {
 
     private let project: Project
     private let ports: [ClosedPort]
-    private var process: Int32?
+    private var process: TestProcess?
 
     var url: String { "http://127.0.0.1:\(self.ports[0].port)" }
 
@@ -36,11 +37,11 @@ final class S3Server {
             // Otherwise the first upload waits 15 seconds for an election.
             "-master.peers=none",
         ]
-        self.process = try startProgram(
+        self.process = try TestProcess(
             Self.program ?? "weed",
             options + zip(names, self.ports).map { "\($0)=\($1.port)" }
         )
-        try await waitUntil("SeaweedFS to create the bucket") { try self.put("backups") }
+        try await waitUntil("SeaweedFS to create the bucket") { try await self.put("backups") }
     }
 
     deinit {
@@ -48,15 +49,14 @@ final class S3Server {
     }
 
     /// Creates a bucket or an empty object.
-    func put(_ path: String) throws -> Bool {
+    func put(_ path: String) async throws -> Bool {
         let options = ["-fs", "--noproxy", "*", "-m", "20", "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", "AK:SK"]
-        return try runProgram("/usr/bin/curl", options + ["-X", "PUT", "\(self.url)/\(path)"]) == 0
+        return try await runProgram("/usr/bin/curl", options + ["-X", "PUT", "\(self.url)/\(path)"]) == 0
     }
 
     func stop() {
         if let process = self.process.take() {
-            kill(process, SIGKILL)
-            waitForEnd(of: process)
+            process.stop()
             for (index, service) in Self.services.enumerated() {
                 unlink("/tmp/seaweedfs-\(service)-grpc-\(self.ports[2 * index + 1].port).sock")
             }

@@ -5,6 +5,7 @@ import Backups
 import Foundation
 import RunVocabulary
 import SelfhealConfiguration
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -38,7 +39,7 @@ import Testing
         let restored = try await Selfheal.run(["restore", large] + options, environment: variables)
         #expect(restored.status == 0 && project.data("new/note.test.yaml") == padding, "\(restored)")
 
-        #expect(try server.put("backups/site/ab/selfheal-20200101T000000.000Z.backup"))
+        #expect(try await server.put("backups/site/ab/selfheal-20200101T000000.000Z.backup"))
         let location = try BackupLocation("s3://backups/site/a", settings: BackupSettings(), environment: variables)
         try await location.checkBucket(timeout: .seconds(120))
         #expect(

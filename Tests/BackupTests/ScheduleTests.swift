@@ -7,6 +7,7 @@ import RunVocabulary
 import RunbookYAML
 import SelfhealConfiguration
 import SelfhealEngine
+import ServerFixtures
 import SystemIO
 import TestSupport
 import Testing

@@ -34,7 +34,7 @@ import Testing
     }
 
     @Test(arguments: ["sh", "dash", "bash", "busybox sh"])
-    func `generated words arrive byte for byte`(shell: String) throws {
+    func `generated words arrive byte for byte`(shell: String) async throws {
         var generator = TestSupport.SeededGenerator(seed: 20_261_121)
         let batch = 2_000
         for _ in 0..<(Self.count / batch) {
@@ -48,14 +48,14 @@ import Testing
             program.standardInput = values[1] + [0] + values[2]
             let nonce = "n0ncen0ncen0ncen0nce"
             var parser = PlainAnswerParser(nonce: nonce, outputLimit: 1 << 20)
-            parser.consume(try Self.run(program.script(nonce: nonce), through: shell), from: .standardOutput)
+            parser.consume(try await Self.run(program.script(nonce: nonce), through: shell), from: .standardOutput)
             let output = parser.standardOutput.head
             let expected = values + [values[0]]
             #expect(output == Array(expected.map { $0 + [0] }.joined()) + values[1] + [0] + values[2])
         }
     }
 
-    private static func run(_ script: RemoteScript, through shell: String) throws -> [UInt8] {
+    private static func run(_ script: RemoteScript, through shell: String) async throws -> [UInt8] {
         let directory = FileManager.default.temporaryDirectory.appending(path: "selfheal-words-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: directory) }
@@ -71,7 +71,7 @@ import Testing
         try Data(script.standardInput).write(to: input)
         let line =
             "PATH=\(directory.path):/usr/bin:/bin; export PATH; \(script.commandLine) <\(input.path) >\(output.path) 2>/dev/null"
-        let status = system(line)
+        let status = try await runProgram("/bin/sh", ["-c", line])
         #expect(status == 0)
         return Array(try Data(contentsOf: output))
     }

@@ -9,12 +9,12 @@ import Testing
 @Suite struct PlainProgramTests {
     private static let nonce = "n0ncen0ncen0ncen0nce"
 
-    private func run(_ program: PlainProgram, on host: TargetHost) throws -> PlainAnswerParser {
+    private func run(_ program: PlainProgram, on host: TargetHost) async throws -> PlainAnswerParser {
         var script = try program.script(nonce: Self.nonce)
         script.commandLine = "exec 2>\"$HOME/errors\"; printf noise; printf noise >&2; " + script.commandLine
         var parser = PlainAnswerParser(nonce: Self.nonce, outputLimit: 1_000)
         // Feed one byte at a time, so that every marker is split at every position.
-        for byte in try host.spawn(script).raw().bytes {
+        for byte in try await host.spawn(script).raw().bytes {
             parser.consume([byte], from: .standardOutput)
         }
         parser.consume(Array(host.read("errors").utf8), from: .standardError)
@@ -31,8 +31,8 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `the output and status are the command's, without login noise`(shell: HostShell) throws {
-        let result = try self.run(self.program("echo out; printf err >&2; exit 3"), on: TargetHost(shell))
+    func `the output and status are the command's, without login noise`(shell: HostShell) async throws {
+        let result = try await self.run(self.program("echo out; printf err >&2; exit 3"), on: TargetHost(shell))
         #expect(result.answer == .exited(status: 3))
         #expect(self.text(result.standardOutput) == "out\n")
         #expect(self.text(result.standardError) == "err")
@@ -46,8 +46,8 @@ import Testing
         #expect(self.text(parser.finish(exitStatus: 0).standardOutput) == "mine")
     }
 
-    @Test func `both ends of long output are kept`() throws {
-        let result = try self.run(self.program("seq 2000"), on: TargetHost())
+    @Test func `both ends of long output are kept`() async throws {
+        let result = try await self.run(self.program("seq 2000"), on: TargetHost())
         #expect(result.standardOutput.isTruncated)
         #expect(result.standardOutput.head.starts(with: "1\n2\n".utf8))
         #expect(result.standardOutput.tail.count == 1_000)
@@ -56,34 +56,34 @@ import Testing
 
     // The channel closes only when no process holds it, so a response proves that the children have exited too.
     @Test(arguments: HostShell.installed)
-    func `a timeout kills the whole session, even what ignores TERM`(shell: HostShell) throws {
+    func `a timeout kills the whole session, even what ignores TERM`(shell: HostShell) async throws {
         var program = self.program("trap '' TERM; sleep 600 & sleep 600", timeout: .milliseconds(300))
         program.grace = .milliseconds(100)
-        #expect(try self.run(program, on: TargetHost(shell)).answer == .timedOut(isGone: true))
+        #expect(try await self.run(program, on: TargetHost(shell)).answer == .timedOut(isGone: true))
     }
 
     @Test(arguments: HostShell.installed)
-    func `a probe's background processes end with it`(shell: HostShell) throws {
+    func `a probe's background processes end with it`(shell: HostShell) async throws {
         var program = self.program("sleep 600 &")
         program.killsLeftovers = true
-        #expect(try self.run(program, on: TargetHost(shell)).answer == .exited(status: 0))
+        #expect(try await self.run(program, on: TargetHost(shell)).answer == .exited(status: 0))
     }
 
-    @Test func `a command does not start while the previous session is alive`() throws {
-        let host = try TargetHost()
+    @Test func `a command does not start while the previous session is alive`() async throws {
+        let host = try await TargetHost()
         let go = try host.fifo("go")
         var next = self.program("true")
-        next.previous = try self.run(self.program("exec >/dev/null; read x <'\(go)' &"), on: host).session
-        let refused = try self.run(next, on: host)
+        next.previous = try await self.run(self.program("exec >/dev/null; read x <'\(go)' &"), on: host).session
+        let refused = try await self.run(next, on: host)
         #expect(refused.answer == .previousIsAlive && !refused.hasStarted)
         try go.release()
-        #expect(try self.run(next, on: host).answer == .exited(status: 0))
+        #expect(try await self.run(next, on: host).answer == .exited(status: 0))
     }
 
-    @Test func `a missing working directory starts nothing`() throws {
+    @Test func `a missing working directory starts nothing`() async throws {
         var program = self.program("true")
         program.workingDirectory = "/no/such/directory"
-        let result = try self.run(program, on: TargetHost())
+        let result = try await self.run(program, on: TargetHost())
         guard case .noWorkingDirectory? = result.answer, !result.hasStarted else {
             Issue.record("\(String(describing: result.answer))")
             return
@@ -99,18 +99,21 @@ import Testing
             ("#!/usr/bin/env -S /bin/bash -e\nfalse\necho late", 1, ""), ("#!\necho plain", 0, "plain\n"),
         ] as [(String, Int32, String)]
     )
-    func `the first line chooses the interpreter`(shell: HostShell, example: (String, Int32, String)) throws {
+    func `the first line chooses the interpreter`(shell: HostShell, example: (String, Int32, String)) async throws {
         var program = self.program(example.0)
         program.standardInput = Array("input".utf8)
-        let result = try self.run(program, on: TargetHost(shell))
+        let result = try await self.run(program, on: TargetHost(shell))
         #expect(result.answer == .exited(status: example.1))
         #expect(self.text(result.standardOutput) == example.2)
     }
 
     @Test(arguments: HostShell.installed)
-    func `a missing interpreter is named`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let report = try host.start(host.command("a", ReceiptCommand.script("#!/no/bash\necho ran")), host.opened())
+    func `a missing interpreter is named`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let report = try await host.start(
+            host.command("a", ReceiptCommand.script("#!/no/bash\necho ran")),
+            host.opened()
+        )
         #expect(report.answer == .done(ReceiptEnding(status: 127, cause: .exited)))
         #expect(self.text(report.standardError).contains("interpreter /no/bash was not found"))
     }

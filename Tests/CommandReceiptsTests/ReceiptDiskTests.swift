@@ -9,11 +9,11 @@ import Testing
 
 /// Tests hosts whose disk cannot store a receipt.
 @Suite struct ReceiptDiskTests {
-    @Test func `a directory that cannot be created is refused with the system's error`() throws {
-        let host = try TargetHost()
+    @Test func `a directory that cannot be created is refused with the system's error`() async throws {
+        let host = try await TargetHost()
         try "in the way".write(toFile: host.file(".selfheal"), atomically: true, encoding: .utf8)
         let wrapper = try host.wrapper()
-        guard case .refused(.storeUnwritable(let reason)) = try host.send(wrapper.open(), wrapper).answer else {
+        guard case .refused(.storeUnwritable(let reason)) = try await host.send(wrapper.open(), wrapper).answer else {
             Issue.record("not refused")
             return
         }
@@ -21,16 +21,16 @@ import Testing
     }
 
     @Test(.enabled(if: Volume.isPossible, "needs root, to mount"))
-    func `a disk with room for only part of a receipt refuses the command without doubt`() throws {
-        let host = try TargetHost()
+    func `a disk with room for only part of a receipt refuses the command without doubt`() async throws {
+        let host = try await TargetHost()
         let volume = try Volume(host)
         let wrapper = try host.wrapper(store: ReceiptStore(directory: volume.path + "/effects"))
-        #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
+        #expect(try await host.send(wrapper.open(), wrapper).answer == .opened)
         let pages = volume.path + "/two-pages"
         try Data(count: 8_192).write(to: URL(fileURLWithPath: pages))
         try volume.fill()
         try FileManager.default.removeItem(atPath: pages)
-        let answer = try host.start(ReceiptOnceTests.ledger(host, "tight"), wrapper).answer
+        let answer = try await host.start(ReceiptOnceTests.ledger(host, "tight"), wrapper).answer
         guard case .refused(.storeUnwritable) = answer else {
             Issue.record("\(answer)")
             return
@@ -40,78 +40,81 @@ import Testing
     // A command does not run without space for its receipt, and a running command still gets its status recorded. The
     // test fills a one-megabyte file system completely.
     @Test(.enabled(if: Volume.isPossible, "needs root, to mount"), arguments: HostShell.installed)
-    func `on a full disk nothing starts, and running commands are still recorded`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
+    func `on a full disk nothing starts, and running commands are still recorded`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
         let volume = try Volume(host)
         let (ready, go) = (try host.fifo("ready"), try host.fifo("go"))
         let store = try ReceiptStore(directory: volume.path + "/effects")
         let wrapper = try host.wrapper(store: store)
-        #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
+        #expect(try await host.send(wrapper.open(), wrapper).answer == .opened)
 
         let before = try ReceiptOnceTests.ledger(host, "before", then: "echo 1 >'\(ready)'; read x <'\(go)'; exit 4")
         let front = try host.spawn(wrapper.start(before))
-        _ = try ready.line()
+        _ = try await ready.line()
         try volume.fill()
         let after = try ReceiptOnceTests.ledger(host, "after")
-        guard case .refused(.storeUnwritable(let reason)) = try host.start(after, wrapper).answer else {
+        guard case .refused(.storeUnwritable(let reason)) = try await host.start(after, wrapper).answer else {
             Issue.record("not refused")
             return
         }
         #expect(reason.contains("No space left"))
         try go.release()
-        #expect(front.report(wrapper).answer == .done(ReceiptEnding(status: 4, cause: .exited)))
+        #expect(try await front.report(wrapper).answer == .done(ReceiptEnding(status: 4, cause: .exited)))
         #expect(host.lines("ledger") == ["before"])
 
         try volume.makeRoom()
-        #expect(try host.ask(after.id, wrapper).answer == .never(sealed: false))
-        let later = try host.start(after, wrapper).answer
+        #expect(try await host.ask(after.id, wrapper).answer == .never(sealed: false))
+        let later = try await host.start(after, wrapper).answer
         #expect(later == ReceiptOnceTests.fine)
     }
 
     @Test(.enabled(if: Volume.isPossible, "needs root, to mount"), arguments: HostShell.installed, [false, true])
-    func `on a full disk a query or a stop still prevents a late start`(shell: HostShell, stops: Bool) throws {
-        let host = try TargetHost(shell)
+    func `on a full disk a query or a stop still prevents a late start`(shell: HostShell, stops: Bool) async throws {
+        let host = try await TargetHost(shell)
         let volume = try Volume(host)
         let wrapper = try host.wrapper(store: ReceiptStore(directory: volume.path + "/effects"))
-        #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
+        #expect(try await host.send(wrapper.open(), wrapper).answer == .opened)
         let late = try ReceiptOnceTests.ledger(host, "late")
         try volume.fill()
         let request =
             stops
             ? wrapper.stop(late.id, begunAgo: .zero, grace: .seconds(1))
             : wrapper.ask(late.id, begunAgo: .zero, sealing: true)
-        #expect(try host.send(request, wrapper).answer == .never(sealed: true))
-        #expect(try host.ask(late.id, wrapper).answer == .never(sealed: true))
+        #expect(try await host.send(request, wrapper).answer == .never(sealed: true))
+        #expect(try await host.ask(late.id, wrapper).answer == .never(sealed: true))
 
         try volume.makeRoom()
-        #expect(try host.start(late, wrapper).answer == .refused(.sealed(because: "disk-full")))
+        #expect(try await host.start(late, wrapper).answer == .refused(.sealed(because: "disk-full")))
         #expect(host.lines("ledger").isEmpty)
     }
 
     @Test(.enabled(if: Volume.isPossible, "needs root, to mount"))
-    func `a disk that fills up between the claim and the start refuses the command without doubt`() throws {
-        let host = try TargetHost()
+    func `a disk that fills up between the claim and the start refuses the command without doubt`() async throws {
+        let host = try await TargetHost()
         let volume = try Volume(host)
         let wrapper = try host.wrapper(store: ReceiptStore(directory: volume.path + "/effects"))
-        #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
+        #expect(try await host.send(wrapper.open(), wrapper).answer == .opened)
         // Flushing is the last step of a claim.
-        try writeProgram("#!/bin/sh\ncat /dev/zero >'\(volume.path)/ballast'\nexit 0\n", to: host.file("tools/sync"))
+        try await writeProgram(
+            "#!/bin/sh\ncat /dev/zero >'\(volume.path)/ballast'\nexit 0\n",
+            to: host.file("tools/sync")
+        )
         let command = try ReceiptOnceTests.ledger(host, "squeezed")
-        #expect(try host.start(command, wrapper).answer == .refused(.sealed(because: "disk-full")))
-        #expect(try host.ask(command.id, wrapper).answer == .never(sealed: true))
+        #expect(try await host.start(command, wrapper).answer == .refused(.sealed(because: "disk-full")))
+        #expect(try await host.ask(command.id, wrapper).answer == .never(sealed: true))
         #expect(host.lines("ledger").isEmpty)
     }
 
     @Test(.enabled(if: Volume.isPossible, "needs root, to mount"))
-    func `on a read-only disk nothing starts`() throws {
-        let host = try TargetHost()
+    func `on a read-only disk nothing starts`() async throws {
+        let host = try await TargetHost()
         let volume = try Volume(host)
         let wrapper = try host.wrapper(store: ReceiptStore(directory: volume.path + "/effects"))
-        #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
+        #expect(try await host.send(wrapper.open(), wrapper).answer == .opened)
         try volume.makeReadOnly()
         guard
             case .refused(.storeUnwritable(let reason)) =
-                try host.start(ReceiptOnceTests.ledger(host, "x"), wrapper).answer
+                try await host.start(ReceiptOnceTests.ledger(host, "x"), wrapper).answer
         else {
             Issue.record("not refused")
             return

@@ -32,11 +32,11 @@ struct ReceiptLoginTests {
     }
 
     @Test(arguments: Self.odd)
-    func `an unusual zshenv does not affect a command`(zshenv: String) throws {
-        let host = try TargetHost()
+    func `an unusual zshenv does not affect a command`(zshenv: String) async throws {
+        let host = try await TargetHost()
         let environment = try self.home(host, zshenv: zshenv)
         let opener = try host.wrapper()
-        let opened = try host.send(opener.open(), opener, login: zsh, environment: environment)
+        let opened = try await host.send(opener.open(), opener, login: zsh, environment: environment)
         #expect(opened.answer == .opened)
         let wrapper = try host.wrapper(incarnation: #require(opened.store).incarnation)
         let bytes = Array(UInt8(1)...255)
@@ -44,7 +44,7 @@ struct ReceiptLoginTests {
         var command = try host.command("bytes", ReceiptCommand.script(script))
         command.words.append(ShellWord(bytes: bytes))
         for _ in 1...2 {
-            let report = try host.send(wrapper.start(command), wrapper, login: zsh, environment: environment)
+            let report = try await host.send(wrapper.start(command), wrapper, login: zsh, environment: environment)
             #expect(report.answer == .done(ReceiptEnding(status: 4, cause: .exited)))
             #expect(report.standardOutput.head == bytes)
         }
@@ -52,17 +52,17 @@ struct ReceiptLoginTests {
     }
 
     @Test(arguments: Self.broken)
-    func `a zshenv that discards the command line is refused, and nothing runs`(zshenv: String) throws {
-        let host = try TargetHost()
-        let wrapper = try host.opened()
+    func `a zshenv that discards the command line is refused, and nothing runs`(zshenv: String) async throws {
+        let host = try await TargetHost()
+        let wrapper = try await host.opened()
         let environment = try self.home(host, zshenv: zshenv)
         let command = try host.command("first", ReceiptCommand.script("echo ran >>\"$HOME/ledger\""))
-        let report = try host.send(wrapper.start(command), wrapper, login: zsh, environment: environment)
+        let report = try await host.send(wrapper.start(command), wrapper, login: zsh, environment: environment)
         guard case .refused = report.answer else {
             Issue.record("not refused: \(report.answer)")
             return
         }
         #expect(host.lines("ledger").isEmpty)
-        #expect(try host.ask(command.id, wrapper).answer == .never(sealed: false))
+        #expect(try await host.ask(command.id, wrapper).answer == .never(sealed: false))
     }
 }

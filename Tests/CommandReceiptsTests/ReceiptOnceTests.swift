@@ -4,6 +4,7 @@
 import CommandReceipts
 import Foundation
 import Glibc
+import TestSupport
 import Testing
 
 /// Tests that a command runs at most once, even if it is sent twice, late, partially or over a failing connection.
@@ -16,12 +17,12 @@ import Testing
     static let fine = ReceiptAnswer.done(ReceiptEnding(status: 0, cause: .exited))
 
     @Test(arguments: HostShell.installed)
-    func `a repeated start returns the first result`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `a repeated start returns the first result`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         let command = try Self.ledger(host, "again", then: "exit 7")
         for _ in 0..<3 {
-            let report = try host.start(command, wrapper)
+            let report = try await host.start(command, wrapper)
             #expect(report.answer == .done(ReceiptEnding(status: 7, cause: .exited)))
             #expect(report.standardOutput.head == Array("printed\n".utf8))
         }
@@ -29,76 +30,80 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `fifty concurrent starts run the command once, and all get its result`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `fifty concurrent starts run the command once, and all get its result`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         let command = try Self.ledger(host, "crowd")
         let fronts = try (0..<50).map { _ in try host.spawn(wrapper.start(command)) }
-        let reports = fronts.map { $0.report(wrapper) }
+        let reports = try await fronts.asyncMap { try await $0.report(wrapper) }
         #expect(reports.allSatisfy { $0.answer == Self.fine })
         #expect(reports.allSatisfy { $0.standardOutput.head == Array("printed\n".utf8) })
         #expect(host.lines("ledger") == ["crowd"])
     }
 
     @Test(arguments: HostShell.installed)
-    func `a command survives a killed connection, and a restarted engine gets its result`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `a command survives a killed connection, and a restarted engine gets its result`(shell: HostShell) async throws
+    {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         let (ready, go) = (try host.fifo("ready"), try host.fifo("go"))
         let command = try Self.ledger(host, "dropped", then: "echo 1 >'\(ready)'; read x <'\(go)'; echo after; exit 5")
         let front = try host.spawn(wrapper.start(command))
-        _ = try ready.line()
+        _ = try await ready.line()
         front.kill()
 
-        let restarted = try host.opened(term: 2)
-        guard case .running(let age) = try host.ask(command.id, restarted).answer else {
+        let restarted = try await host.opened(term: 2)
+        guard case .running(let age) = try await host.ask(command.id, restarted).answer else {
             Issue.record("not running")
             return
         }
         #expect(age < .seconds(60))
         let attached = try host.spawn(restarted.attach(command.id, timeLimit: .seconds(60)))
         try go.release()
-        let report = attached.report(restarted)
+        let report = try await attached.report(restarted)
         #expect(report.answer == .done(ReceiptEnding(status: 5, cause: .exited)))
         #expect(report.standardOutput.head == Array("printed\nafter\n".utf8))
-        #expect(try host.ask(command.id, restarted).answer == report.answer)
-        #expect(try host.start(command, restarted).answer == report.answer)
+        #expect(try await host.ask(command.id, restarted).answer == report.answer)
+        #expect(try await host.start(command, restarted).answer == report.answer)
         #expect(host.lines("ledger") == ["dropped"])
     }
 
     @Test(arguments: HostShell.installed)
-    func `the output of a command with secrets is kept until a connection has taken it`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `the output of a command with secrets is kept until a connection has taken it`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         let (ready, go) = (try host.fifo("ready"), try host.fifo("go"))
         var command = try Self.ledger(host, "secret", then: "echo 1 >'\(ready)'; read x <'\(go)'")
         command.holdsSecrets = true
         let front = try host.spawn(wrapper.start(command))
-        _ = try ready.line()
-        try front.disconnect { try go.release() }
-        let report = try host.send(wrapper.ask(command.id, begunAgo: .zero, sealing: true, forgetting: true), wrapper)
+        _ = try await ready.line()
+        try await front.disconnect { try go.release() }
+        let report = try await host.send(
+            wrapper.ask(command.id, begunAgo: .zero, sealing: true, forgetting: true),
+            wrapper
+        )
         #expect(report.answer == Self.fine)
         #expect(report.standardOutput.head == Array("printed\n".utf8))
         #expect(!FileManager.default.fileExists(atPath: host.file(host.receipt(command.id, "out"))))
     }
 
-    @Test func `attaching resumes the output at its offset, and returns on timeout`() throws {
-        let host = try TargetHost()
-        let wrapper = try host.opened()
+    @Test func `attaching resumes the output at its offset, and returns on timeout`() async throws {
+        let host = try await TargetHost()
+        let wrapper = try await host.opened()
         let (ready, go) = (try host.fifo("ready"), try host.fifo("go"))
         let command = try Self.ledger(host, "offsets", then: "echo 1 >'\(ready)'; read x <'\(go)'; echo after")
         let front = try host.spawn(wrapper.start(command))
-        _ = try ready.line()
-        let early = try host.send(wrapper.attach(command.id, timeLimit: .zero), wrapper)
+        _ = try await ready.line()
+        let early = try await host.send(wrapper.attach(command.id, timeLimit: .zero), wrapper)
         guard case .running = early.answer else {
             Issue.record("not running: \(early.answer)")
             return
         }
         #expect(early.standardOutput.head == Array("printed\n".utf8))
         try go.release()
-        #expect(front.report(wrapper).answer == Self.fine)
+        #expect(try await front.report(wrapper).answer == Self.fine)
         let offsets = ReceiptOutputOffsets(standardOutput: early.standardOutput.head.count)
-        let rest = try host.send(wrapper.attach(command.id, timeLimit: .seconds(60), after: offsets), wrapper)
+        let rest = try await host.send(wrapper.attach(command.id, timeLimit: .seconds(60), after: offsets), wrapper)
         #expect(rest.answer == Self.fine)
         #expect(rest.standardOutput.head == Array("after\n".utf8))
     }
@@ -106,8 +111,8 @@ import Testing
     // A partially received program does nothing. The test truncates it at many positions, including all near its end,
     // and checks the host for traces.
     @Test(arguments: HostShell.installed)
-    func `a truncated program does nothing`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
+    func `a truncated program does nothing`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
         let wrapper = try host.wrapper()
         let command = try Self.ledger(host, "cut")
         var script = try wrapper.start(command)
@@ -118,50 +123,54 @@ import Testing
             stride(from: 0, to: whole.count - 120, by: 173).map { $0 } + Array((whole.count - 120)..<(whole.count - 1))
         for cut in cuts {
             let partial = RemoteScript(commandLine: script.commandLine, standardInput: Array(whole.prefix(cut)))
-            let report = try host.send(partial, wrapper)
+            let report = try await host.send(partial, wrapper)
             #expect(report.store == nil)
             #expect(!FileManager.default.fileExists(atPath: host.directory), "cut at \(cut) of \(whole.count)")
         }
-        #expect(try host.send(script, wrapper).answer == Self.fine, "the whole program works")
+        #expect(try await host.send(script, wrapper).answer == Self.fine, "the whole program works")
         #expect(host.lines("ledger") == ["cut"])
     }
 
     @Test(arguments: HostShell.installed)
-    func `a daemon started by the command does not block it, and keeps running`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `a daemon started by the command does not block it, and keeps running`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         let (go, heard) = (try host.fifo("go"), try host.fifo("heard"))
         let command = try host.command(
             "daemon",
             ReceiptCommand.script("{ read x <'\(go)'; echo alive >'\(heard)'; } & echo started")
         )
-        let report = try host.start(command, wrapper)
+        let report = try await host.start(command, wrapper)
         #expect(report.answer == Self.fine)
         #expect(report.standardOutput.head == Array("started\n".utf8))
-        #expect(try host.send(wrapper.stop(command.id, begunAgo: .zero, grace: .zero), wrapper).answer == Self.fine)
+        #expect(
+            try await host.send(wrapper.stop(command.id, begunAgo: .zero, grace: .zero), wrapper).answer == Self.fine
+        )
         try go.release()
-        #expect(try heard.line() == "alive")
+        #expect(try await heard.line() == "alive")
     }
 
     // Whenever the connection dies, the restarted engine's answer matches what happened. The test kills the connection
     // after a random delay, queries and seals the receipt, follows a running command, and compares with the ledger.
     @Test(arguments: HostShell.installed)
-    func `the reported result is correct whenever the connection is killed`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `the reported result is correct whenever the connection is killed`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         var generator = SeededGenerator(seed: 20_261_121)
-        let whole = try ContinuousClock().measure { _ = try host.start(host.command("measure", ["true"]), wrapper) }
+        let whole = try await ContinuousClock().measure {
+            _ = try await host.start(host.command("measure", ["true"]), wrapper)
+        }
         var span = Int(whole / .microseconds(1)) * 2
         var done: [String] = []
         var never = 0
         for round in 0..<200 where round < 30 || never == 0 || done.isEmpty {
             let command = try Self.ledger(host, "kill-\(round)")
             let front = try host.spawn(wrapper.start(command))
-            usleep(UInt32(generator.next(below: span)))
+            try await Task.sleep(for: .microseconds(generator.next(below: span)))
             front.kill()
-            var answer = try host.ask(command.id, wrapper, sealing: true).answer
+            var answer = try await host.ask(command.id, wrapper, sealing: true).answer
             if case .running = answer {
-                answer = try host.send(wrapper.attach(command.id, timeLimit: .seconds(60)), wrapper).answer
+                answer = try await host.send(wrapper.attach(command.id, timeLimit: .seconds(60)), wrapper).answer
             }
             switch answer {
             // Start time depends on the machine's load, so adapt the delay to it.
@@ -181,9 +190,9 @@ import Testing
     // The tests above would detect a missing claim. This test removes the program's locks one by one and counts the
     // ledger entries.
     @Test(arguments: HostShell.installed)
-    func `without its claim the command would run twice, and the ledger shows it`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `without its claim the command would run twice, and the ledger shows it`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         var faults: [(String, String)] = []
         let locks = [
             [(#"if [ ! -e "$h_e" ]; then"#, "if :; then"), (#"mkdir -m 700 "$h_e" ||"#, #"mkdir -p "$h_e" ||"#)],
@@ -194,7 +203,7 @@ import Testing
             faults += lock
             let command = try Self.ledger(host, "without-\(removed + 1)")
             for _ in 0..<2 {
-                _ = try host.send(Sabotage.apply(faults, to: wrapper.start(command)), wrapper)
+                _ = try await host.send(Sabotage.apply(faults, to: wrapper.start(command)), wrapper)
             }
         }
         #expect(

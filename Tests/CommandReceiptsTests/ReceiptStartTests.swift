@@ -8,11 +8,11 @@ import Testing
 
 @Suite struct ReceiptStartTests {
     @Test(arguments: HostShell.installed)
-    func `a command runs and its output and status come back`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `a command runs and its output and status come back`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         let words = ReceiptCommand.script("echo out; echo err >&2; printf 'no end'; exit 3")
-        let report = try host.start(host.command("first", words), wrapper)
+        let report = try await host.start(host.command("first", words), wrapper)
         #expect(report.answer == .done(ReceiptEnding(status: 3, cause: .exited)))
         #expect(report.standardOutput == ReceiptOutput(head: Array("out\nno end".utf8)))
         #expect(report.standardError == ReceiptOutput(head: Array("err\n".utf8)))
@@ -20,64 +20,64 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `every exit status is returned unchanged`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `every exit status is returned unchanged`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         let all = shell == .dash ? Array(0...255) : [0, 1, 2, 125, 126, 127, 128, 129, 137, 143, 254, 255]
         for status in all {
             let command = try host.command("exit-\(status)", ReceiptCommand.script("exit \(status)"))
             #expect(
-                try host.start(command, wrapper).answer
+                try await host.start(command, wrapper).answer
                     == .done(ReceiptEnding(status: Int32(status), cause: .exited))
             )
         }
     }
 
     @Test(arguments: HostShell.installed)
-    func `termination by a signal is reported in the status`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `termination by a signal is reported in the status`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         for signal in [SIGKILL, SIGTERM, SIGINT, SIGHUP, SIGUSR1] {
             let command = try host.command("signal-\(signal)", ReceiptCommand.script("kill -\(signal) $$; exit 1"))
             let ending = ReceiptEnding(status: 128 + signal, cause: .exited)
-            #expect(try host.start(command, wrapper).answer == .done(ending))
+            #expect(try await host.start(command, wrapper).answer == .done(ending))
             #expect(ending.presumedSignal == signal)
         }
     }
 
     @Test(arguments: HostShell.installed)
-    func `a missing program exits with 127 and the shell's message`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let report = try host.start(host.command("none", ["no-such-program"]), host.opened())
+    func `a missing program exits with 127 and the shell's message`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let report = try await host.start(host.command("none", ["no-such-program"]), host.opened())
         #expect(report.answer == .done(ReceiptEnding(status: 127, cause: .exited)))
         #expect(String(decoding: report.standardError.head, as: UTF8.self).contains("no-such-program"))
     }
 
     @Test(arguments: HostShell.installed)
-    func `every byte but NUL passes through arguments, environment and output`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
+    func `every byte but NUL passes through arguments, environment and output`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
         let bytes = Array(UInt8(1)...255)
         var command = try host.command("bytes", ReceiptCommand.script(#"printf %s "$1"; printf %s "$VALUE" >&2"#))
         command.words.append(ShellWord(bytes: bytes))
         command.environment = [ReceiptCommand.Variable(name: "VALUE", value: ShellWord(bytes: bytes.reversed()))]
-        let report = try host.start(command, host.opened())
+        let report = try await host.start(command, host.opened())
         #expect(report.standardOutput.head == bytes)
         #expect(report.standardError.head == bytes.reversed())
     }
 
     @Test(arguments: HostShell.installed)
-    func `standard input keeps its NUL bytes, and no copy is left behind`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
+    func `standard input keeps its NUL bytes, and no copy is left behind`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
         var command = try host.command("input", ["cat"])
         command.standardInput = (0..<3).flatMap { _ in Array(UInt8(0)...255) } + Array("%s\\n%%'".utf8)
-        let report = try host.start(command, host.opened())
+        let report = try await host.start(command, host.opened())
         #expect(report.standardOutput.head == command.standardInput)
         #expect(!FileManager.default.fileExists(atPath: host.file(host.receipt(command.id, "in"))))
     }
 
-    @Test func `without standard input a command reads end of file`() throws {
-        let host = try TargetHost()
-        let report = try host.start(host.command("eof", ["cat"]), host.opened())
+    @Test func `without standard input a command reads end of file`() async throws {
+        let host = try await TargetHost()
+        let report = try await host.start(host.command("eof", ["cat"]), host.opened())
         #expect(report.answer == .done(ReceiptEnding(status: 0, cause: .exited)))
         #expect(report.standardOutput == ReceiptOutput())
     }
@@ -85,9 +85,9 @@ import Testing
     // No value that a runbook can hold is altered in transit. The test sends 100,000 generated values in commands of
     // 20,000, and reads them back from the kernel's copy of the arguments.
     @Test(arguments: HostShell.installed)
-    func `a hundred thousand generated values arrive byte for byte`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `a hundred thousand generated values arrive byte for byte`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         var generator = ValueGenerator(seed: 8_412)
         for batch in 0..<5 {
             let values = (0..<20_000).map { _ in generator.value() }
@@ -96,7 +96,7 @@ import Testing
                 ReceiptCommand.script(#"cat "/proc/$$/cmdline"; :"#, arguments: values.map { ShellWord(bytes: $0) })
             )
             command.outputLimit = ReceiptCommand.Limits.outputPerStream
-            let report = try host.spawn(wrapper.start(command)).report(wrapper, outputLimit: command.outputLimit)
+            let report = try await host.spawn(wrapper.start(command)).report(wrapper, outputLimit: command.outputLimit)
             #expect(report.answer == .done(ReceiptEnding(status: 0, cause: .exited)))
             let words = report.standardOutput.head.split(separator: 0, omittingEmptySubsequences: false)
             try #require(words.count == 4 + values.count + 1)
@@ -105,15 +105,20 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `the command sees the login environment, its own variables and its marker only`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `the command sees the login environment, its own variables and its marker only`(shell: HostShell) async throws
+    {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         var command = try host.command("environment", ["env"])
         command.environment = [
             ReceiptCommand.Variable(name: "TOKEN", value: "it's $HOME"),
             ReceiptCommand.Variable(name: "LANG", value: "xx_XX.UTF-8"),
         ]
-        let report = try host.send(wrapper.start(command), wrapper, environment: ["term": "kept", "state": "kept"])
+        let report = try await host.send(
+            wrapper.start(command),
+            wrapper,
+            environment: ["term": "kept", "state": "kept"]
+        )
         let lines = String(decoding: report.standardOutput.head, as: UTF8.self).split(separator: "\n")
         #expect(Set(lines).isSuperset(of: ["TOKEN=it's $HOME", "LANG=xx_XX.UTF-8", "term=kept", "state=kept"]))
         let own = lines.filter { $0.hasPrefix("SELFHEAL_") || $0.hasPrefix("h_") }
@@ -122,44 +127,44 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `the command does not ignore INT or QUIT, and inherits no extra descriptors`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
-        let status = try host.start(host.command("signals", ["grep", "SigIgn", "/proc/self/status"]), wrapper)
+    func `the command does not ignore INT or QUIT, and inherits no extra descriptors`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
+        let status = try await host.start(host.command("signals", ["grep", "SigIgn", "/proc/self/status"]), wrapper)
         let ignored = String(decoding: status.standardOutput.head, as: UTF8.self).split(whereSeparator: \.isWhitespace)
             .last
         let mask = try #require(ignored.flatMap { UInt64($0, radix: 16) })
         #expect(mask & (1 << UInt64(SIGINT - 1) | 1 << UInt64(SIGQUIT - 1) | 1 << UInt64(SIGTERM - 1)) == 0)
-        let files = try host.start(host.command("files", ["ls", "-l", "/proc/self/fd"]), wrapper)
+        let files = try await host.start(host.command("files", ["ls", "-l", "/proc/self/fd"]), wrapper)
         let held = String(decoding: files.standardOutput.head, as: UTF8.self).split(separator: "\n")
             .filter { $0.contains("/.selfheal/") }
         #expect(held.count == 2, "standard output and error, and no more")
     }
 
-    @Test func `a command starts in its working directory, and not if that is missing`() throws {
-        let host = try TargetHost()
-        let wrapper = try host.opened()
+    @Test func `a command starts in its working directory, and not if that is missing`() async throws {
+        let host = try await TargetHost()
+        let wrapper = try await host.opened()
         var command = try host.command("there", ["pwd"])
         command.workingDirectory = "/usr/bin"
-        #expect(try host.start(command, wrapper).standardOutput.head == Array("/usr/bin\n".utf8))
+        #expect(try await host.start(command, wrapper).standardOutput.head == Array("/usr/bin\n".utf8))
         command = try host.command("nowhere", ["touch", ShellWord(host.file("ledger"))])
         command.workingDirectory = "/no/such/folder"
-        guard case .refused(.noWorkingDirectory(let text)) = try host.start(command, wrapper).answer else {
+        guard case .refused(.noWorkingDirectory(let text)) = try await host.start(command, wrapper).answer else {
             Issue.record("not refused")
             return
         }
         #expect(text.contains("/no/such/folder"))
-        #expect(try host.ask(command.id, wrapper).answer == .never(sealed: false))
+        #expect(try await host.ask(command.id, wrapper).answer == .never(sealed: false))
         #expect(!FileManager.default.fileExists(atPath: host.file("ledger")))
     }
 
     @Test(arguments: HostShell.installed)
-    func `long output keeps its head and tail, and is marked as truncated`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `long output keeps its head and tail, and is marked as truncated`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         var command = try host.command("long", ReceiptCommand.script("seq 100000; seq 30 >&2"))
         command.outputLimit = 50
-        let report = try host.spawn(wrapper.start(command)).report(wrapper, outputLimit: 50)
+        let report = try await host.spawn(wrapper.start(command)).report(wrapper, outputLimit: 50)
         let whole = (1...100_000).map { "\($0)\n" }.joined()
         #expect(report.standardOutput.isTruncated)
         #expect(report.standardOutput.head == Array(whole.utf8.prefix(50)))
@@ -171,9 +176,9 @@ import Testing
     // A verbose command neither fills the disk nor is killed. The test writes 20 MB, waits for truncation, writes more
     // and exits. The file must be small, with the correct head and tail.
     @Test(arguments: HostShell.installed)
-    func `oversized output is truncated while the command runs`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `oversized output is truncated while the command runs`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         var command = try host.command("chatty", [])
         command.words = ReceiptCommand.script(
             """
@@ -185,7 +190,7 @@ import Testing
             arguments: [ShellWord(host.file(host.receipt(command.id, "out")))]
         )
         command.outputLimit = 1_000
-        let report = try host.spawn(wrapper.start(command)).report(wrapper, outputLimit: 1_000)
+        let report = try await host.spawn(wrapper.start(command)).report(wrapper, outputLimit: 1_000)
         #expect(report.answer == .done(ReceiptEnding(status: 0, cause: .exited)))
         #expect(report.standardOutput.isTruncated)
         #expect(report.standardOutput.head == Array("begin\n".utf8) + Array(repeating: 0, count: 994))
@@ -195,9 +200,9 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `the output of a process that a quick command left behind is truncated`(shell: HostShell) throws {
-        let host = try TargetHost(shell)
-        let wrapper = try host.opened()
+    func `the output of a process that a quick command left behind is truncated`(shell: HostShell) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
         let (go, cut) = (try host.fifo("go"), try host.fifo("cut"))
         var command = try host.command("leftover", [])
         command.words = ReceiptCommand.script(
@@ -211,17 +216,17 @@ import Testing
             """,
             arguments: [ShellWord(host.file(host.receipt(command.id, "out")))]
         )
-        #expect(try host.start(command, wrapper).answer == ReceiptOnceTests.fine)
+        #expect(try await host.start(command, wrapper).answer == ReceiptOnceTests.fine)
         try go.release()
-        #expect(try cut.line() == "cut")
+        #expect(try await cut.line() == "cut")
     }
 
-    @Test func `a wrapper whose signals are blocked still answers`() throws {
-        let host = try TargetHost()
-        let wrapper = try host.opened()
+    @Test func `a wrapper whose signals are blocked still answers`() async throws {
+        let host = try await TargetHost()
+        let wrapper = try await host.opened()
         let command = try host.command("blocked", ReceiptCommand.script("echo here"))
         let front = try host.spawn(wrapper.start(command), blocked: Array(1...31))
-        let report = front.report(wrapper)
+        let report = try await front.report(wrapper)
         #expect(report.answer == .done(ReceiptEnding(status: 0, cause: .exited)))
         #expect(report.standardOutput.head == Array("here\n".utf8))
     }

@@ -5,6 +5,7 @@ import CommandReceipts
 import Foundation
 import Glibc
 import Synchronization
+import TestSupport
 import Testing
 
 /// The shells that a target may use as `sh`.
@@ -37,13 +38,13 @@ final class TargetHost {
     private let nonces = Mutex(0)
     private let fifos = Mutex<[Fifo]>([])
 
-    init(_ shell: HostShell = .dash) throws {
+    init(_ shell: HostShell = .dash) async throws {
         let home = FileManager.default.temporaryDirectory.path + "/receipts-\(UUID().uuidString)"
         let tools = home + "/tools"
         try FileManager.default.createDirectory(atPath: tools, withIntermediateDirectories: true)
         let binary = try #require(shell.path)
         if shell == .busybox {
-            let applets = try Self.applets(of: binary)
+            let applets = try await Self.applets(of: binary)
             for applet in applets {
                 try FileManager.default.createSymbolicLink(atPath: "\(tools)/\(applet)", withDestinationPath: binary)
             }
@@ -60,16 +61,10 @@ final class TargetHost {
         try? FileManager.default.removeItem(atPath: self.home)
     }
 
-    private static func applets(of busybox: String) throws -> [String] {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: busybox)
-        process.arguments = ["--list"]
-        let pipe = Pipe()
-        process.standardOutput = pipe
-        try process.run()
-        let list = pipe.fileHandleForReading.readDataToEndOfFile()
-        process.waitUntilExit()
-        return String(decoding: list, as: UTF8.self).split(separator: "\n").map(String.init)
+    private static func applets(of busybox: String) async throws -> [String] {
+        try await TestProcess(busybox, ["--list"], output: .captured).end().output.split(separator: "\n").map(
+            String.init
+        )
     }
 
     var directory: String {
@@ -110,9 +105,9 @@ final class TargetHost {
     }
 
     /// Opens the store and returns a wrapper for it.
-    func opened(term: UInt64 = 1) throws -> ReceiptWrapper {
+    func opened(term: UInt64 = 1) async throws -> ReceiptWrapper {
         let wrapper = try self.wrapper(term: term)
-        let report = try self.send(wrapper.open(), wrapper)
+        let report = try await self.send(wrapper.open(), wrapper)
         #expect(report.answer == .opened)
         return try self.wrapper(term: term, incarnation: #require(report.store).incarnation)
     }
@@ -142,16 +137,16 @@ final class TargetHost {
         _ wrapper: ReceiptWrapper,
         login: String? = nil,
         environment: [String: String] = [:]
-    ) throws -> ReceiptReport {
-        try self.spawn(script, login: login, environment: environment).report(wrapper)
+    ) async throws -> ReceiptReport {
+        try await self.spawn(script, login: login, environment: environment).report(wrapper)
     }
 
-    func start(_ command: ReceiptCommand, _ wrapper: ReceiptWrapper) throws -> ReceiptReport {
-        try self.send(wrapper.start(command), wrapper)
+    func start(_ command: ReceiptCommand, _ wrapper: ReceiptWrapper) async throws -> ReceiptReport {
+        try await self.send(wrapper.start(command), wrapper)
     }
 
-    func ask(_ id: ReceiptID, _ wrapper: ReceiptWrapper, sealing: Bool = false) throws -> ReceiptReport {
-        try self.send(wrapper.ask(id, begunAgo: .zero, sealing: sealing), wrapper)
+    func ask(_ id: ReceiptID, _ wrapper: ReceiptWrapper, sealing: Bool = false) async throws -> ReceiptReport {
+        try await self.send(wrapper.ask(id, begunAgo: .zero, sealing: sealing), wrapper)
     }
 
     func command(_ id: String, _ words: [ShellWord], budget: Duration = .seconds(60)) throws -> ReceiptCommand {
@@ -187,11 +182,14 @@ final class Fifo: Sendable, CustomStringConvertible {
     }
 
     /// Waits for a line.
-    func line() throws -> String {
+    func line() async throws -> String {
         var bytes: [UInt8] = []
         while bytes.last != UInt8(ascii: "\n") {
-            var wanted = pollfd(fd: self.handle, events: Int16(POLLIN), revents: 0)
-            try #require(poll(&wanted, 1, Self.timeoutMilliseconds) == 1, "nobody wrote to \(self)")
+            let isReadable = await onOwnThread {
+                var wanted = pollfd(fd: self.handle, events: Int16(POLLIN), revents: 0)
+                return poll(&wanted, 1, Self.timeoutMilliseconds) == 1
+            }
+            try #require(isReadable, "no process wrote to \(self)")
             var byte: UInt8 = 0
             try #require(Glibc.read(self.handle, &byte, 1) == 1)
             bytes.append(byte)
@@ -207,10 +205,8 @@ final class Fifo: Sendable, CustomStringConvertible {
 
 /// The process that a transport starts on the host, with its channel.
 final class WrapperProcess {
-    let process: pid_t
+    private let process: TestProcess
     private let output: FileHandle
-    private var status: Int32??
-    private static let spawning = NSLock()
 
     /// Starts the process with the signals in `blocked` blocked, as a careless transport would.
     init(
@@ -220,96 +216,44 @@ final class WrapperProcess {
         input: [UInt8],
         blocked: [Int32] = []
     ) throws {
-        // Between creating a pipe and marking it close-on-exec, another test's child could inherit it and hold the
-        // channel open.
-        Self.spawning.lock()
-        defer { Self.spawning.unlock() }
-        let entry = Pipe()
-        let exit = Pipe()
-        for handle in [entry.fileHandleForReading, entry.fileHandleForWriting] + [
-            exit.fileHandleForReading, exit.fileHandleForWriting,
-        ] {
-            try #require(fcntl(handle.fileDescriptor, F_SETFD, FD_CLOEXEC) == 0)
-        }
-        var actions = posix_spawn_file_actions_t()
-        posix_spawn_file_actions_init(&actions)
-        posix_spawn_file_actions_adddup2(&actions, entry.fileHandleForReading.fileDescriptor, 0)
-        posix_spawn_file_actions_adddup2(&actions, exit.fileHandleForWriting.fileDescriptor, 1)
-        posix_spawn_file_actions_addopen(&actions, 2, "/dev/null", O_WRONLY, 0)
-        defer { posix_spawn_file_actions_destroy(&actions) }
-        // The test runner's threads have signals blocked, and a child inherits that.
-        var attributes = posix_spawnattr_t()
-        posix_spawnattr_init(&attributes)
-        defer { posix_spawnattr_destroy(&attributes) }
-        var mask = sigset_t()
-        sigemptyset(&mask)
-        for signal in blocked {
-            sigaddset(&mask, signal)
-        }
-        var defaults = sigset_t()
-        sigfillset(&defaults)
-        posix_spawnattr_setsigmask(&attributes, &mask)
-        posix_spawnattr_setsigdefault(&attributes, &defaults)
-        posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
-        let argv = ([executable] + arguments).map { strdup($0) } + [nil]
-        let envp = environment.sorted { $0.key < $1.key }.map { strdup("\($0.key)=\($0.value)") } + [nil]
-        defer {
-            for pointer in argv + envp {
-                free(pointer)
-            }
-        }
-        var process: pid_t = 0
-        try #require(posix_spawn(&process, executable, &actions, &attributes, argv, envp) == 0)
-        self.process = process
-        self.output = exit.fileHandleForReading
-        try exit.fileHandleForWriting.close()
-        try entry.fileHandleForReading.close()
-        let writer = entry.fileHandleForWriting
-        Thread.detachNewThread {
-            // A shell that rejects the command line exits before reading.
-            signal(SIGPIPE, SIG_IGN)
-            try? writer.write(contentsOf: Data(input))
-            try? writer.close()
-        }
-    }
-
-    /// Returns the exit status, or `nil` if a signal killed the process.
-    private func reap() -> Int32? {
-        if let status = self.status {
-            return status
-        }
-        var raw: Int32 = 0
-        while waitpid(self.process, &raw, 0) == -1, errno == EINTR {}
-        let status = raw & 0x7f == 0 ? (raw >> 8) & 0xff : nil
-        self.status = .some(status)
-        return status
+        let channel = try TestProcess.makePipe()
+        self.output = channel.reading
+        self.process = try TestProcess(
+            executable,
+            arguments,
+            environment: environment,
+            input: .bytes(input),
+            output: .file(channel.writing),
+            blockedSignals: blocked
+        )
+        try channel.writing.close()
     }
 
     /// Reads until the end of the channel, when sshd would close it.
     ///
-    /// No process may hold it open.
-    func raw() -> (bytes: [UInt8], status: Int32?) {
-        let bytes = [UInt8](self.output.readDataToEndOfFile())
-        return (bytes, self.reap())
+    /// No process may hold it open. The status is `nil` if a signal killed the process.
+    func raw() async throws -> (bytes: [UInt8], status: Int32?) {
+        let bytes = await onOwnThread { [output] in [UInt8](output.readDataToEndOfFile()) }
+        let status = try await self.process.end().status
+        return (bytes, status < 0 ? nil : status)
     }
 
-    func report(_ wrapper: ReceiptWrapper, outputLimit: Int = 65_536) -> ReceiptReport {
-        let (bytes, status) = self.raw()
+    func report(_ wrapper: ReceiptWrapper, outputLimit: Int = 65_536) async throws -> ReceiptReport {
+        let (bytes, status) = try await self.raw()
         var parser = ReceiptAnswerParser(nonce: wrapper.nonce, outputLimit: outputLimit)
         _ = parser.consume(bytes)
         return parser.finish(exitStatus: status)
     }
 
     /// Closes the channel as a lost connection does, runs `meanwhile`, and waits for the process to exit.
-    func disconnect(meanwhile: () throws -> Void) throws {
+    func disconnect(meanwhile: () throws -> Void) async throws {
         try self.output.close()
         try meanwhile()
-        _ = self.reap()
+        _ = try await self.process.end()
     }
 
     /// Kills the connection abruptly.
     func kill() {
-        Glibc.kill(self.process, SIGKILL)
-        _ = self.reap()
+        self.process.stop()
     }
 }

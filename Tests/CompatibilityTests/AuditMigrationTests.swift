@@ -3,6 +3,7 @@
 
 import RunVocabulary
 import SQLiteStorage
+import TestSupport
 import Testing
 
 @Suite struct AuditMigrationTests {

@@ -3,6 +3,7 @@
 
 import Foundation
 import RunVocabulary
+import ServerFixtures
 import Synchronization
 import TestSupport
 import Testing
@@ -38,12 +39,12 @@ import Testing
             try #require(outcome.status == 0, "\(words): \(outcome)")
             return outcome.output
         }
-        let database = origin == .postgres ? try PostgresServer(password: "fixture") : nil
+        let database = origin == .postgres ? try await PostgresServer(password: "fixture") : nil
         defer { database?.stop() }
         if let database {
             try await database.start()
             let dump = try fixture.reportedText("dump.sql").split(separator: "\n", omittingEmptySubsequences: false)
-            try database.execute(dump.filter { !$0.hasPrefix("\\") }.joined(separator: "\n"))
+            try await database.execute(dump.filter { !$0.hasPrefix("\\") }.joined(separator: "\n"))
             options = ["--set", "store.postgres=postgres://postgres:fixture@127.0.0.1:\(database.port)/postgres"]
         } else if origin == .backup {
             try FileManager.default.removeItem(atPath: "\(fixture.directory)/store")

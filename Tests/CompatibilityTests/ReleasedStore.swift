@@ -8,6 +8,8 @@ import RunStorage
 import RunVocabulary
 import SQLiteStorage
 import SelfhealEngine
+import ServerFixtures
+import TestSupport
 import Testing
 
 /// A temporary copy of a store that a released commit wrote.

@@ -8,6 +8,8 @@ import RunStorage
 import RunVocabulary
 import SQLiteStorage
 import SelfhealEngine
+import ServerFixtures
+import TestSupport
 import Testing
 
 /// Stores of the released commits open, replay and continue in the current build.

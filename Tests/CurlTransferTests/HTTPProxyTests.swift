@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CurlTransfer
-import TestSupport
+import ServerFixtures
 import Testing
 
 @Suite(.timeLimit(.minutes(10))) struct HTTPProxyTests {

@@ -3,8 +3,8 @@
 
 import CurlTransfer
 import Foundation
+import ServerFixtures
 import Synchronization
-import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(10))) struct HTTPTransferTests {

@@ -4,22 +4,22 @@
 import CurlTransfer
 import Foundation
 import RunVocabulary
+import ServerFixtures
 import Synchronization
-import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(10))) struct MailTransferTests {
     static let message = Array("From: a@example.org\r\nTo: b@example.org\r\nSubject: hello\r\n\r\ntext\r\n".utf8)
 
     @Test func `a mail is delivered, and the server's reply is returned`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         let receipt = try await withTransfer { try await $0.send(Self.mail(to: sink.port)) }
         #expect(receipt.reply.code == 250)
         #expect(receipt.reply.text == "2.0.0 kept as number one")
         #expect(receipt.refusedRecipients == [])
 
-        let mail = try sink.next()
+        let mail = try await sink.next()
         #expect(mail.from == "engine@example.org")
         #expect(mail.to == ["ada@example.org"])
         #expect(mail.header("Subject") == "hello")
@@ -27,16 +27,16 @@ import Testing
     }
 
     @Test func `lines that begin with a dot arrive unchanged`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         var mail = Self.mail(to: sink.port)
         mail.message = Array("Subject: dots\r\n\r\n.\r\n..\r\n.one\r\nend.\r\n.\r\nlast\r\n".utf8)
         _ = try await withTransfer { [mail] in try await $0.send(mail) }
-        #expect(try sink.next().raw == "Subject: dots\r\n\r\n.\r\n..\r\n.one\r\nend.\r\n.\r\nlast\r\n")
+        #expect(try await sink.next().raw == "Subject: dots\r\n\r\n.\r\n..\r\n.one\r\nend.\r\n.\r\nlast\r\n")
     }
 
     @Test func `one bad address does not block the other recipients`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         let recipients = ["ada@example.org", "nobody@example.org", "lin@example.org"]
         let receipt = try await withTransfer { try await $0.send(Self.mail(to: sink.port, recipients: recipients)) }
@@ -49,11 +49,11 @@ import Testing
                 )
             ]
         )
-        #expect(try sink.next().to == ["ada@example.org", "lin@example.org"])
+        #expect(try await sink.next().to == ["ada@example.org", "lin@example.org"])
     }
 
     @Test func `a mail whose recipients are all refused fails permanently`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         let error = try await Self.failure(of: Self.mail(to: sink.port, recipients: ["nobody@example.org"]))
         #expect(error.code == .rejected(status: 550))
@@ -63,7 +63,7 @@ import Testing
     }
 
     @Test func `a refused sender fails permanently, and a deferred sender can retry`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         let refused = try await Self.failure(of: Self.mail(to: sink.port, from: "spammer@example.org"))
         #expect(refused.code == .rejected(status: 550))
@@ -76,15 +76,15 @@ import Testing
 
     @Test func `encryption and login work together`() async throws {
         try await withTemporaryFolder { directory in
-            let certificate = try MailSink.Certificate(in: directory)
-            let sink = try MailSink(tls: certificate, password: "hunter2")
+            let certificate = try await MailSink.Certificate(in: directory)
+            let sink = try await MailSink(tls: certificate, password: "hunter2")
             defer { sink.stop() }
             var mail = Self.mail(to: sink.port, requireTLS: .required)
             mail.credentials = .init(user: "engine", password: Secret("hunter2"))
             mail.trustedAuthorities = certificate.certificate
             let receipt = try await withTransfer { [mail] in try await $0.send(mail) }
             #expect(receipt.reply.code == 250)
-            let arrived = try sink.next()
+            let arrived = try await sink.next()
             #expect(arrived.tls)
             #expect(arrived.login == "engine")
 
@@ -104,8 +104,8 @@ import Testing
 
     @Test func `implicit TLS encrypts the connection`() async throws {
         try await withTemporaryFolder { directory in
-            let certificate = try MailSink.Certificate(in: directory)
-            let sink = try MailSink(tls: certificate, implicit: true, password: "hunter2")
+            let certificate = try await MailSink.Certificate(in: directory)
+            let sink = try await MailSink(tls: certificate, implicit: true, password: "hunter2")
             defer { sink.stop() }
             var mail = Self.mail(to: sink.port, requireTLS: .required)
             mail.server = "smtps://localhost:\(sink.port)"
@@ -113,7 +113,7 @@ import Testing
             mail.trustedAuthorities = certificate.certificate
             let receipt = try await withTransfer { [mail] in try await $0.send(mail) }
             #expect(receipt.reply.code == 250)
-            let arrived = try sink.next()
+            let arrived = try await sink.next()
             #expect(arrived.tls)
             #expect(arrived.login == "engine")
 
@@ -125,7 +125,7 @@ import Testing
     }
 
     @Test func `no mail is sent if required encryption is not offered`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         var mail = Self.mail(to: sink.port, requireTLS: .required)
         mail.credentials = .init(user: "engine", password: Secret("hunter2"))
@@ -180,7 +180,7 @@ import Testing
     }
 
     @Test func `a line of the maximum length is allowed`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         var mail = Self.mail(to: sink.port)
         mail.message = Array("Subject: x\r\n\r\n\(String(repeating: "x", count: 998))\r\n".utf8)

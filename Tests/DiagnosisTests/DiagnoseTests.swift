@@ -3,6 +3,7 @@
 
 import Foundation
 import RunVocabulary
+import ServerFixtures
 import Synchronization
 import TestSupport
 import Testing
@@ -50,7 +51,7 @@ import Testing
         return (run, try await site.call("/runs/\(run)", as: token).json)
     }
 
-    @Test(.enabled(if: canFilterInPrivateNetwork, "needs network namespaces and nftables"))
+    @Test(.enabled("needs network namespaces and nftables") { await canFilterInPrivateNetwork() })
     func `each injected fault is ranked first`() async throws {
         let script = "\(Selfheal.repository)/scripts/diagnosis-lab"
         let lab = try await Running([], program: script, environment: ["SELFHEAL": Selfheal.path]).end()

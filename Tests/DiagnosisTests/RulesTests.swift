@@ -7,6 +7,8 @@ import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
+import ServerFixtures
+import TestSupport
 import Testing
 
 @Suite struct RulesTests {

@@ -4,6 +4,7 @@
 import Foundation
 import LabBrokers
 import RunVocabulary
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -105,7 +106,7 @@ import Testing
         let run = try await project.run("run", "canary.yaml")
         // The login starts only with a password, and the scripted broker does not support it.
         #expect(run.status == 1 && "\(run)".contains("SaslHandshake"), "\(run)")
-        #expect(try runProgram("/usr/bin/grep", ["-rq", "pl4nted", project.directory]) == 1)
+        #expect(try await runProgram("/usr/bin/grep", ["-rq", "pl4nted", project.directory]) == 1)
     }
 
     @Test(.enabled(if: KubernetesServer.isInstalled, "the Kubernetes API server is not installed"))
@@ -114,8 +115,8 @@ import Testing
         let kubernetes = try await KubernetesServer.start(controllers: false)
         defer { kubernetes.stop() }
         for account in ["selfheal", "other"] {
-            try kubernetes.kubectl("create", "serviceaccount", account)
-            try project.write(account, try kubernetes.kubectl("create", "token", account))
+            try await kubernetes.kubectl("create", "serviceaccount", account)
+            try project.write(account, try await kubernetes.kubectl("create", "token", account))
         }
         try await vault.put("api", ["token": "pl4nted-token"])
         try await vault.call("sys/auth/kubernetes", ["type": "kubernetes"])
@@ -126,7 +127,7 @@ import Testing
                 "kubernetes_ca_cert": .string(try String(contentsOfFile: kubernetes.authorities, encoding: .utf8)),
             ]
         )
-        try kubernetes.kubectl(
+        try await kubernetes.kubectl(
             "create",
             "clusterrolebinding",
             "review",

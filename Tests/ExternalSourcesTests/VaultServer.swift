@@ -4,6 +4,7 @@
 import CurlTransfer
 import Foundation
 import RunVocabulary
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -122,7 +123,7 @@ final class VaultServer {
             ["key_type": "ca", "allow_user_certificates": true, "allowed_users": .string(NSUserName()), "ttl": "30m"]
         )
         let directory = self.files.directory
-        let server = try TestServer(options: ["TrustedUserCAKeys \(directory)/ca.pub"], home: directory)
+        let server = try await TestServer(options: ["TrustedUserCAKeys \(directory)/ca.pub"], home: directory)
         try FileManager.default.removeItem(at: server.file("authorized_keys"))
         return server
     }

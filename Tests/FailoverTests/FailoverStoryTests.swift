@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -10,13 +11,18 @@ import Testing
 /// `make test-failover` runs the other stories of `scripts/failover-lab`.
 @Suite struct FailoverStoryTests {
     @Test(
-        .enabled(if: canFilterInPrivateNetwork, "it needs a network namespace with nftables"),
+        .enabled("it needs a network namespace with nftables") { await canFilterInPrivateNetwork() },
         .serialized,
         arguments: [["identity"], (ConsulServer.program == nil ? [] : ["--consul"]) + ["failback"]]
     )
     func `clients move to the other cluster, and only one side accepts writes`(words: [String]) async throws {
         let script = "\(Selfheal.repository)/scripts/failover-lab"
-        let story = try await Running(words, program: script, environment: ["SELFHEAL": Selfheal.path]).end()
+        let running = try Running(words, program: script, environment: ["SELFHEAL": Selfheal.path])
+        // Each stage is a wait of its own, because a whole story takes minutes on a slow machine.
+        for stage in ["approves ask_", "approves may_we_begin", "approves may_producers_stop", "only one cluster"] {
+            try await running.writes(stage)
+        }
+        let story = try await running.end()
         #expect(story.status == 0 && story.output.hasSuffix("passed\n"), "\(story)")
     }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -10,7 +11,7 @@ import Testing
 /// `make torture` runs 300 histories and the other stories of `scripts/ha-lab`.
 @Suite struct HighAvailabilityTests {
     @Test(
-        .enabled(if: canFilterInPrivateNetwork, "it needs a network namespace with nftables"),
+        .enabled("it needs a network namespace with nftables") { await canFilterInPrivateNetwork() },
         .serialized,
         arguments: [["histories", "3", "--seed", "3"], ["story", "no-fencing"]]
     )

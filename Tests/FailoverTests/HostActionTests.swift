@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import Synchronization
 import TestSupport
 import Testing
@@ -29,14 +30,14 @@ import Testing
         return "{ \(commands.joined(separator: ", ")) }"
     }
 
-    @Test(.enabled(if: canFilterInPrivateNetwork, "it needs a network namespace with nftables"))
+    @Test(.enabled("it needs a network namespace with nftables") { await canFilterInPrivateNetwork() })
     func `witnesses tell an isolated cluster from a reachable one and from their own isolation`() async throws {
         let network = try await PrivateNetwork()
-        let server = try TestServer.withOwnHome(self.project, options: [network.sshdOption])
+        let server = try await TestServer.withOwnHome(self.project, options: [network.sshdOption])
         try self.configure(server, nodes: ["roles: [witness]", "roles: [witness]"])
         // Replies from 127.0.0.2 are dropped, as in a one-way partition. Port 9093 refuses connections.
         let chain = "add chain inet test swallow { type filter hook input priority 0; }"
-        try network.nft("add table inet test; \(chain); add rule inet test swallow ip saddr 127.0.0.2 drop")
+        try await network.nft("add table inet test; \(chain); add rule inet test swallow ip saddr 127.0.0.2 drop")
         let rows = [
             ("127.0.0.2:9092,127.0.0.3:9093", "127.0.0.4:9092", "isolated", "succeeded"),
             ("127.0.0.3:9093,127.0.0.3:9092", "127.0.0.4:9092", "isolated", "not_needed"),
@@ -56,10 +57,10 @@ import Testing
         withExtendedLifetime((network, server)) {}
     }
 
-    @Test(.enabled(if: canFilterInPrivateNetwork, "it needs a network namespace with nftables"))
+    @Test(.enabled("it needs a network namespace with nftables") { await canFilterInPrivateNetwork() })
     func `the firewall blocks the clients of one datacenter, also after a reboot`() async throws {
         let network = try await PrivateNetwork()
-        let server = try TestServer.withOwnHome(self.project, options: [network.sshdOption])
+        let server = try await TestServer.withOwnHome(self.project, options: [network.sshdOption])
         let rules = "\(self.project.directory)/rules"
         let settings = "settings: { fence_directory: \(rules), fence_allow: '127.0.0.9, 127.0.1.0/24' }"
         try self.configure(server, nodes: ["roles: [fence]"], settings)
@@ -70,24 +71,28 @@ import Testing
         }
         try await run("ready", "succeeded")
         try await run("check", "failed")
-        #expect(try network.connects(to: "127.0.0.2"))
+        #expect(try await network.connects(to: "127.0.0.2"))
 
         try await run("fence", "succeeded")
-        #expect(try !network.connects(to: "127.0.0.2") && !network.connects(to: "[::1]", from: "::1"))
-        #expect(try network.connects(to: "127.0.0.3") && network.connects(to: "127.0.0.2", from: "127.0.0.9"))
+        #expect(try await !network.connects(to: "127.0.0.2"))
+        #expect(try await !network.connects(to: "[::1]", from: "::1"))
+        #expect(try await network.connects(to: "127.0.0.3"))
+        #expect(try await network.connects(to: "127.0.0.2", from: "127.0.0.9"))
         try await run("check", "failed", brokers: "127.0.0.2:9092,127.0.0.3:9092")
 
-        try network.nft("flush ruleset")
-        try network.nft("--file", "\(rules)/selfheal_fence_us-east-1.nft")
+        try await network.nft("flush ruleset")
+        try await network.nft("--file", "\(rules)/selfheal_fence_us-east-1.nft")
         try await run("check", "succeeded")
 
         try await run("unfence", "succeeded")
-        #expect(try network.connects(to: "127.0.0.2") && FileManager.default.contentsOfDirectory(atPath: rules) == [])
+        #expect(
+            try await network.connects(to: "127.0.0.2") && FileManager.default.contentsOfDirectory(atPath: rules) == []
+        )
         withExtendedLifetime(server) {}
     }
 
     @Test func `the site's programs fence a datacenter and switch its clients`() async throws {
-        let server = try TestServer.withOwnHome(self.project)
+        let server = try await TestServer.withOwnHome(self.project)
         let directory = self.project.directory
         let settings = "settings: { fence_method: program, switch_method: program }"
         try self.configure(server, nodes: ["roles: [failover_control]"], settings)
@@ -100,7 +105,7 @@ import Testing
             "switch": #"echo "$*" >>log"#,
         ]
         for (name, line) in programs {
-            try writeProgram("#!/bin/sh\ncd \(directory) && \(line)\n", to: "\(directory)/\(name)")
+            try await writeProgram("#!/bin/sh\ncd \(directory) && \(line)\n", to: "\(directory)/\(name)")
         }
         // This 'unfence' succeeds without an effect, which the check after it must notice.
         for (action, outcome) in [("fence", "succeeded"), ("unfence", "failed")] {
@@ -113,7 +118,7 @@ import Testing
     }
 
     @Test func `clients are switched in stages by their properties files`() async throws {
-        let server = try TestServer.withOwnHome(self.project)
+        let server = try await TestServer.withOwnHome(self.project)
         let old = "acks=all\n bootstrap.servers = e1:9092\nclient.id=shop"
         let nodes = try ["a", "b", "c"].map { name in
             let path = try Selfheal.write(old, name, in: self.project.directory)
@@ -146,7 +151,7 @@ import Testing
     }
 
     @Test func `only the mirror into the named datacenter is stopped and started as a service`() async throws {
-        let server = try TestServer.withOwnHome(self.project)
+        let server = try await TestServer.withOwnHome(self.project)
         let nodes = ["east", "west"].map {
             "roles: [mirror], datacenter: \($0), services: { mirror_maker: \(self.service($0)) }"
         }

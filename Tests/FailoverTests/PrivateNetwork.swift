@@ -2,12 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 
 /// A network namespace with only a loopback interface, on which one server listens on port 9092 of every address.
 final class PrivateNetwork {
-    private let server: Int32
-    private var option: String { "--net=/proc/\(self.server)/ns/net" }
+    private let server: TestProcess
+    private var option: String { "--net=/proc/\(self.server.pid)/ns/net" }
 
     /// The option that makes an sshd run every command in this namespace.
     var sshdOption: String { #"ForceCommand /usr/bin/nsenter \#(self.option) /bin/sh -c "$SSH_ORIGINAL_COMMAND""# }
@@ -15,27 +16,27 @@ final class PrivateNetwork {
     init() async throws {
         let start =
             "PATH=$PATH:/usr/sbin:/sbin; ip link set lo up && exec busybox httpd -f -p 9092 -h /proc/self/fdinfo"
-        self.server = try startProgram("/usr/bin/unshare", ["--net", "/bin/sh", "-c", start])
+        self.server = try TestProcess("/usr/bin/unshare", ["--net", "/bin/sh", "-c", start])
         // Until the server has its own namespace, 'nsenter' would enter that of the machine.
         try await waitUntil("the server listens") {
-            let name = try String(contentsOfFile: "/proc/\(self.server)/comm", encoding: .utf8)
-            return try name == "busybox\n" && self.connects(to: "127.0.0.1")
+            let name = try String(contentsOfFile: "/proc/\(self.server.pid)/comm", encoding: .utf8)
+            guard name == "busybox\n" else { return false }
+            return try await self.connects(to: "127.0.0.1")
         }
     }
 
     deinit {
-        kill(self.server, SIGKILL)
-        waitForEnd(of: self.server)
+        self.server.stop()
     }
 
     /// Whether the server answers a client with the given source address.
-    func connects(to address: String, from source: String = "127.0.0.1") throws -> Bool {
+    func connects(to address: String, from source: String = "127.0.0.1") async throws -> Bool {
         let curl = ["/usr/bin/curl", "-sg", "--noproxy", "*", "-m", "60", "--interface", source]
-        return try runProgram("/usr/bin/nsenter", [self.option] + curl + ["http://\(address):9092/"]) == 0
+        return try await runProgram("/usr/bin/nsenter", [self.option] + curl + ["http://\(address):9092/"]) == 0
     }
 
-    func nft(_ words: String...) throws {
-        try TestServer.run("/usr/bin/nsenter", [self.option, "/usr/sbin/nft"] + words)
+    func nft(_ words: String...) async throws {
+        try await TestServer.run("/usr/bin/nsenter", [self.option, "/usr/sbin/nft"] + words)
     }
 }
 
@@ -49,8 +50,8 @@ extension TestServer {
     }
 
     /// Starts a server whose commands keep their receipts in its own directory.
-    static func withOwnHome(_ home: Project, options: [String] = []) throws -> TestServer {
+    static func withOwnHome(_ home: Project, options: [String] = []) async throws -> TestServer {
         try FileManager.default.createDirectory(atPath: home.directory, withIntermediateDirectories: true)
-        return try TestServer(options: options, home: home.directory)
+        return try await TestServer(options: options, home: home.directory)
     }
 }

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTPService
-import TestSupport
+import ServerFixtures
 import Testing
 
 @Suite(.serialized) struct HTTPServerTests {

@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTPService
+import ServerFixtures
 import Synchronization
-import TestSupport
 
 /// A server that echoes and records each request.
 final class ServerFixture: Sendable {

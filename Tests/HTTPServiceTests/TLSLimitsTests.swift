@@ -3,6 +3,7 @@
 
 import Foundation
 import HTTPService
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -15,7 +16,7 @@ import Testing
         let request = [
             "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=a",
         ]
-        try #require(try runProgram("/usr/bin/openssl", request + ["-out", file, "-keyout", file]) == 0)
+        try #require(try await runProgram("/usr/bin/openssl", request + ["-out", file, "-keyout", file]) == 0)
         let tls = try ServerTLS(certificate: file, key: file, cipherSuites: ["ECDHE-ECDSA-AES128-GCM-SHA256"])
         var limits = HTTPLimits()
         (limits.idleTime, limits.requestTime, limits.answerTime) = (

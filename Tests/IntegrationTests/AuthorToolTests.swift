@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -253,95 +255,82 @@ extension IntegrationTests {
 
         @Test func `an editor has a session over standard input and output`() async throws {
             let editor = try Editor()
-            defer { editor.process.terminate() }
-            let capabilities = try editor.request("initialize", ["capabilities": [String: Any]()])
+            defer { editor.process.stop() }
+            let capabilities = try await editor.request("initialize", ["capabilities": [String: Any]()])
             #expect(capabilities["capabilities"] != nil)
             let uri = "file:///a.yaml"
-            try editor.notify(
+            try await editor.notify(
                 "textDocument/didOpen",
                 ["textDocument": ["uri": uri, "languageId": "yaml", "version": 1, "text": Self.bad]]
             )
-            let notified = try editor.read()
+            let notified = try await editor.read()
             #expect(notified["method"] as? String == "textDocument/publishDiagnostics")
             // Malformed messages get an error response and do not end the session.
-            editor.send(raw: "Content-Length: 4\r\n\r\n{bad")
-            #expect(try editor.read()["error"] != nil)
+            await editor.send(raw: "Content-Length: 4\r\n\r\n{bad")
+            #expect(try await editor.read()["error"] != nil)
             let place: [String: Any] = ["textDocument": ["uri": uri], "position": ["line": 4, "character": 12]]
-            let completion = try editor.request("textDocument/completion", place)
+            let completion = try await editor.request("textDocument/completion", place)
             #expect((completion["items"] as? [[String: Any]])?.contains { $0["label"] as? String == "look" } == false)
-            let hover = try editor.request(
+            let hover = try await editor.request(
                 "textDocument/hover",
                 ["textDocument": ["uri": uri], "position": ["line": 3, "character": 6]]
             )
             let page = (hover["contents"] as? [String: Any])?["value"] as? String
             #expect(page?.hasPrefix("# pause") ?? false)
-            _ = try editor.request("shutdown", [:])
-            try editor.notify("exit", [:])
-            editor.process.waitUntilExit()
-            #expect(editor.process.terminationStatus == 0)
+            _ = try await editor.request("shutdown", [:])
+            try await editor.notify("exit", [:])
+            #expect(try await editor.process.end().status == 0)
         }
     }
 }
 
 /// A minimal language client.
 private final class Editor {
-    struct Silent: Error {}
-
-    let process = Process()
-    private let input = Pipe()
-    private let output = Pipe()
-    private var unread = Data()
+    let process: TestProcess
+    /// The number of bytes of output that have been read.
+    private var offset = 0
     private var next = 0
 
     init() throws {
-        self.process.executableURL = URL(fileURLWithPath: Selfheal.path)
-        self.process.arguments = ["lsp"]
-        self.process.standardInput = self.input
-        self.process.standardOutput = self.output
-        try self.process.run()
+        self.process = try TestProcess(Selfheal.path, ["lsp"], input: .interactive, output: .captured)
     }
 
-    func send(raw text: String) {
-        self.input.fileHandleForWriting.write(Data(text.utf8))
+    func send(raw text: String) async {
+        await self.process.send(Array(text.utf8))
     }
 
-    func notify(_ method: String, _ parameters: [String: Any]) throws {
-        try self.send(["jsonrpc": "2.0", "method": method, "params": parameters])
+    func notify(_ method: String, _ parameters: [String: Any]) async throws {
+        try await self.send(["jsonrpc": "2.0", "method": method, "params": parameters])
     }
 
-    private func send(_ message: [String: Any]) throws {
+    private func send(_ message: [String: Any]) async throws {
         let body = try JSONSerialization.data(withJSONObject: message)
-        self.input.fileHandleForWriting.write(Data("Content-Length: \(body.count)\r\n\r\n".utf8) + body)
+        await self.process.send(Array("Content-Length: \(body.count)\r\n\r\n".utf8) + body)
     }
 
     /// Sends a request and returns its result, which is empty for null.
-    func request(_ method: String, _ parameters: [String: Any]) throws -> [String: Any] {
+    func request(_ method: String, _ parameters: [String: Any]) async throws -> [String: Any] {
         self.next += 1
-        try self.send(["jsonrpc": "2.0", "id": self.next, "method": method, "params": parameters])
+        try await self.send(["jsonrpc": "2.0", "id": self.next, "method": method, "params": parameters])
         while true {
-            let message = try self.read()
+            let message = try await self.read()
             if message["id"] as? Int == self.next {
                 return message["result"] as? [String: Any] ?? [:]
             }
         }
     }
 
-    func read() throws -> [String: Any] {
-        while true {
-            if let end = self.unread.range(of: Data("\r\n\r\n".utf8)) {
-                let header = String(decoding: self.unread[..<end.lowerBound], as: UTF8.self)
-                let length = Int(header.split(separator: " ").last ?? "") ?? 0
-                if self.unread.endIndex - end.upperBound >= length {
-                    let body = self.unread[end.upperBound..<(end.upperBound + length)]
-                    self.unread = Data(self.unread[(end.upperBound + length)...])
-                    return try JSONSerialization.jsonObject(with: Data(body)) as? [String: Any] ?? [:]
-                }
-            }
-            let more = self.output.fileHandleForReading.availableData
-            guard !more.isEmpty else {
-                throw Silent()
-            }
-            self.unread += more
+    func read() async throws -> [String: Any] {
+        var body = Data()
+        try await self.process.wait(to: "send a message") { captured in
+            let unread = captured.output[self.offset...]
+            guard let end = unread.range(of: Data("\r\n\r\n".utf8)) else { return false }
+            let header = String(decoding: unread[..<end.lowerBound], as: UTF8.self)
+            let length = Int(header.split(separator: " ").last ?? "") ?? 0
+            body = unread[end.upperBound...].prefix(length)
+            return body.count == length
         }
+        self.offset = body.endIndex
+        return try JSONSerialization.jsonObject(with: Data(body)) as? [String: Any] ?? [:]
     }
 }

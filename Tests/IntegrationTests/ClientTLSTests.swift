@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -46,7 +47,7 @@ import Testing
             let words =
                 "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=\(name) "
                 + "-addext subjectAltName=\(names) -keyout \(project.directory)/\(name).key -out \(project.directory)/\(name).pem"
-            try #require(try runProgram("/usr/bin/openssl", words.split(separator: " ").map(String.init)) == 0)
+            try #require(try await runProgram("/usr/bin/openssl", words.split(separator: " ").map(String.init)) == 0)
         }
         let server = try Running(["-c", self.program, project.directory, "\(port.port)"], program: "/usr/bin/python3")
         defer { server.signal(SIGKILL) }

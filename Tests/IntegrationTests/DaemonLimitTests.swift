@@ -3,6 +3,7 @@
 
 import Foundation
 import Glibc
+import ServerFixtures
 import TestSupport
 import Testing
 

@@ -3,6 +3,7 @@
 
 import Foundation
 import Glibc
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -56,13 +57,7 @@ extension IntegrationTests {
         }
 
         static func freePorts(_ count: Int) throws -> [Int] {
-            let servers = try (0..<count).map { _ in try ScriptedServer { _, _ in } }
-            defer {
-                for server in servers {
-                    server.stop()
-                }
-            }
-            return servers.map { Int($0.port) }
+            try (0..<count).map { _ in Int(try ClosedPort.reserve()) }
         }
 
         private func brokerWords(_ id: Int, _ ports: [Int]) -> [String] {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -12,10 +13,10 @@ import Testing
     private let web: ScriptedServer
     private let list = (1...12_000).map { "/srv/data/segment-\($0).log\n" }.joined()
 
-    init() throws {
+    init() async throws {
         self.project = try Project([:])
         try FileManager.default.createDirectory(atPath: self.project.directory, withIntermediateDirectories: true)
-        self.ssh = try TestServer(home: self.project.directory)
+        self.ssh = try await TestServer(home: self.project.directory)
         self.web = try ScriptedServer { [list = self.list] connection, _ in
             guard connection.request() != nil else { return }
             connection.answer("200 OK", headers: ["Connection: close"], body: list)

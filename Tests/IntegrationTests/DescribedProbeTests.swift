@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
+import TestSupport
 import Testing
 
 /// A kind that has only a descriptor works in `check`, `simulate`, `test` and `verify`.

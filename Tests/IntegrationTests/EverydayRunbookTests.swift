@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -22,8 +23,8 @@ struct EverydayRunbookTests {
         #expect(outcome.status == 0, "\(outcome)")
     }
 
-    private static func answers(_ url: String) throws -> Bool {
-        try runProgram("/usr/bin/curl", ["-fsk", "--noproxy", "*", "-m", "5", url]) == 0
+    private static func answers(_ url: String) async throws -> Bool {
+        try await runProgram("/usr/bin/curl", ["-fsk", "--noproxy", "*", "-m", "5", url]) == 0
     }
 
     // MARK: restart_http_service
@@ -35,10 +36,10 @@ struct EverydayRunbookTests {
         let server = [
             "/usr/bin/busybox", "httpd", "-f", "-p", "127.0.0.1:\(port.port)", "-h", "\(host.directory)/site",
         ]
-        try host.add("web1", role: "web", port: port.port, command: server)
+        try await host.add("web1", role: "web", port: port.port, command: server)
         try host.configure()
         let url = "http://127.0.0.1:\(port.port)/health"
-        try await waitUntil("the web server") { try Self.answers(url) }
+        try await waitUntil("the web server") { try await Self.answers(url) }
         func run() async throws -> Selfheal.Outcome {
             try await host.start("restart_http_service", "node=web1", "settle_time=10ms").end()
         }
@@ -46,10 +47,10 @@ struct EverydayRunbookTests {
         let healthy = try await run()
         #expect(healthy.status == 0 && host.ledger == [], "\(healthy)")
 
-        try host.control("stop", "web1")
+        try await host.control("stop", "web1")
         let healed = try await run()
         #expect(healed.status == 0 && host.ledger == ["restart web1"], "\(healed)")
-        #expect(try Self.answers(url))
+        #expect(try await Self.answers(url))
 
         try FileManager.default.removeItem(atPath: health)
         let missing = try await run()
@@ -62,7 +63,7 @@ struct EverydayRunbookTests {
     func `a full file system loses only the files that the parameters name`() async throws {
         let (host, port) = (try await ServiceHost(), try ClosedPort())
         defer { host.stop() }
-        try host.add("web1", role: "web", port: port.port, command: ["/bin/sleep", "600"])
+        try await host.add("web1", role: "web", port: port.port, command: ["/bin/sleep", "600"])
         try host.configure()
         // The receipts are on the full file system too.
         try #require(mount("tmpfs", host.home, "tmpfs", 0, "size=1m") == 0)
@@ -85,7 +86,7 @@ struct EverydayRunbookTests {
             try FileManager.default.createSymbolicLink(atPath: "\(logs)/\(link)", withDestinationPath: target)
             kept.append("\(logs)/\(link)")
         }
-        #expect(try runProgram("/bin/cp", ["/dev/zero", "\(host.home)/ballast"]) != 0)
+        #expect(try await runProgram("/bin/cp", ["/dev/zero", "\(host.home)/ballast"]) != 0)
 
         for (directory, pattern) in [("my logs", "*.gz"), ("\(logs)/none", "*.gz"), (logs, "../data/*")] {
             let run = try host.start("free_disk_space", "node=web1", "directory=\(directory)", "pattern=\(pattern)")
@@ -117,11 +118,11 @@ struct EverydayRunbookTests {
             "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "20",
             "-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate,
         ]
-        try #require(try runProgram("/usr/bin/openssl", request) == 0)
+        try #require(try await runProgram("/usr/bin/openssl", request) == 0)
         let options = ["-accept", "127.0.0.1:\(port.port)", "-key", key, "-cert", certificate, "-www"]
         let server = ["/usr/bin/openssl", "s_server"] + options
-        try host.add("web1", role: "tls", port: port.port, portName: "tls", command: server)
-        try await waitUntil("the TLS server") { try Self.answers("https://127.0.0.1:\(port.port)/") }
+        try await host.add("web1", role: "tls", port: port.port, portName: "tls", command: server)
+        try await waitUntil("the TLS server") { try await Self.answers("https://127.0.0.1:\(port.port)/") }
         func notice(_ settings: String, isTrusted: Bool = true) async throws -> String {
             let endpoints = "endpoints: [{ url: 'https://127.0.0.1:\(port.port)', ca_file: \(certificate) }]"
             try host.configure("settings: { \(settings) }\n\(isTrusted ? endpoints : "")")
@@ -149,7 +150,7 @@ struct EverydayRunbookTests {
         for member in members {
             // On a busy machine, the default of 1 s could change the leader during the test.
             let command = member.command + ["--election-timeout", "4000"]
-            try host.add(member.name, role: "etcd", port: member.port, command: command)
+            try await host.add(member.name, role: "etcd", port: member.port, command: command)
         }
         let monitor = "{ http: { port: main, path: /health }, timeout: 9s }"
         try host.configure("roles: { etcd: { service: etcd, quorum: true, monitor: \(monitor) } }")
@@ -162,15 +163,15 @@ struct EverydayRunbookTests {
         let id = try #require(fields.firstMatch(of: /"MemberID" : (\d+)/).flatMap { UInt64($0.1) })
         let all = members.map(\.url).joined(separator: ",")
         try #require(
-            try runProgram("/usr/bin/etcdctl", ["--endpoints", all, "move-leader", String(id, radix: 16)]) == 0
+            try await runProgram("/usr/bin/etcdctl", ["--endpoints", all, "move-leader", String(id, radix: 16)]) == 0
         )
 
         let rolled = try await host.start("rolling_restart_etcd", "between=10ms").end()
         #expect(rolled.status == 0, "\(rolled)")
         #expect(host.ledger == ["restart etcd2", "restart etcd3", "restart etcd1"], "\(rolled)")
-        try members[0].control("put", "key", "value")
+        try await members[0].control("put", "key", "value")
 
-        try host.control("stop", "etcd3")
+        try await host.control("stop", "etcd3")
         let refused = try await host.start("rolling_restart_etcd").end()
         #expect(refused.status == 1 && host.ledger.count == 3, "\(refused)")
         #expect(host.notices.contains("No etcd member was restarted"), "\(refused)")

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -150,7 +151,7 @@ struct ExecTests {
                 "roles: { etcd: { quorum: true, monitor: { http: { port: main, path: /health }, timeout: 9s } } }"
             )
             let program = "\(fleet.host.directory)/systemctl"
-            try writeProgram("#!/bin/sh\necho \"$1\" >>\(fleet.host.directory)/marks\n", to: program)
+            try await writeProgram("#!/bin/sh\necho \"$1\" >>\(fleet.host.directory)/marks\n", to: program)
             for (effect, command) in [("restarts", fleet.mark), ("reads", [program, "restart", "etcd"])] {
                 let run = try await fleet.exec("--node etcd1 --effect \(effect)", command)
                 #expect(run.status == 1 && run.complaint.contains("without etcd1 there would be no quorum"), "\(run)")

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -11,7 +12,7 @@ struct FileStepTests {
     private static func withHost(_ body: (ServiceHost) async throws -> Void) async throws {
         let host = try await ServiceHost()
         defer { host.stop() }
-        try host.add("web1", role: "web", port: 1, command: ["true"])
+        try await host.add("web1", role: "web", port: 1, command: ["true"])
         try host.configure()
         _ = try await self.shell("mkdir etc && printf 'a\\npassword=ancient\\nz\\n' >etc/x && chmod 604 etc/x", host)
         try await body(host)

@@ -3,6 +3,7 @@
 
 import Foundation
 import LabBrokers
+import ServerFixtures
 import TestSupport
 import Testing
 

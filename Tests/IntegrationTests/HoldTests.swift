@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -39,7 +40,7 @@ import Testing
         defer { withExtendedLifetime(ports) { host.stop() } }
         for (name, port) in zip(["web1", "web2"], ports) {
             let server = ["/usr/bin/busybox", "httpd", "-f", "-p", "127.0.0.1:\(port.port)", "-h", host.home]
-            try host.add(name, role: "web", port: port.port, command: server)
+            try await host.add(name, role: "web", port: port.port, command: server)
         }
         for (name, text) in self.runbooks {
             _ = try Selfheal.write(text + "\n", name, in: host.directory)
@@ -86,7 +87,7 @@ import Testing
             let daemon = try await Self.serve(host)
             defer { daemon.signal(SIGKILL) }
             try await daemon.writes("web1 is down")
-            try host.control("stop", "web2")
+            try await host.control("stop", "web2")
             try await daemon.writes("web2 is up")
             #expect(
                 host.ledger == ["stop web1", "start web2"] && !host.notices.contains("web1 is down"),
@@ -115,7 +116,7 @@ import Testing
             #expect(host.notices.contains("its hold has ended: web1 was left down by run \(run)"), "\(host.notices)")
             #expect(host.ledger == ["stop web1"])
 
-            try host.control("start", "web1")
+            try await host.control("start", "web1")
             try await waitUntil("the hold is forgotten") {
                 try await host.project.run("maintenance", "list").output.hasPrefix("no node is held")
             }

@@ -3,6 +3,8 @@
 
 import Foundation
 import Glibc
+import ServerFixtures
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -59,11 +61,9 @@ extension IntegrationTests {
 
         @Test func `a key that the host rejects is reported`() async throws {
             let path = "\(self.lab.directory)/other-key"
-            let keygen = Process()
-            keygen.executableURL = URL(fileURLWithPath: "/usr/bin/ssh-keygen")
-            keygen.arguments = ["-q", "-t", "ed25519", "-N", "", "-f", path]
-            try keygen.run()
-            keygen.waitUntilExit()
+            try #require(
+                try await runProgram("/usr/bin/ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", path]) == 0
+            )
             let identity = "identity_file: \"\(self.lab.directory)/id_ed25519\""
             try await self.expectNothingDone(
                 "refused-key",

@@ -3,6 +3,8 @@
 
 import Foundation
 import Glibc
+import ServerFixtures
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -46,23 +48,10 @@ extension IntegrationTests {
                 rm '\(mark)'
                 exec '\(Selfheal.path)' run '\(runbook)' --config '\(configuration)'
                 """
-            let process = Process()
-            process.executableURL = URL(fileURLWithPath: "/usr/bin/unshare")
-            process.arguments = ["--mount", "--propagation", "private", "sh", "-c", script]
-            process.environment = ProcessInfo.processInfo.environment.merging(["SSH_CONFIG": file]) { $1 }
-            let output = "\(self.lab.directory)/hostile.out"
-            _ = FileManager.default.createFile(atPath: output, contents: nil)
-            let handle = try #require(FileHandle(forWritingAtPath: output))
-            process.standardOutput = handle
-            process.standardError = handle
-            try process.run()
-            let end = ContinuousClock.now + Selfheal.timeLimit
-            while process.isRunning, ContinuousClock.now < end {
-                try await Task.sleep(for: .milliseconds(20))
-            }
-            let text = try String(contentsOfFile: output, encoding: .utf8)
+            let words = ["--mount", "--propagation", "private", "sh", "-c", script]
+            let outcome = try await Running(words, program: "/usr/bin/unshare", environment: ["SSH_CONFIG": file]).end()
             // Status 9 would mean that OpenSSH itself ignored the files, so the test proved nothing.
-            #expect(process.isRunning == false && process.terminationStatus == 0, "\(text)")
+            #expect(outcome.status == 0, "\(outcome)")
             #expect(!FileManager.default.fileExists(atPath: mark))
         }
     }

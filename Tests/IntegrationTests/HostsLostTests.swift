@@ -3,6 +3,8 @@
 
 import Foundation
 import Glibc
+import ServerFixtures
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -16,7 +18,7 @@ extension IntegrationTests {
             try await self.withLab(members: 5) { lab in
                 // Turn the lab into an ensemble of three and two spare hosts.
                 let (old, new) = (["zk1", "zk2", "zk3"], ["zk1", "zk4", "zk5"])
-                try lab.service("zookeeper", "stop", on: old + ["zk4", "zk5"])
+                try await lab.service("zookeeper", "stop", on: old + ["zk4", "zk5"])
                 for host in old {
                     try lab.edit("etc/zoo.cfg", on: host) { $0.replacing(/server\.[45]=.*\n/, with: "") }
                 }
@@ -27,7 +29,7 @@ extension IntegrationTests {
                     }
                 }
                 // The survivor misses the last write, and is one epoch behind.
-                try lab.service("zookeeper", "start", on: Self.lost)
+                try await lab.service("zookeeper", "start", on: Self.lost)
                 try await lab.waitUntilServing(Self.lost)
                 try await lab.zooKeeperShell(on: "zk2", "create /missed-by-the-survivor")
 
@@ -36,7 +38,7 @@ extension IntegrationTests {
                 #expect(early.status == 1 && "\(early)".contains("a retired host answers (zk2, zk3)"), "\(early)")
 
                 try await self.cut(Self.lost, in: lab)
-                try lab.service("zookeeper", "start", on: ["zk1"])
+                try await lab.service("zookeeper", "start", on: ["zk1"])
                 let ledger = lab.ledger.count
                 var (engine, run) = try await self.approvedRecovery(in: lab, configuration)
                 let steps = [
@@ -61,7 +63,7 @@ extension IntegrationTests {
                 #expect(try String(contentsOfFile: "\(backup)/SHA256SUMS", encoding: .utf8).contains("/snapshot."))
 
                 // The old members are a majority of the old ensemble, and elect a leader.
-                try self.reconnect(Self.lost, in: lab)
+                try await self.reconnect(Self.lost, in: lab)
                 let stale = try await lab.waitUntilServing(Self.lost)
                 let oldTree = try await lab.zooKeeperShell(on: "zk2", "create /written-to-old", "ls /")
                 let newTree = try await lab.zooKeeperShell(on: "zk5", "create /written-to-new", "ls /")
@@ -85,12 +87,12 @@ extension IntegrationTests {
                 #expect(early.status == 1 && "\(early)".contains("still lists a retired host"), "\(early)")
 
                 try await self.cut(["zk3"], in: lab)
-                try lab.service("zookeeper", "stop", on: ["zk1", "zk2"])
+                try await lab.service("zookeeper", "stop", on: ["zk1", "zk2"])
                 let minority = try self.configuration(of: lab, members: ["zk1", "zk2"], retired: ["zk3"])
                 let needless = try await Selfheal.run("run", Self.recovery, "--config", minority)
                 #expect(needless.status == 1 && "\(needless)".contains("2 of 3 old voters survive"), "\(needless)")
 
-                try lab.service("zookeeper", "start", on: ["zk2"])
+                try await lab.service("zookeeper", "start", on: ["zk2"])
                 try await lab.probe(["zk2"]) { $0[0]["answered"] as? Bool == true }
                 try await self.cut(["zk2"], in: lab)
                 let oldPort = ["--param", "election_port=3888", "--config", configuration]
@@ -101,7 +103,7 @@ extension IntegrationTests {
                 try #require(end.status == 0, "\(end)")
 
                 // The old member tries the old election port, on which nothing listens.
-                try self.reconnect(["zk2"], in: lab)
+                try await self.reconnect(["zk2"], in: lab)
                 try await lab.probe(["zk2"]) { results in
                     let log = (try? lab.read("log/server.log", on: "zk2")) ?? ""
                     return log.contains("Cannot open channel to 1") && results[0]["serving"] as? Bool == false
@@ -171,13 +173,13 @@ extension IntegrationTests {
         /// Ends the cut, and restarts ZooKeeper as a reboot would.
         ///
         /// `lab heal` would wait for the old ensemble.
-        private func reconnect(_ hosts: [String], in lab: SharedLab) throws {
-            try lab.service("zookeeper", "stop", on: hosts)
-            try lab.service("sshd", "restart", on: hosts)
+        private func reconnect(_ hosts: [String], in lab: SharedLab) async throws {
+            try await lab.service("zookeeper", "stop", on: hosts)
+            try await lab.service("sshd", "restart", on: hosts)
             for host in hosts {
                 try lab.edit("log/server.log", on: host) { _ in "" }
             }
-            try lab.service("zookeeper", "start", on: hosts)
+            try await lab.service("zookeeper", "start", on: hosts)
         }
 
         private func approvedRecovery(
@@ -208,7 +210,7 @@ extension IntegrationTests {
             let fence = try await Selfheal.run("run", Self.fence, "--config", configuration)
             try #require(fence.status == 0, "\(fence)")
             #expect(try await lab.probe(hosts).allSatisfy { $0["answered"] as? Bool == false })
-            try lab.service("zookeeper", "start", on: hosts)
+            try await lab.service("zookeeper", "start", on: hosts)
             for host in hosts {
                 try await lab.probe([host]) { _ in
                     (try? lab.read("log/server.log", on: host))?.contains("myid file is missing") == true

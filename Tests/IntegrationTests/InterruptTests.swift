@@ -3,6 +3,8 @@
 
 import Foundation
 import Glibc
+import ServerFixtures
+import TestSupport
 import Testing
 
 extension IntegrationTests {

@@ -3,6 +3,7 @@
 
 import Foundation
 import LabBrokers
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -142,7 +143,7 @@ import Testing
         )
         // The login starts only with a password, and stand-in brokers do not support it.
         #expect(run.status == 1 && "\(run)".contains("SaslHandshake"), "\(run)")
-        #expect(try runProgram("/usr/bin/grep", ["-rq", "pl4nted-password", pair.project.directory]) == 1)
+        #expect(try await runProgram("/usr/bin/grep", ["-rq", "pl4nted-password", pair.project.directory]) == 1)
     }
 
     @Test(arguments: [

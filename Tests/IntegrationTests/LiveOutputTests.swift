@@ -3,6 +3,8 @@
 
 import Foundation
 import Glibc
+import ServerFixtures
+import TestSupport
 import Testing
 
 /// Tests what `run`, `resume` and `show` print of a command on a real sshd.
@@ -14,11 +16,11 @@ import Testing
     private let home: String
     private let server: TestServer
 
-    init() throws {
+    init() async throws {
         self.project = try Project([:])
         self.home = "\(self.project.directory)/home"
         try FileManager.default.createDirectory(atPath: self.home, withIntermediateDirectories: true)
-        self.server = try TestServer(home: self.home)
+        self.server = try await TestServer(home: self.home)
         let key = try String(contentsOf: self.server.file("host_ed25519.pub"), encoding: .utf8)
         let configuration = """
             cluster:

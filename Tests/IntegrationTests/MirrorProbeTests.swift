@@ -3,6 +3,8 @@
 
 import Foundation
 import LabBrokers
+import ServerFixtures
+import TestSupport
 import Testing
 
 /// The `mirror` probe against the lab's brokers and mirror, and in previews.

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import Synchronization
 import TestSupport
 import Testing
@@ -19,7 +20,7 @@ extension IntegrationTests {
         }
 
         @Test func `mail and webhook are delivered, and a failing channel is reported`() async throws {
-            let sink = try MailSink()
+            let sink = try await MailSink()
             defer { sink.stop() }
             let received = Received()
             let server = try ScriptedServer { connection, _ in
@@ -47,7 +48,7 @@ extension IntegrationTests {
             let run = try await Selfheal.run("run", runbook, "--config", configuration)
             // Otherwise the awaited mail would never be sent.
             try #require(run.status == 0, "told is told if one channel took it: \(run)")
-            let mail = try sink.next()
+            let mail = try await sink.next()
             #expect(mail.to == ["oncall@example.com"])
             #expect(mail.body.contains("The quorum of lab is lost"))
             let bodies = received.bodies.withLock { $0 }

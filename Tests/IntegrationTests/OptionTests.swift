@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
+import TestSupport
 import Testing
 
 /// Tests that negative numbers are parsed as values and not as options.

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 
 /// A unix user as whom a test that runs as root can start `selfheal`.
 struct OtherUser {

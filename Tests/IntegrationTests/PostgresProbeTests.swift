@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -10,11 +11,11 @@ import Testing
     private static let password = "password: '${PASSWORD}'"
 
     @Test func `a primary and its replica report their replication, through a failover`() async throws {
-        let primary = try PostgresServer(password: ProbedDatabase.password)
+        let primary = try await PostgresServer(password: ProbedDatabase.password)
         defer { primary.stop() }
         try await primary.start()
-        try primary.execute("create role plain login password 'plain'")
-        let replica = try PostgresServer(password: ProbedDatabase.password, replicaOf: primary)
+        try await primary.execute("create role plain login password 'plain'")
+        let replica = try await PostgresServer(password: ProbedDatabase.password, replicaOf: primary)
         defer { replica.stop() }
         let files = ["check.yaml": ProbedDatabase.runbook("postgres: { \(Self.password) }")]
         let site = try ProbedDatabase(
@@ -48,11 +49,11 @@ import Testing
         let dead = try await site.monitor("db1")
         #expect(dead["answered"] == "false" && dead["health"] == "down", "\(dead)")
         #expect(try await site.waitUntil("db2", has: "link_up", "false")["health"] == "up")
-        try replica.execute("select pg_promote()")
+        try await replica.execute("select pg_promote()")
         let promoted = try await site.waitUntil("db2", has: "role", "primary")
         #expect(promoted["lag_bytes"] == nil && promoted["replicas"] == "0", "\(promoted)")
 
-        try replica.execute("alter function pg_current_wal_lsn() rename to hidden_lsn")
+        try await replica.execute("alter function pg_current_wal_lsn() rename to hidden_lsn")
         let limited = try await site.monitor("db2")
         #expect(limited["health"] == "up" && limited["role"] == "primary" && limited["offset"] == nil, "\(limited)")
         #expect(limited["problem"]?.contains("pg_current_wal_lsn") == true, "\(limited)")
@@ -78,8 +79,8 @@ import Testing
     }
 
     private func checkLag(_ site: ProbedDatabase, _ primary: PostgresServer, _ replica: PostgresServer) async throws {
-        try replica.execute("select pg_wal_replay_pause()")
-        try primary.execute("create table numbers as select generate_series(1, 10000)")
+        try await replica.execute("select pg_wal_replay_pause()")
+        try await primary.execute("create table numbers as select generate_series(1, 10000)")
         let end = ContinuousClock.now + Selfheal.timeLimit
         var behind: [String: String] = [:]
         while behind["lag_bytes"].flatMap(Int.init) ?? 0 < 100_000 {
@@ -91,7 +92,7 @@ import Testing
             $0.flatMap(Int.init)
         }
         #expect(numbers.count == 3 && numbers[0] - numbers[1] >= 100_000 && numbers[2] >= 100_000, "\(numbers)")
-        try replica.execute("select pg_wal_replay_resume()")
+        try await replica.execute("select pg_wal_replay_resume()")
         _ = try await site.waitUntil("db2", has: "lag_bytes", "0")
     }
 

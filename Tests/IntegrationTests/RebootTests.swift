@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -13,7 +14,7 @@ struct RebootTests {
     @Test func `the run succeeds only after the boot id has changed and the host is ready`() async throws {
         let (host, port) = (try await ServiceHost(), try ClosedPort())
         defer { withExtendedLifetime(port) { host.stop() } }
-        try host.add("web1", role: "web", port: port.port, command: ["/bin/sleep", "600"])
+        try await host.add("web1", role: "web", port: port.port, command: ["/bin/sleep", "600"])
         _ = try Selfheal.write("first", "boot", in: host.directory)
         let settings = [
             "reboot": "echo reboot >>ledger",

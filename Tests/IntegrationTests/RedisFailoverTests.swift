@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -27,7 +28,7 @@ struct RedisFailoverTests {
                 lines += self.password.map { ["requirepass '\($0)'", "masterauth '\($0)'"] } ?? []
                 lines += index == 0 ? [] : ["replicaof 127.0.0.1 \(self.ports[0].port)"]
                 let file = try Selfheal.write(lines.joined(separator: "\n"), "redis.conf", in: directory)
-                try self.host.add(name, role: "redis", port: port.port, command: ["/usr/bin/redis-server", file])
+                try await self.host.add(name, role: "redis", port: port.port, command: ["/usr/bin/redis-server", file])
                 try await self.wait(for: index + 1, toSay: index == 0 ? "role:master" : "master_link_status:up")
             }
             let secret = self.password == nil ? "" : #", redis_password: "${REDIS_PASSWORD}""#
@@ -62,7 +63,7 @@ struct RedisFailoverTests {
         try await site.send(2, "CLIENT", "KILL", "TYPE", "master")
         try await site.send(1, "SET", "last", "write")
         try await waitUntil("replication") { try await site.send(3, "GET", "last") == "write\n" }
-        try site.host.control("stop", "redis1")
+        try await site.host.control("stop", "redis1")
         try await site.send(2, "CONFIG", "SET", "masterauth", "pl4nted $word")
         #expect(try await site.send(2, "GET", "last") == "\n")
 
@@ -78,7 +79,7 @@ struct RedisFailoverTests {
         #expect(try await site.send(2, "GET", "last") == "write\n")
         #expect(!site.host.text(of: "redis3/redis.conf").contains("replicaof"))
 
-        try site.host.control("start", "redis1")
+        try await site.host.control("start", "redis1")
         try await site.wait(for: 1, toSay: "master_link_status:up")
         #expect(try await site.send(1, "SET", "split", "brain").hasPrefix("READONLY"))
     }
@@ -88,7 +89,7 @@ struct RedisFailoverTests {
         defer { site.host.stop() }
         let directory = site.host.directory
         let program = "\(directory)/fence"
-        try writeProgram("#!/bin/sh\nkill -KILL $(cat \(directory)/$1.pid)\n", to: program)
+        try await writeProgram("#!/bin/sh\nkill -KILL $(cat \(directory)/$1.pid)\n", to: program)
         try await site.start(settings: ", redis_fence_program: \(program)")
         // The primary still accepts connections, but tells neither the probe nor its replicas anything.
         try await site.send(1, "ACL", "SETUSER", "default", "-psync", "-sync", "-info")
@@ -118,7 +119,7 @@ struct RedisFailoverTests {
         let sentinel = try Running([file, "--sentinel"], program: "/usr/bin/redis-server")
         defer { sentinel.signal(SIGKILL) }
         try await site.wait(for: 2, toSay: "pubsub_channels:1")
-        try site.host.control("stop", "redis1")
+        try await site.host.control("stop", "redis1")
         let run = try await site.failOver().end()
         #expect(run.status == 1 && site.host.notices.contains("Sentinel manages these servers"), "\(run)")
         for replica in [2, 3] {
@@ -133,17 +134,17 @@ struct RedisFailoverTests {
         let running = try await site.failOver().end()
         #expect(running.status == 1 && "\(running)".contains("there would be two primaries"), "\(running)")
 
-        try site.host.control("stop", "redis2")
+        try await site.host.control("stop", "redis2")
         let mistaken = try await site.failOver(from: "redis2").end()
         #expect(mistaken.status == 1 && site.host.notices.contains("redis1: primary"), "\(mistaken)")
 
-        try site.host.control("stop", "redis1")
-        try site.host.control("start", "redis2")
+        try await site.host.control("stop", "redis1")
+        try await site.host.control("start", "redis2")
         try await site.wait(for: 2, toSay: "loading:0")
         let run = try site.failOver()
         defer { run.signal(SIGKILL) }
         try await run.says("--digest ")
-        try site.host.control("start", "redis1")
+        try await site.host.control("start", "redis1")
         try await site.wait(for: 1, toSay: "role:master")
         try await site.host.approve(run)
         let returned = try await run.end()

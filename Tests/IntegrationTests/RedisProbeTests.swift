@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -11,7 +12,7 @@ import Testing
     private final class Server {
         let reserved: ClosedPort
         let directory = "/tmp/selfheal-redis-\(UUID().uuidString.prefix(8))"
-        private var process: Int32?
+        private var process: TestProcess?
 
         var port: UInt16 { self.reserved.port }
 
@@ -27,19 +28,16 @@ import Testing
                 "--requirepass", password, "--masterauth", password, "--repl-diskless-sync-delay", "0",
             ]
             let user = ["--user", "watcher", "on", "nopass", "+info"]
-            self.process = try startProgram("/usr/bin/redis-server", common + user + options)
+            self.process = try TestProcess("/usr/bin/redis-server", common + user + options)
         }
 
         func stop() {
-            if let process = self.process.take() {
-                kill(process, SIGKILL)
-                waitForEnd(of: process)
-            }
+            self.process.take()?.stop()
         }
 
-        func send(_ words: String...) throws {
+        func send(_ words: String...) async throws {
             let options = ["-e", "-p", "\(self.port)", "-h", "127.0.0.1", "-a", ProbedDatabase.password]
-            try #require(try runProgram("/usr/bin/redis-cli", options + words) == 0)
+            try #require(try await runProgram("/usr/bin/redis-cli", options + words) == 0)
         }
 
         deinit {
@@ -64,7 +62,7 @@ import Testing
         )
         _ = try await site.waitUntil("db2", has: "link_up", "true")
         _ = try await site.waitUntil("db1", has: "replicas", "1")
-        try primary.send("SET", "key", "value")
+        try await primary.send("SET", "key", "value")
 
         let first = try await site.waitUntil("db1", has: "replica_lag_bytes", "0")
         #expect(first["role"] == "primary" && first["health"] == "up" && first["link_up"] == nil, "\(first)")
@@ -105,8 +103,8 @@ import Testing
         try server.start(["--enable-debug-command", "local"])
         let site = try ProbedDatabase("redis", ports: [server.port], arguments: Self.password)
         _ = try await site.waitUntil("db1", has: "health", "up")
-        try server.send("DEBUG", "POPULATE", "100000")
-        try server.send("SAVE")
+        try await server.send("DEBUG", "POPULATE", "100000")
+        try await server.send("SAVE")
         server.stop()
         try server.start(["--key-load-delay", "3000", "--loading-process-events-interval-bytes", "1024"])
         #expect(try await site.waitUntil("db1", has: "loading", "true")["health"] == "down")

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -14,7 +15,7 @@ struct RetryFindingTests {
         let host = try await ServiceHost()
         defer { host.stop() }
         let (directory, secret) = (host.directory, "the-first-made-up-word")
-        try host.add("web1", role: "web", port: host.port.port, command: ["sleep", "600"])
+        try await host.add("web1", role: "web", port: host.port.port, command: ["sleep", "600"])
         try host.configure("settings: { password: '${PASSWORD}' }")
         func write(_ text: String, _ name: String) throws {
             _ = try Selfheal.write(text, name, in: directory)
@@ -71,8 +72,8 @@ struct RetryFindingTests {
     ) async throws {
         let (host, port) = (try await ServiceHost(), try ClosedPort())
         defer { withExtendedLifetime(port) { host.stop() } }
-        try host.add("web1", role: "web", port: host.port.port, command: ["sleep", "600"])
-        try host.add("web2", role: "web", port: port.port, command: ["sleep", "600"])
+        try await host.add("web1", role: "web", port: host.port.port, command: ["sleep", "600"])
+        try await host.add("web2", role: "web", port: port.port, command: ["sleep", "600"])
         try host.configure()
         let runbook = """
             runbook: job

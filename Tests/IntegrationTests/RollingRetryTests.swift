@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -43,7 +44,7 @@ struct RollingRetryTests {
         let directory = host.directory
         for (name, port) in zip(self.servers, ports) {
             try self.write(nginx: name, port: port, on: host)
-            try host.add(
+            try await host.add(
                 name,
                 role: "web",
                 port: port,
@@ -65,7 +66,7 @@ struct RollingRetryTests {
             \(backend)
             """
         let file = try Selfheal.write(balancer, "haproxy.cfg", in: directory)
-        try host.add("lb", role: "balancer", port: ports[3], command: ["/usr/sbin/haproxy", "-db", "-f", file])
+        try await host.add("lb", role: "balancer", port: ports[3], command: ["/usr/sbin/haproxy", "-db", "-f", file])
         // As under systemd, a restart fails if the configuration is invalid. It also waits while the file `hold` exists.
         let checks =
             "\nwhile [ -e hold ]; do sleep 0.05; done\n[ \"$1\" != restart ] || /usr/sbin/nginx -e stderr -qt -c \"$PWD/$2.conf\"\n"

@@ -3,6 +3,7 @@
 
 import Foundation
 import Glibc
+import ServerFixtures
 import Synchronization
 import TestSupport
 import Testing

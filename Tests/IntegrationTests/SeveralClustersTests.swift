@@ -4,6 +4,7 @@
 import Foundation
 import Glibc
 import LabBrokers
+import ServerFixtures
 import TestSupport
 import Testing
 

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -24,15 +25,16 @@ extension SharedLab {
     }
 
     /// Runs the lab's service command on each host.
-    func service(_ name: String, _ verb: String, on hosts: [String]) throws {
-        // Foundation's Process would wait for the daemon, too. The threads of tests block signals, which the daemon must not inherit.
+    func service(_ name: String, _ verb: String, on hosts: [String]) async throws {
         let commands = try hosts.map {
-            try startProgram(
+            try TestProcess(
                 "/usr/bin/env",
-                ["--default-signal", "SELFHEAL_LAB_HOST=\($0)", "\(self.directory)/bin/service", name, verb]
+                ["SELFHEAL_LAB_HOST=\($0)", "\(self.directory)/bin/service", name, verb]
             )
         }
-        try #require(commands.map(waitForEnd).allSatisfy { $0 == 0 }, "\(name) \(verb) on \(hosts)")
+        for command in commands {
+            try #require(try await command.end().status == 0, "\(name) \(verb) on \(hosts)")
+        }
     }
 
     /// The host's line in the lab's configuration.

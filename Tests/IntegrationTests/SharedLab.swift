@@ -3,6 +3,8 @@
 
 import Foundation
 import Glibc
+import ServerFixtures
+import TestSupport
 import Testing
 
 /// Serial tests against real processes, enabled by `make test`.

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -13,7 +14,7 @@ struct TeammateTests {
     }
 
     /// A project that belongs to ``OtherUser/member``, with a secret that only this user can read.
-    private static func project(nodePort: UInt16, _ more: String = "") throws -> Project {
+    private static func project(nodePort: UInt16, _ more: String = "") async throws -> Project {
         let project = try Project([
             "open.yaml": self.runbook("open"), "closed.yaml": self.runbook("closed"), "token": "0123456789abcdef",
             "selfheal.yaml": """
@@ -25,7 +26,7 @@ struct TeammateTests {
             """,
         ])
         chmod("\(project.directory)/token", 0o600)
-        try #require(try runProgram("/bin/chown", ["-R", OtherUser.member.name, project.directory]) == 0)
+        try #require(try await runProgram("/bin/chown", ["-R", OtherUser.member.name, project.directory]) == 0)
         return project
     }
 
@@ -47,7 +48,7 @@ struct TeammateTests {
 
     @Test func `a member of the group and root see what the owner sees`() async throws {
         let port = try ClosedPort()
-        let project = try Self.project(nodePort: port.port)
+        let project = try await Self.project(nodePort: port.port)
         let (daemon, runs) = try await Self.serve(project)
         defer { daemon.signal(SIGKILL) }
         for words in [["runs"], ["show", runs[0], "--format", "json"], ["report"], ["diagnose", "web1"]] {
@@ -70,7 +71,7 @@ struct TeammateTests {
 
     @Test func `a member reads only what their permissions allow`() async throws {
         let port = try ClosedPort()
-        let project = try Self.project(
+        let project = try await Self.project(
             nodePort: port.port,
             """
             people: [{ name: vic, unix_user: \(OtherUser.secondMember.name), roles: [viewer] }]

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -9,26 +11,19 @@ extension IntegrationTests {
     ///
     /// `make torture` runs a longer version.
     @Suite struct TortureTests {
-        private func torture(_ arguments: String...) throws -> (status: Int32, text: String) {
+        private func torture(_ arguments: String...) async throws -> (status: Int32, text: String) {
             let directory = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
             defer { try? FileManager.default.removeItem(atPath: directory) }
-            let process = Process()
-            process.executableURL = URL(fileURLWithPath: "\(Selfheal.repository)/scripts/torture")
-            process.arguments = arguments + ["--folder", directory, "--binary", Selfheal.path]
-            let output = Pipe()
-            process.standardOutput = output
-            process.standardError = output
-            try process.run()
-            let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-            process.waitUntilExit()
-            return (process.terminationStatus, text)
+            let words = arguments + ["--folder", directory, "--binary", Selfheal.path]
+            let outcome = try await TestProcess("\(Selfheal.repository)/scripts/torture", words, output: .merged).end()
+            return (outcome.status, outcome.output)
         }
 
         // Nothing is repeated, lost or misreported. `scripts/torture` compares the journal with the ledgers of a lab
         // cluster whose engine is killed at random, and of hosts with each known fault. The engine for those hosts is
         // also killed after each of its records.
-        @Test func `reports match reality after kills, link cuts, freezes, reboots and full disks`() throws {
-            let outcome = try self.torture("4", "--hosts", "1", "--records", "hosts")
+        @Test func `reports match reality after kills, link cuts, freezes, reboots and full disks`() async throws {
+            let outcome = try await self.torture("4", "--hosts", "1", "--records", "hosts")
             #expect(outcome.status == 0, "\(outcome.text)")
             #expect(outcome.text.contains("Acts repeated, lost or misreported: none"), "\(outcome.text)")
         }
@@ -39,8 +34,12 @@ extension IntegrationTests {
             ("claim dropped", "start comes late", "2"),
             ("never said", "engine killed", "17"),
         ])
-        func `a fault that is planted in the wrapper is found`(fault: String, trouble: String, seed: String) throws {
-            let outcome = try self.torture(
+        func `a fault that is planted in the wrapper is found`(
+            fault: String,
+            trouble: String,
+            seed: String
+        ) async throws {
+            let outcome = try await self.torture(
                 "0",
                 "--hosts",
                 "2",

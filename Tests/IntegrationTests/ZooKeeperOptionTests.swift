@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -47,7 +49,7 @@ extension IntegrationTests {
             for member in Self.members {
                 try self.lab.edit("etc/zoo.cfg", on: member) { $0 + "leaderServes=no\n" }
             }
-            try self.lab.service("zookeeper", "restart", on: Self.members)
+            try await self.lab.service("zookeeper", "restart", on: Self.members)
             let results = try await self.lab.waitUntilServing(Self.members)
             let leader = try #require(results.first { $0["mode"] as? String == "leader" }?["target"] as? String)
             let options = ["--config", self.lab.configuration]
@@ -72,9 +74,9 @@ extension IntegrationTests {
             let loss = try await Selfheal.run(["run", "runbooks/zookeeper_quorum_loss.yaml"] + options)
             #expect(loss.status == 0 && "\(loss)".contains("the ensemble has its quorum"), "\(loss)")
 
-            try self.lab.service("zookeeper", "start", on: [follower])
+            try await self.lab.service("zookeeper", "start", on: [follower])
             try await self.lab.waitUntilServing(Self.members)
-            try self.lab.service("zookeeper", "stop", on: Self.members.filter { $0 != leader })
+            try await self.lab.service("zookeeper", "stop", on: Self.members.filter { $0 != leader })
             let healed = try await Selfheal.run(["run", "runbooks/zookeeper_quorum_loss.yaml"] + options)
             #expect(healed.status == 0 && "\(healed)".contains("Check for one leader"), "\(healed)")
         }

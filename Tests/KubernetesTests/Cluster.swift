@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -16,7 +17,7 @@ struct SharedKubernetes: SuiteTrait, TestScoping {
     ) async throws {
         let server = try await KubernetesServer.start()
         defer { server.stop() }
-        try server.kubectl("apply", "--filename", "\(Namespace.chart)/crds")
+        try await server.kubectl("apply", "--filename", "\(Namespace.chart)/crds")
         try await Self.$server.withValue(server) { try await function() }
     }
 }
@@ -38,7 +39,7 @@ struct Namespace: Sendable {
     init(_ name: String, settings: String = "rbac.allowScaling=true") async throws {
         self.server = try #require(SharedKubernetes.server)
         self.name = name
-        try self.server.helm(
+        try await self.server.helm(
             "install",
             "selfheal",
             Self.chart,
@@ -55,7 +56,7 @@ struct Namespace: Sendable {
     ///
     /// It is much cheaper than `kubectl`, and so suits polling.
     @discardableResult
-    func api(_ method: String, _ path: String, _ body: String = "") throws -> [String: Any] {
+    func api(_ method: String, _ path: String, _ body: String = "") async throws -> [String: Any] {
         let file = "\(self.server.directory)/\(UUID().uuidString)"
         defer { unlink(file) }
         let groups = [
@@ -69,31 +70,31 @@ struct Namespace: Sendable {
             "Content-Type: \(type)",
         ]
         let url = "\(self.server.url)/\(group)/namespaces/\(self.name)/\(path)"
-        _ = try runProgram("/usr/bin/curl", options + (body.isEmpty ? [] : ["--data", body]) + [url])
+        _ = try await runProgram("/usr/bin/curl", options + (body.isEmpty ? [] : ["--data", body]) + [url])
         return try JSONSerialization.jsonObject(with: Data(contentsOf: URL(fileURLWithPath: file))) as? [String: Any]
             ?? [:]
     }
 
     /// Returns one field of an object as text, such as `metadata.uid`, or `nil` if it is missing.
-    func field(_ field: String, of path: String) throws -> String? {
-        var value: Any? = try self.api("GET", path)
+    func field(_ field: String, of path: String) async throws -> String? {
+        var value: Any? = try await self.api("GET", path)
         for part in field.split(separator: ".") {
             value = Int(part).flatMap { (value as? [Any])?[$0] } ?? (value as? [String: Any])?[String(part)]
         }
         return value.map { "\($0)" }
     }
 
-    func uid(_ pod: String) throws -> String? {
-        try self.field("metadata.uid", of: "pods/\(pod)")
+    func uid(_ pod: String) async throws -> String? {
+        try await self.field("metadata.uid", of: "pods/\(pod)")
     }
 
-    func apply(_ manifest: String) throws {
-        try self.server.kubectl("apply", "--namespace", self.name, "--filename", "-", input: manifest)
+    func apply(_ manifest: String) async throws {
+        try await self.server.kubectl("apply", "--namespace", self.name, "--filename", "-", input: manifest)
     }
 
     /// Creates the StatefulSet `kafka` and its budget, and waits until the pods are ready.
     func deployKafka(replicas: Int = 3, mayBeUnavailable: Int = 1) async throws {
-        try self.apply(
+        try await self.apply(
             """
             apiVersion: apps/v1
             kind: StatefulSet
@@ -114,17 +115,17 @@ struct Namespace: Sendable {
             """
         )
         try await waitUntil("the pods to be ready") {
-            try self.markReady(pods: replicas)
-            return try self.field("status.readyReplicas", of: "statefulsets/kafka") == "\(replicas)"
+            try await self.markReady(pods: replicas)
+            return try await self.field("status.readyReplicas", of: "statefulsets/kafka") == "\(replicas)"
         }
     }
 
     /// Does the kubelet's part, because no container runs.
-    func markReady(pods: Int) throws {
+    func markReady(pods: Int) async throws {
         for number in 0..<pods {
             let status =
                 #"{"phase":"Running","podIP":"127.0.9.\#(number + 1)","conditions":[{"type":"Ready","status":"True"}]}"#
-            try self.api("PATCH", "pods/kafka-\(number)/status", #"{"status":\#(status)}"#)
+            try await self.api("PATCH", "pods/kafka-\(number)/status", #"{"status":\#(status)}"#)
         }
     }
 
@@ -133,10 +134,10 @@ struct Namespace: Sendable {
         let kubelet = Task {
             while true {
                 try await Task.sleep(for: .seconds(2))
-                try self.markReady(pods: pods)
+                try await self.markReady(pods: pods)
                 // Without a node a pod is replaced at once. If the budget's controller misses that, it counts the new
                 // pod as disrupted for two minutes.
-                try self.api("PATCH", "poddisruptionbudgets/kafka/status", #"{"status":{"disruptedPods":null}}"#)
+                try await self.api("PATCH", "poddisruptionbudgets/kafka/status", #"{"status":{"disruptedPods":null}}"#)
             }
         }
         defer { kubelet.cancel() }
@@ -144,12 +145,12 @@ struct Namespace: Sendable {
     }
 
     /// Issues a token of one of the chart's accounts, which is valid until the given Secret is deleted.
-    func token(of account: String = "healer", boundTo secret: String? = nil) throws -> String {
+    func token(of account: String = "healer", boundTo secret: String? = nil) async throws -> String {
         if let secret {
-            try self.api("POST", "secrets", #"{"metadata":{"name":"\#(secret)"}}"#)
+            try await self.api("POST", "secrets", #"{"metadata":{"name":"\#(secret)"}}"#)
         }
         let binding = secret.map { #""boundObjectRef":{"apiVersion":"v1","kind":"Secret","name":"\#($0)"}"# } ?? ""
-        let reply = try self.api("POST", "serviceaccounts/\(account)/token", #"{"spec":{\#(binding)}}"#)
+        let reply = try await self.api("POST", "serviceaccounts/\(account)/token", #"{"spec":{\#(binding)}}"#)
         return try #require((reply["status"] as? [String: Any])?["token"] as? String, "\(reply)")
     }
 
@@ -159,7 +160,7 @@ struct Namespace: Sendable {
         count: Int32 = 3,
         files: [String: String] = [:],
         more: String = ""
-    ) throws -> Project {
+    ) async throws -> Project {
         let nodes = (1...count).map {
             "    - { name: kafka\($0), id: \($0), host: 127.0.0.1, port: \(brokers.port($0)), pod: \(self.name)/kafka-\($0 - 1) }"
         }
@@ -173,7 +174,7 @@ struct Namespace: Sendable {
             """
         let own = [
             "selfheal.yaml": configuration, "kubeconfig": self.server.kubeconfig(user: "{ tokenFile: token }"),
-            "token": try self.token(),
+            "token": try await self.token(),
         ]
         return try Project(own.merging(files) { $1 })
     }

@@ -4,6 +4,7 @@
 import Foundation
 import RunVocabulary
 import SelfhealConfiguration
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -75,7 +76,7 @@ extension Project {
             let options = [
                 "-fs", "--noproxy", "*", "-X", "PUT", "-H", "X-Consul-Token: the-consul-token", "--data", body,
             ]
-            #expect(try runProgram("/usr/bin/curl", options + ["\(consul.url)/v1/catalog/register"]) == 0)
+            #expect(try await runProgram("/usr/bin/curl", options + ["\(consul.url)/v1/catalog/register"]) == 0)
         }
         let project = try Project([
             "token": "the-consul-token",
@@ -189,7 +190,7 @@ extension OnKubernetes {
         try await namespace.deployKafka()
         let source = "{ kubernetes: { namespace: discovered, selector: app=kafka, use_ip: true }, interval: 1s, "
         let project = try Project([
-            "kubeconfig": namespace.server.kubeconfig(user: "{ token: \(try namespace.token()) }"),
+            "kubeconfig": namespace.server.kubeconfig(user: "{ token: \(try await namespace.token()) }"),
             "selfheal.yaml": """
             cluster:
               kafka_brokers: [{ port: \(port.port), discover: \(source) id_label: apps.kubernetes.io/pod-index, id_offset: 100 } }]
@@ -208,15 +209,15 @@ extension OnKubernetes {
         defer { daemon.signal(SIGKILL) }
         try await daemon.says("monitoring 3 nodes")
         // A pod beyond the StatefulSet's size does not stay for 'keep_missing', even while it is terminating.
-        try namespace.api("PATCH", "pods/kafka-2", #"{"metadata":{"finalizers":["example.com/slow"]}}"#)
-        try namespace.api("PATCH", "statefulsets/kafka", #"{"spec":{"replicas":2}}"#)
+        try await namespace.api("PATCH", "pods/kafka-2", #"{"metadata":{"finalizers":["example.com/slow"]}}"#)
+        try await namespace.api("PATCH", "statefulsets/kafka", #"{"spec":{"replicas":2}}"#)
         try await daemon.writes("the configuration was reloaded")
         try await waitUntil("the pod is removed") {
             try await project.run("config", "check").complaint.contains("2 nodes")
         }
         #expect(!daemon.output.contains("Discovery no longer lists"))
-        try namespace.api("PATCH", "pods/kafka-2", #"{"metadata":{"finalizers":null}}"#)
-        try namespace.api("PATCH", "statefulsets/kafka", #"{"spec":{"replicas":0}}"#)
+        try await namespace.api("PATCH", "pods/kafka-2", #"{"metadata":{"finalizers":null}}"#)
+        try await namespace.api("PATCH", "statefulsets/kafka", #"{"spec":{"replicas":0}}"#)
         try await daemon.writes("there are none; keeping the")
     }
 }

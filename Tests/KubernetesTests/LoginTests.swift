@@ -5,6 +5,7 @@ import CurlTransfer
 import Foundation
 import KubernetesAPI
 import RunPlan
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -16,7 +17,7 @@ extension OnKubernetes {
             let namespace = try await Namespace("logins")
             let server = namespace.server
             try await namespace.deployKafka(replicas: 1)
-            try server.kubectl(
+            try await server.kubectl(
                 "create",
                 "rolebinding",
                 "client",
@@ -30,7 +31,7 @@ extension OnKubernetes {
             func base64(_ name: String) throws -> String {
                 try Data(contentsOf: URL(fileURLWithPath: "\(server.directory)/\(name)")).base64EncodedString()
             }
-            let token = try namespace.token()
+            let token = try await namespace.token()
             let credential = #"{\"status\":{\"token\":\"%s\"}}"#
             let users = [
                 "{ token: \(token) }",
@@ -118,13 +119,13 @@ extension OnKubernetes {
                 transfer: transfer
             )
             let healers = "/apis/kafkahealing.io/v1/namespaces/default/kafkahealers"
-            try server.kubectl("wait", "--for", "condition=established", "crd/kafkahealers.kafkahealing.io")
+            try await server.kubectl("wait", "--for", "condition=established", "crd/kafkahealers.kafkahealing.io")
             let version = try await client.list(healers).version
             #expect(try await client.watch(healers, since: version, seconds: 1) == .timedOut)
             #expect(try await client.watch(healers, since: "1", seconds: 60) == .expired)
             let healer =
                 "{ apiVersion: kafkahealing.io/v1, kind: KafkaHealer, metadata: { name: a }, spec: { config: {} } }"
-            try server.kubectl("create", "--filename", "-", input: "---\n\(healer)")
+            try await server.kubectl("create", "--filename", "-", input: "---\n\(healer)")
             #expect(try await client.watch(healers, since: version, seconds: 60) == .changed)
             await transfer.shutdown()
         }

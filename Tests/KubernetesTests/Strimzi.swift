@@ -3,6 +3,7 @@
 
 import Foundation
 import LabBrokers
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -28,7 +29,7 @@ struct Strimzi: Sendable {
 
         let server = self.namespace.server
         let project = try Project([
-            "kubeconfig": server.kubeconfig(user: "{ token: \(try self.namespace.token()) }"),
+            "kubeconfig": server.kubeconfig(user: "{ token: \(try await self.namespace.token()) }"),
             "api.crt": try String(contentsOfFile: server.authorities, encoding: .utf8),
             "selfheal.yaml": try Self.configuration(port: listener.port),
         ])
@@ -36,7 +37,7 @@ struct Strimzi: Sendable {
         let names = "subjectAltName=IP:127.0.0.1,IP:127.0.9.1,IP:127.0.9.2,IP:127.0.9.3"
         let words = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=selfheal -addext \(names)"
         let files = ["-keyout", "\(project.directory)/user.key", "-out", "\(project.directory)/user.crt"]
-        _ = try runProgram("/usr/bin/openssl", words.split(separator: " ").map(String.init) + files)
+        _ = try await runProgram("/usr/bin/openssl", words.split(separator: " ").map(String.init) + files)
         let numbers = [webhook.port, listener.port, self.brokers.port(0), self.brokers.port(1), self.brokers.port(2)]
         let script = "\(Selfheal.repository)/Tests/Support/strimzi_stand_in.py"
         self.standIn = try Running(
@@ -48,7 +49,7 @@ struct Strimzi: Sendable {
     /// Creates the pods and the webhook.
     func deploy() async throws {
         let certificate = try Data(contentsOf: URL(fileURLWithPath: "\(self.project.directory)/user.crt"))
-        try self.namespace.apply(
+        try await self.namespace.apply(
             """
             apiVersion: apiextensions.k8s.io/v1
             kind: CustomResourceDefinition
@@ -82,7 +83,7 @@ struct Strimzi: Sendable {
             let head = #""apiVersion":"core.strimzi.io/v1beta2","kind":"StrimziPodSet""#
             let set = #"{\#(head),"metadata":{"name":"my-cluster-\#(pool)"},"spec":\#(Self.spec(ids))}"#
             try await waitUntil("the pod set to be accepted") {
-                try self.namespace.api("POST", "strimzipodsets", set)["spec"] != nil
+                try await self.namespace.api("POST", "strimzipodsets", set)["spec"] != nil
             }
             for id in ids {
                 try await self.createPod(id)
@@ -106,15 +107,15 @@ struct Strimzi: Sendable {
         return #"{"pods":[\#(pods.joined(separator: ","))]}"#
     }
 
-    func isMarked(_ id: Int) throws -> Bool {
-        try self.namespace.field("metadata.annotations", of: "pods/\(Self.pod(id))")?.contains("rolling-update")
+    func isMarked(_ id: Int) async throws -> Bool {
+        try await self.namespace.field("metadata.annotations", of: "pods/\(Self.pod(id))")?.contains("rolling-update")
             ?? false
     }
 
     /// Creates a ready pod without a DNS name, so that it is reached at its loopback address.
     func createPod(_ id: Int) async throws {
         let set = id < 3 ? "my-cluster-brokers" : "my-cluster-controllers"
-        let owner = try #require(try self.namespace.field("metadata.uid", of: "strimzipodsets/\(set)"))
+        let owner = try #require(try await self.namespace.field("metadata.uid", of: "strimzipodsets/\(set)"))
         let pod = """
             {"metadata": {"name": "\(Self.pod(id))",
               "labels": {"strimzi.io/cluster": "my-cluster", "strimzi.io/broker-role": "\(id < 3)",
@@ -123,10 +124,12 @@ struct Strimzi: Sendable {
                 "uid": "\(owner)", "controller": true}]},
              "spec": {"containers": [{"name": "kafka", "image": "kafka"}]}}
             """
-        try await waitUntil("the pod to be accepted") { try self.namespace.api("POST", "pods", pod)["spec"] != nil }
+        try await waitUntil("the pod to be accepted") {
+            try await self.namespace.api("POST", "pods", pod)["spec"] != nil
+        }
         let status =
             #"{"phase":"Running","podIP":"127.0.9.\#(id + 1)","conditions":[{"type":"Ready","status":"True"}]}"#
-        try self.namespace.api("PATCH", "pods/\(Self.pod(id))/status", #"{"status":\#(status)}"#)
+        try await self.namespace.api("PATCH", "pods/\(Self.pod(id))/status", #"{"status":\#(status)}"#)
     }
 
     /// Returns the example's `config`, with this test's port, files and channel, and timeouts for a busy machine.

@@ -3,6 +3,7 @@
 
 import Foundation
 import LabBrokers
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -17,10 +18,10 @@ extension Strimzi {
         let run = try Running(self.restartArguments(id))
         defer { run.signal(SIGKILL) }
         try await run.says("marked for a restart by Strimzi's operator")
-        #expect(try self.isMarked(id))
+        #expect(try await self.isMarked(id))
         // The run must not see the moment without a pod.
         run.signal(SIGSTOP)
-        try self.namespace.api("DELETE", "pods/\(Self.pod(id))")
+        try await self.namespace.api("DELETE", "pods/\(Self.pod(id))")
         try await self.createPod(id)
         run.signal(SIGCONT)
         return try await run.end()
@@ -38,26 +39,26 @@ extension OnKubernetes {
 
         let doctor = try await project.run("doctor")
         #expect(doctor.status == 0 && doctor.output.contains("6 pods can be restarted"), "\(doctor)")
-        #expect(try !strimzi.isMarked(0))
+        #expect(try await !strimzi.isMarked(0))
         let broker = try await strimzi.restart(0)
         #expect(broker.status == 0 && broker.complaint.contains("answered 500"), "\(broker)")
 
         strimzi.brokers.change { $0.voters = [(3, 0), (4, 200), (5, 60_000)] }
         let refused = try await Selfheal.run(strimzi.restartArguments(4))
         #expect(refused.status != 0 && refused.complaint.contains("1 of 3 controllers are serving"), "\(refused)")
-        #expect(try !strimzi.isMarked(4))
+        #expect(try await !strimzi.isMarked(4))
         strimzi.brokers.change { $0.voters = [(3, 0), (4, 200), (5, 200)] }
 
         _ = try Selfheal.write("", "legacy", in: project.directory)
         let budget = #"{"metadata":{"name":"kafka"},"spec":{"minAvailable":6,"selector":{}}}"#
-        try namespace.api("POST", "poddisruptionbudgets", budget)
+        try await namespace.api("POST", "poddisruptionbudgets", budget)
         let controller = try await strimzi.restart(4)
         #expect(controller.status == 0 && controller.complaint.contains("answered 429"), "\(controller)")
 
         // Broker 2 is removed, and broker 1 is only missing.
-        try namespace.api("PATCH", "strimzipodsets/my-cluster-brokers", #"{"spec":\#(Strimzi.spec([0, 1]))}"#)
+        try await namespace.api("PATCH", "strimzipodsets/my-cluster-brokers", #"{"spec":\#(Strimzi.spec([0, 1]))}"#)
         for id in [1, 2] {
-            try namespace.api("DELETE", "pods/\(Strimzi.pod(id))")
+            try await namespace.api("DELETE", "pods/\(Strimzi.pod(id))")
         }
         let rest = try await project.run("probe", "monitors", "role:kafka_broker").output
         #expect(rest.contains("there is no pod '\(Strimzi.pod(1))'") && !rest.contains(Strimzi.pod(2)), "\(rest)")
@@ -66,7 +67,7 @@ extension OnKubernetes {
     @Test func `a listed pod is down if it is missing, but not after a scale-down`() async throws {
         let namespace = try await Namespace("listed")
         // A template with an unknown account yields no pods.
-        try namespace.api(
+        try await namespace.api(
             "POST",
             "statefulsets",
             """
@@ -76,7 +77,7 @@ extension OnKubernetes {
             """
         )
         let project = try Project([
-            "kubeconfig": namespace.server.kubeconfig(user: "{ token: \(try namespace.token()) }"),
+            "kubeconfig": namespace.server.kubeconfig(user: "{ token: \(try await namespace.token()) }"),
             "selfheal.yaml": """
             cluster:
               kafka_brokers:

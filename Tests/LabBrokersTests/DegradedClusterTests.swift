@@ -4,6 +4,7 @@
 import Foundation
 import LabBrokers
 import ProbeKafka
+import ServerFixtures
 import Testing
 
 /// The stand-ins fail as Kafka 3.9 does, and the probe neither harms them nor loses its facts.

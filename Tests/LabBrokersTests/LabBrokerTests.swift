@@ -5,7 +5,7 @@ import Foundation
 import LabBrokers
 import ProbeKafka
 import Probes
-import TestSupport
+import ServerFixtures
 import Testing
 
 /// Tests the lab's brokers through the real Kafka probe.

@@ -5,8 +5,8 @@ import Foundation
 import LabBrokers
 import ProbeKafka
 import Probes
+import ServerFixtures
 import Synchronization
-import TestSupport
 import Testing
 
 /// Three stand-in brokers in this process, with three controllers or with a ZooKeeper whose quorum the test switches.

@@ -5,8 +5,8 @@ import CurlTransfer
 import Foundation
 import RunPlan
 import RunVocabulary
+import ServerFixtures
 import Synchronization
-import TestSupport
 import Testing
 
 @testable import Notifications
@@ -23,7 +23,7 @@ import Testing
     }
 
     @Test func `a deferred recipient is tried again alone, and the refused ones are reported`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         let recipients = ["grey", "nobody", "ada", "full"].map { "\($0)@example.org" }
         try await withWorld { transfer, _ in
@@ -36,11 +36,11 @@ import Testing
             #expect(remark.contains("nobody@example.org (550 5.1.1 no such mailbox)"))
             #expect(remark.contains("full@example.org") && !remark.contains("grey"))
         }
-        #expect(try [sink.next().to, sink.next().to] == [["ada@example.org"], ["grey@example.org"]])
+        #expect(try await [sink.next().to, sink.next().to] == [["ada@example.org"], ["grey@example.org"]])
     }
 
     @Test func `the name for EHLO can be set`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         var mail = ChannelConfiguration.SMTP(
             server: "smtp://127.0.0.1:\(sink.port)",
@@ -51,7 +51,7 @@ import Testing
         mail.hello = "engine.example.org"
         try await withWorld { [mail] transfer, _ in _ = try await ChannelTests.deliver(by: .smtp(mail), with: transfer)
         }
-        #expect(try sink.next().hello == "engine.example.org")
+        #expect(try await sink.next().hello == "engine.example.org")
     }
 
     @Test(
@@ -120,7 +120,7 @@ import Testing
             as [(String?, String, String)]
     )
     func `a mail channel is checked up to the login`(expected: String?, given: String, result: String) async throws {
-        let sink = try MailSink(password: expected)
+        let sink = try await MailSink(password: expected)
         defer { sink.stop() }
         let mail = ChannelConfiguration.SMTP(
             server: "smtp://127.0.0.1:\(sink.port)",

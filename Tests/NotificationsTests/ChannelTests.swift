@@ -6,8 +6,8 @@ import Foundation
 import Outbox
 import RunPlan
 import RunVocabulary
+import ServerFixtures
 import Synchronization
-import TestSupport
 import Testing
 
 @testable import Notifications
@@ -34,7 +34,7 @@ import Testing
     }
 
     @Test func `an independent parser reads a mail in any script`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         let text =
             "Zwei von drei Knoten fehlen: größer als nötig = schlecht 🧯\n.\n.zeile\n"
@@ -49,7 +49,7 @@ import Testing
             #expect(report.isDelivered)
             #expect(report.attempts == 1)
         }
-        let mail = try sink.next()
+        let mail = try await sink.next()
         #expect(mail.defects == [])
         #expect(mail.from == "engine@example.org")
         #expect(mail.to == ["ada@example.org", "lin@example.org"])
@@ -65,7 +65,7 @@ import Testing
     }
 
     @Test func `nothing in a notice can add a header or a recipient`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         let attack = "x\r\nBcc: eve@example.org\r\n\r\nbody\r\n.\r\nMAIL FROM:<eve@example.org>"
         var notice = OutboxMessage.sample(id: attack, title: attack, message: attack, cluster: attack)
@@ -76,7 +76,7 @@ import Testing
             let report = try await Self.deliver(notice, by: Self.mail(sink.port), with: transfer)
             #expect(report.isDelivered)
         }
-        let mail = try sink.next()
+        let mail = try await sink.next()
         #expect(mail.to == ["ada@example.org"])
         #expect(mail.header("Bcc") == nil)
         #expect(mail.defects == [])
@@ -91,20 +91,20 @@ import Testing
     }
 
     @Test func `a second delivery sends an identical mail`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         try await withWorld { transfer, _ in
             for _ in 0..<2 { _ = try await Self.deliver(by: Self.mail(sink.port), with: transfer) }
             _ = try await Self.deliver(.sample(id: "r-7/notify/2"), by: Self.mail(sink.port), with: transfer)
         }
-        let (first, second, other) = (try sink.next(), try sink.next(), try sink.next())
+        let (first, second, other) = (try await sink.next(), try await sink.next(), try await sink.next())
         #expect(first == second)
         #expect(first.header("Message-ID") != other.header("Message-ID"))
         #expect(first.header("References") == other.header("References"))
     }
 
     @Test func `a permanent SMTP error is not retried, and a temporary one is`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         try await withWorld { transfer, _ in
             let refused = try await Self.deliver(by: Self.mail(sink.port, to: ["nobody@example.org"]), with: transfer)
@@ -118,7 +118,7 @@ import Testing
     }
 
     @Test func `an unknown recipient is mentioned in the report`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         try await withWorld { transfer, _ in
             let report = try await Self.deliver(

@@ -6,7 +6,7 @@ import Foundation
 import Outbox
 import RunPlan
 import RunVocabulary
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import Notifications

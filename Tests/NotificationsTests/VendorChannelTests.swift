@@ -6,7 +6,7 @@ import Foundation
 import Outbox
 import RunPlan
 import RunVocabulary
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import Notifications
@@ -153,7 +153,7 @@ import Testing
     }
 
     @Test func `a mail has a plain and an HTML part, and threads by incident`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         try await withWorld { transfer, _ in
             let sender = try Sender(ChannelTests.mail(sink.port, to: []), transfer)
@@ -167,7 +167,7 @@ import Testing
             #expect(try await !sender.failure(of: .sample()).isRetriable)
             #expect(await sender.passesCheck())
         }
-        let (mail, reply, other) = (try sink.next(), try sink.next(), try sink.next())
+        let (mail, reply, other) = (try await sink.next(), try await sink.next(), try await sink.next())
         #expect(mail.defects == [] && mail.to == ["lin@example.org"])
         #expect(mail.body.hasPrefix("Approve or reject: \(OutboxMessage.approvalPage)"))
         #expect(mail.body.contains(OutboxMessage.markup) && mail.body.contains("cluster: shop"))

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import WebSocketClient
@@ -73,8 +73,8 @@ import Testing
     @Test func `the server's certificate must be trusted`() async throws {
         try await withWorld { _, directory in
             // Any TLS server will do, because the certificate is verified before the request is sent.
-            let certificate = try MailSink.Certificate(in: directory)
-            let server = try MailSink(tls: certificate, implicit: true)
+            let certificate = try await MailSink.Certificate(in: directory)
+            let server = try await MailSink(tls: certificate, implicit: true)
             defer { server.stop() }
             let url = "wss://127.0.0.1:\(server.port)/"
             let untrusted = try await Self.read(url).end

@@ -3,6 +3,7 @@
 
 import Foundation
 import RunVocabulary
+import ServerFixtures
 import Synchronization
 import TestSupport
 import Testing

@@ -3,6 +3,7 @@
 
 import Foundation
 import RunVocabulary
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -48,7 +49,9 @@ import Testing
             #expect(status.st_mode & 0o777 == 0o600)
             let directory = archive + ".d"
             try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
-            try #require(try runProgram("/bin/tar", ["-xzf", archive, "-C", directory, "--strip-components=1"]) == 0)
+            try #require(
+                try await runProgram("/bin/tar", ["-xzf", archive, "-C", directory, "--strip-components=1"]) == 0
+            )
             let names = try FileManager.default.contentsOfDirectory(atPath: directory)
             return Dictionary(
                 uniqueKeysWithValues: try names.map {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -64,7 +65,7 @@ import Testing
         let output = try await Self.probe("plugin", "sh -c 'sleep \(marker) & \(ending)'", "--timeout", "2s")
         #expect(!output.contains(#""answered": true"#), "\(output)")
         try await waitUntil("the child to be gone", within: .seconds(30)) {
-            try runProgram("/usr/bin/pgrep", ["-f", "^sleep \(marker)"]) == 1
+            try await runProgram("/usr/bin/pgrep", ["-f", "^sleep \(marker)"]) == 1
         }
     }
 
@@ -88,7 +89,7 @@ import Testing
             let outcome = try await Selfheal.run(project.arguments(words), environment: environment)
             #expect(outcome.status == 0 && !"\(outcome)".contains("opensesame"), "\(outcome)")
         }
-        #expect(try runProgram("/bin/grep", ["-rq", "opensesame", project.directory]) == 1)
+        #expect(try await runProgram("/bin/grep", ["-rq", "opensesame", project.directory]) == 1)
     }
 
     @Test func `each node gets its own result in the daemon`() async throws {

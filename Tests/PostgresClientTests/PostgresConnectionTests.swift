@@ -3,7 +3,7 @@
 
 import PostgresClient
 import RunVocabulary
-import TestSupport
+import ServerFixtures
 import Testing
 
 @Suite struct PostgresConnectionTests {
@@ -32,7 +32,7 @@ import Testing
     }
 
     @Test func `statements run with parameters, limits and deadlines on a real server`() async throws {
-        let server = try PostgresServer(password: Self.password)
+        let server = try await PostgresServer(password: Self.password)
         defer { server.stop() }
         try await server.start()
         let connection = try await Self.open(server.port)

@@ -3,7 +3,7 @@
 
 import LabBrokers
 import Probes
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import ProbeKafka

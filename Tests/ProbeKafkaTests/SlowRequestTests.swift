@@ -4,7 +4,7 @@
 import Foundation
 import LabBrokers
 import Probes
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import ProbeKafka

@@ -5,6 +5,7 @@ import Foundation
 import Glibc
 import LabBrokers
 import Probes
+import ServerFixtures
 import TestSupport
 
 @testable import ProbeKafka
@@ -22,64 +23,39 @@ final class TansuBroker {
     static let isInstalled = FileManager.default.isExecutableFile(atPath: program.path)
 
     let port: UInt16
-    private let process: Process
+    private let process: TestProcess
     private let prober: SocketProber
 
     /// Starts a broker and waits until it accepts connections.
     init(using prober: SocketProber) async throws {
         self.prober = prober
-        let deadline = ContinuousClock.now + .seconds(120)
-        while true {
-            // If another process takes the port before the broker does, the broker exits and another port is tried.
-            let port = try Self.freePort()
-            let process = Process()
-            process.executableURL = Self.program
-            process.arguments = [
-                "broker", "--listener-url", "tcp://127.0.0.1:\(port)", "--advertised-listener-url",
-                "tcp://127.0.0.1:\(port)", "--storage-engine", "memory://tansu/",
-            ]
-            process.standardOutput = FileHandle.nullDevice
-            process.standardError = FileHandle.nullDevice
-            process.standardInput = FileHandle.nullDevice
-            try process.run()
-            while process.isRunning, ContinuousClock.now < deadline {
-                let probe = KafkaProbe(
-                    endpoint: KafkaEndpoint(address: "127.0.0.1", port: port),
-                    timeout: .seconds(10),
-                    now: 0
-                )
-                if await probe.ask([.metadata], using: prober).clusterID == "tansu_cluster", process.isRunning {
-                    self.port = port
-                    self.process = process
-                    return
-                }
-            }
-            if process.isRunning { kill(process.processIdentifier, SIGKILL) }
-            guard ContinuousClock.now < deadline else { throw SetupFailure(message: "Tansu does not take connections") }
+        self.port = try ClosedPort.reserve()
+        let url = "tcp://127.0.0.1:\(self.port)"
+        self.process = try TestProcess(
+            Self.program.path,
+            ["broker", "--listener-url", url, "--advertised-listener-url", url, "--storage-engine", "memory://tansu/"]
+        )
+        let endpoint = KafkaEndpoint(address: "127.0.0.1", port: self.port)
+        let probe = KafkaProbe(endpoint: endpoint, timeout: .seconds(10), now: 0)
+        try await waitUntil("Tansu to accept connections", within: .seconds(120)) {
+            guard self.process.isRunning else { throw SetupFailure(message: "Tansu has exited") }
+            return await probe.ask([.metadata], using: prober).clusterID == "tansu_cluster"
         }
     }
 
     deinit {
-        if self.process.isRunning { kill(self.process.processIdentifier, SIGKILL) }
+        self.process.stop()
     }
 
     func kill9() {
-        kill(self.process.processIdentifier, SIGKILL)
-        self.process.waitUntilExit()
+        self.process.stop()
     }
 
     /// Suspends the broker and waits until all its threads have stopped.
     ///
     /// It then accepts connections but never responds.
     func freeze() async throws {
-        guard await !freezeProcess(self.process.processIdentifier) else { return }
-        throw SetupFailure(message: "Tansu does not stop")
-    }
-
-    private static func freePort() throws -> UInt16 {
-        let server = try ScriptedServer { _, _ in }
-        defer { server.stop() }
-        return server.port
+        try await self.process.freeze()
     }
 
     // MARK: Client requests

@@ -3,7 +3,6 @@
 
 import Foundation
 import Probes
-import TestSupport
 import Testing
 
 @testable import ProbeKafka

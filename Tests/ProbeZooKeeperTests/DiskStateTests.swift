@@ -51,8 +51,8 @@ import Testing
         _ directory: Folder,
         logs: Folder? = nil,
         shell: [String] = ["/bin/sh"]
-    ) throws -> ZooKeeperDiskState {
-        try self.state(of: directory, logs: logs?.path, keeping: logs, shell: shell)
+    ) async throws -> ZooKeeperDiskState {
+        try await self.state(of: directory, logs: logs?.path, keeping: logs, shell: shell)
     }
 
     /// Inspects a directory, which must not be removed before the script has ended.
@@ -63,9 +63,9 @@ import Testing
         keeping other: Folder? = nil,
         shell: [String] = ["/bin/sh"],
         as user: [String] = []
-    ) throws -> ZooKeeperDiskState {
+    ) async throws -> ZooKeeperDiskState {
         defer { withExtendedLifetime((directory, other)) {} }
-        let output = try runDiskScript(data: data ?? directory.path, logs: logs, shell: shell, as: user).output
+        let output = try await runDiskScript(data: data ?? directory.path, logs: logs, shell: shell, as: user).output
         return ZooKeeperDiskState(scriptOutput: output)
     }
 
@@ -78,7 +78,7 @@ import Testing
     }
 
     @Test(arguments: Self.shells)
-    func `a healthy member is intact, in every shell`(shell: [String]) throws {
+    func `a healthy member is intact, in every shell`(shell: [String]) async throws {
         let directory = try self.whole()
         try directory.write(
             "version-2/snapshot.100000003",
@@ -88,7 +88,7 @@ import Testing
         try directory.write("version-2/log.100000001.bak", [1])
         try directory.write("version-2/snapshot.tmp", [1])
         try directory.write("initialize", [])
-        let state = try self.state(directory, shell: shell)
+        let state = try await self.state(directory, shell: shell)
         #expect(state.verdict == .intact)
         #expect(state.myID == 2)
         #expect(state.currentEpoch == 1)
@@ -101,7 +101,7 @@ import Testing
         #expect(state.notes == ["only the header and the end of snapshot.100000003 were checked"])
     }
 
-    @Test func `a preallocated log is read quickly wherever its data ends`() throws {
+    @Test func `a preallocated log is read quickly wherever its data ends`() async throws {
         for megabytes in [0, 3, 40] {
             let directory = try self.whole()
             let payload = [UInt8](repeating: 5, count: 1_000_000)
@@ -111,7 +111,8 @@ import Testing
             }
             log += DiskWriter.record(Zxid(epoch: 1, counter: 1_000))
             try directory.write("version-2/log.100000001", log, size: 64 << 20)
-            let (output, duration) = try withExtendedLifetime(directory) { try runDiskScript(data: directory.path) }
+            defer { withExtendedLifetime(directory) {} }
+            let (output, duration) = try await runDiskScript(data: directory.path)
             let state = ZooKeeperDiskState(scriptOutput: output)
             #expect(state.verdict == .intact)
             #expect(state.lastZxid == .exactly(Zxid(epoch: 1, counter: 1_000)))
@@ -121,63 +122,63 @@ import Testing
         }
     }
 
-    @Test func `zeros within the data are not its end`() throws {
+    @Test func `zeros within the data are not its end`() async throws {
         let directory = try self.whole()
         let zeros = [UInt8](repeating: 0, count: 900_000)
         var log = DiskWriter.log(1...2, payload: zeros)
         log += DiskWriter.record(Zxid(epoch: 1, counter: 3))
         try directory.write("version-2/log.100000001", log, size: 64 << 20)
-        #expect(try self.state(directory).lastZxid == .exactly(Zxid(epoch: 1, counter: 3)))
+        #expect(try await self.state(directory).lastZxid == .exactly(Zxid(epoch: 1, counter: 3)))
     }
 
-    @Test func `a last record longer than what is sent gives a lower bound`() throws {
+    @Test func `a last record longer than what is sent gives a lower bound`() async throws {
         let directory = try self.whole()
         let log =
             DiskWriter.log(1...1)
             + DiskWriter.record(Zxid(epoch: 1, counter: 2), payload: [UInt8](repeating: 5, count: 1_400_000))
         try directory.write("version-2/log.100000001", log, size: 64 << 20)
-        let state = try self.state(directory)
+        let state = try await self.state(directory)
         #expect(state.verdict == .intact)
         #expect(state.lastZxid == .atLeast(Zxid(epoch: 1, counter: 1)))
     }
 
-    @Test func `an empty member is lost, whether or not its directories exist`() throws {
+    @Test func `an empty member is lost, whether or not its directories exist`() async throws {
         let bare = try Folder()
-        #expect(try self.state(bare).verdict == .lost)
+        #expect(try await self.state(bare).verdict == .lost)
         let emptied = try Folder()
         try emptied.writeEpochs(current: "-1", accepted: "-1")
-        let state = try self.state(emptied)
+        let state = try await self.state(emptied)
         #expect(state.verdict == .lost)
         #expect(state.currentEpoch == -1)
         let logs = try Folder(myID: nil)
-        #expect(try self.state(bare, logs: logs).verdict == .lost)
+        #expect(try await self.state(bare, logs: logs).verdict == .lost)
     }
 
-    @Test func `data that could not be inspected is unknown, never lost`() throws {
+    @Test func `data that could not be inspected is unknown, never lost`() async throws {
         let unmounted = try Folder(myID: nil)
         #expect(
-            try self.state(unmounted).verdict
+            try await self.state(unmounted).verdict
                 == .unknown(
                     "the data directory holds neither myid nor data; is its disk mounted, and is the path right?"
                 )
         )
         #expect(
-            try self.state(of: unmounted, data: unmounted.path + "/nowhere").verdict
+            try await self.state(of: unmounted, data: unmounted.path + "/nowhere").verdict
                 == .unknown("the data directory does not exist or cannot be seen; check the path")
         )
         let directory = try self.whole()
         #expect(
-            try self.state(of: directory, logs: "/nowhere").verdict
+            try await self.state(of: directory, logs: "/nowhere").verdict
                 == .unknown("the log directory does not exist or cannot be seen; check the path")
         )
         #expect(
-            try self.state(of: directory, data: directory.path + "/myid").verdict
+            try await self.state(of: directory, data: directory.path + "/myid").verdict
                 == .unknown("the data directory is not a directory")
         )
     }
 
     @Test(.enabled(if: getuid() == 0 && FileManager.default.isExecutableFile(atPath: "/usr/bin/setpriv")))
-    func `an unreadable directory or file is unknown`() throws {
+    func `an unreadable directory or file is unknown`() async throws {
         let nobody = ["/usr/bin/setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
         for (name, mode) in [
             ("", 0o700), ("version-2", 0o700), ("version-2", 0o744), ("version-2/log.100000001", 0o600),
@@ -185,10 +186,10 @@ import Testing
         ] {
             let directory = try self.whole()
             try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: directory.path)
-            #expect(try self.state(of: directory, as: nobody).verdict == .intact)
+            #expect(try await self.state(of: directory, as: nobody).verdict == .intact)
             let path = directory.url.appending(path: name).path
             try FileManager.default.setAttributes([.posixPermissions: mode], ofItemAtPath: path)
-            let verdict = try self.state(of: directory, as: nobody).verdict
+            let verdict = try await self.state(of: directory, as: nobody).verdict
             guard case .unknown = verdict else {
                 Issue.record("'\(name)' with mode \(String(mode, radix: 8)): \(verdict)")
                 continue
@@ -196,10 +197,10 @@ import Testing
         }
     }
 
-    @Test func `complete logs without a snapshot are unknown, because some servers start from them`() throws {
+    @Test func `complete logs without a snapshot are unknown, because some servers start from them`() async throws {
         let directory = try self.whole()
         try FileManager.default.removeItem(at: directory.url.appending(path: "version-2/snapshot.0"))
-        let verdict = try self.state(directory).verdict
+        let verdict = try await self.state(directory).verdict
         guard case .unknown(let reason) = verdict else {
             Issue.record("\(verdict)")
             return
@@ -207,7 +208,7 @@ import Testing
         #expect(reason.contains("snapshot.trust.empty"))
     }
 
-    @Test func `data that a server would refuse is damaged`() throws {
+    @Test func `data that a server would refuse is damaged`() async throws {
         let table: [(String, (Folder) throws -> Void)] = [
             (
                 "there is no snapshot, and the transaction logs do not start at the first transaction",
@@ -249,68 +250,69 @@ import Testing
         for (reason, damage) in table {
             let directory = try self.whole()
             try damage(directory)
-            #expect(try self.state(directory).verdict == .damaged(reason))
+            #expect(try await self.state(directory).verdict == .damaged(reason))
         }
     }
 
-    @Test func `damage that a server tolerates is intact, with a note`() throws {
+    @Test func `damage that a server tolerates is intact, with a note`() async throws {
         // The newest snapshot is corrupt, and an older one is intact.
         let directory = try self.whole()
         try directory.write("version-2/snapshot.100000005", [1, 2, 3])
-        let older = try self.state(directory)
+        let older = try await self.state(directory)
         #expect(older.verdict == .intact)
         #expect(older.notes == ["snapshot.100000005 is corrupt; a server would start from snapshot.0"])
 
         // The newest log was created but is still empty.
         try directory.write("version-2/log.10000000a", [])
-        #expect(try self.state(directory).verdict == .intact)
-        #expect(try self.state(directory).lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
+        #expect(try await self.state(directory).verdict == .intact)
+        #expect(try await self.state(directory).lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
         try directory.write("version-2/log.10000000a", DiskWriter.logHeader, size: 64 << 20)
-        #expect(try self.state(directory).lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
+        #expect(try await self.state(directory).lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
 
         // Without epoch files, the server derives them from the last transaction.
         try FileManager.default.removeItem(at: directory.url.appending(path: "version-2/currentEpoch"))
         try FileManager.default.removeItem(at: directory.url.appending(path: "version-2/acceptedEpoch"))
-        #expect(try self.state(directory).verdict == .intact)
-        #expect(try self.state(directory).currentEpoch == nil)
+        #expect(try await self.state(directory).verdict == .intact)
+        #expect(try await self.state(directory).currentEpoch == nil)
 
         // An epoch that was being written.
         try directory.writeEpochs(current: "0", accepted: "1")
         try directory.write("version-2/currentEpoch.tmp", [UInt8(ascii: "1")])
-        #expect(try self.state(directory).verdict == .intact)
+        #expect(try await self.state(directory).verdict == .intact)
 
         // A member that has just received its snapshot from the leader.
         let synced = try Folder()
         try synced.write("version-2/snapshot.300000007", DiskWriter.snapshot())
-        #expect(try self.state(synced).lastZxid == .exactly(Zxid(epoch: 3, counter: 7)))
+        #expect(try await self.state(synced).lastZxid == .exactly(Zxid(epoch: 3, counter: 7)))
     }
 
-    @Test func `logs in a directory of their own are found`() throws {
+    @Test func `logs in a directory of their own are found`() async throws {
         let data = try Folder()
         try data.write("version-2/snapshot.0", DiskWriter.snapshot())
         let logs = try Folder(myID: nil)
         try logs.write("version-2/log.100000001", DiskWriter.log(1...4))
         try logs.write("initialize", [])
-        let state = try self.state(data, logs: logs)
+        let state = try await self.state(data, logs: logs)
         #expect(state.verdict == .intact)
         #expect(state.lastZxid == .exactly(Zxid(epoch: 1, counter: 4)))
         #expect(state.initializeMarkers == ["log"])
     }
 
-    @Test func `odd names neither break the script nor reach the shell`() throws {
+    @Test func `odd names neither break the script nor reach the shell`() async throws {
         let parent = try Folder()
         let name = "a b'\"$(touch \(parent.path)/pwned)`;*"
         try parent.write("\(name)/myid", Array("3".utf8))
         try parent.write("\(name)/version-2/snapshot.0", DiskWriter.snapshot())
         try parent.write("\(name)/version-2/log.1\nproblem x", [1])
-        let state = try self.state(of: parent, data: "\(parent.path)/\(name)")
+        let state = try await self.state(of: parent, data: "\(parent.path)/\(name)")
         #expect(state.myID == 3)
         #expect(!FileManager.default.fileExists(atPath: parent.path + "/pwned"))
     }
 
-    @Test func `truncated, altered or unrelated output is unknown`() throws {
+    @Test func `truncated, altered or unrelated output is unknown`() async throws {
         let directory = try self.whole()
-        let output = try withExtendedLifetime(directory) { try runDiskScript(data: directory.path).output }
+        defer { withExtendedLifetime(directory) {} }
+        let output = try await runDiskScript(data: directory.path).output
         #expect(ZooKeeperDiskState(scriptOutput: output).verdict == .intact)
         for length in [0, 10, 100, output.count / 2, output.count - 2] {
             guard case .unknown = ZooKeeperDiskState(scriptOutput: Array(output.prefix(length))).verdict else {

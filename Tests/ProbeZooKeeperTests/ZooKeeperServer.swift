@@ -5,6 +5,7 @@ import Foundation
 import Glibc
 import ProbeZooKeeper
 import Probes
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -22,7 +23,7 @@ final class ZooKeeperServer {
     let directory: URL
     let clientPort: UInt16
     let adminPort: UInt16
-    private(set) var process: Process?
+    private var process: TestProcess?
 
     var dataDirectory: String { self.directory.appending(path: "data").path }
     var versionDirectory: URL { self.directory.appending(path: "data/version-2") }
@@ -63,44 +64,31 @@ final class ZooKeeperServer {
     }
 
     deinit {
-        if let process, process.isRunning { kill(process.processIdentifier, SIGKILL) }
+        self.kill9()
     }
 
     func start() throws {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/java")
-        process.arguments = [
+        let arguments = [
             "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", Self.classPath,
             "org.apache.zookeeper.server.quorum.QuorumPeerMain", self.directory.appending(path: "zoo.cfg").path,
         ]
-        let output = self.directory.appending(path: "output")
-        try Data().write(to: output)
-        let handle = try FileHandle(forWritingTo: output)
-        process.standardOutput = handle
-        process.standardError = handle
-        process.standardInput = FileHandle.nullDevice
-        try process.run()
-        self.process = process
+        self.process = try TestProcess("/usr/bin/java", arguments)
     }
 
     /// Kills the server and waits until it has exited.
     func kill9() {
-        guard let process else { return }
-        kill(process.processIdentifier, SIGKILL)
-        process.waitUntilExit()
-        self.process = nil
+        self.process.take()?.stop()
     }
 
     /// Suspends the server, which then accepts connections but never responds.
     func freeze() async throws {
         let process = try #require(self.process)
-        try #require(await freezeProcess(process.processIdentifier))
+        try await process.freeze()
     }
 
     /// Waits until the server exits on its own.
-    func waitForExit() -> Int32? {
-        self.process?.waitUntilExit()
-        return self.process?.terminationStatus
+    func waitForExit() async throws -> Int32? {
+        try await self.process?.end().status
     }
 
     /// Polls until the response satisfies the predicate.
@@ -145,25 +133,9 @@ final class ZooKeeperServer {
         return url
     }
 
-    /// Returns ports that are currently free.
+    /// Returns ports that no other test gets.
     static func freePorts(_ count: Int) throws -> [UInt16] {
-        var descriptors: [Int32] = []
-        defer { for descriptor in descriptors { close(descriptor) } }
-        return try (0..<count).map { _ in
-            let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-            descriptors.append(descriptor)
-            var address = sockaddr_in()
-            address.sin_family = sa_family_t(AF_INET)
-            address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-            var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-            let status = withUnsafeMutablePointer(to: &address) { pointer in
-                pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { pointer in
-                    bind(descriptor, pointer, length) == 0 ? getsockname(descriptor, pointer, &length) : -1
-                }
-            }
-            guard status == 0 else { throw SetupFailure(message: "no free port: errno \(errno)") }
-            return UInt16(bigEndian: address.sin_port)
-        }
+        try (0..<count).map { _ in try ClosedPort.reserve() }
     }
 
     /// Prepares the servers of an ensemble without starting them.
@@ -187,20 +159,11 @@ func runDiskScript(
     logs: String? = nil,
     shell: [String] = ["/bin/sh"],
     as user: [String] = []
-) throws -> (output: [UInt8], duration: Duration) {
-    let process = Process()
+) async throws -> (output: [UInt8], duration: Duration) {
     let command = user + shell + ["-s"] + DiskStateScript.arguments(dataDirectory: data, logDirectory: logs)
-    process.executableURL = URL(fileURLWithPath: command[0])
-    process.arguments = Array(command.dropFirst())
-    let input = Pipe()
-    let output = Pipe()
-    process.standardInput = input
-    process.standardOutput = output
+    let input = TestProcess.Input.bytes(Array(DiskStateScript.text.utf8))
     let began = ContinuousClock.now
-    try process.run()
-    try input.fileHandleForWriting.write(contentsOf: Data(DiskStateScript.text.utf8))
-    try input.fileHandleForWriting.close()
-    let bytes = [UInt8](try output.fileHandleForReading.readToEnd() ?? Data())
-    process.waitUntilExit()
-    return (bytes, ContinuousClock.now - began)
+    let process = try TestProcess(command[0], Array(command.dropFirst()), input: input, output: .captured)
+    _ = try await process.end()
+    return (Array(process.captured.output), ContinuousClock.now - began)
 }

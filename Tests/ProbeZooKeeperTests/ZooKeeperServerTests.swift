@@ -28,8 +28,8 @@ struct ZooKeeperServerTests {
         return text
     }
 
-    private func diskState(of server: ZooKeeperServer) throws -> ZooKeeperDiskState {
-        ZooKeeperDiskState(scriptOutput: try runDiskScript(data: server.dataDirectory).output)
+    private func diskState(of server: ZooKeeperServer) async throws -> ZooKeeperDiskState {
+        ZooKeeperDiskState(scriptOutput: try await runDiskScript(data: server.dataDirectory).output)
     }
 
     @Test func `a standalone server answers every query`() async throws {
@@ -217,7 +217,7 @@ struct ZooKeeperServerTests {
         }
 
         for (index, server) in servers.enumerated() {
-            let state = try self.diskState(of: server)
+            let state = try await self.diskState(of: server)
             #expect(state.verdict == .intact)
             #expect(state.myID == index + 1)
             #expect(state.currentEpoch == 1)
@@ -243,7 +243,7 @@ struct ZooKeeperServerTests {
         #expect(summary.zxid == last)
         server.kill9()
 
-        let whole = try self.diskState(of: server)
+        let whole = try await self.diskState(of: server)
         #expect(whole.verdict == .intact)
         #expect(whole.lastZxid == .exactly(last))
         let name = try #require(whole.logNames.first)
@@ -255,7 +255,7 @@ struct ZooKeeperServerTests {
 
         // Truncated within the last record: the server starts with the previous one.
         try log.prefix(used - 3).write(to: file)
-        let torn = try self.diskState(of: server)
+        let torn = try await self.diskState(of: server)
         #expect(torn.verdict == .intact)
         #expect(torn.lastZxid == .exactly(Zxid(last.rawValue - 1)))
         #expect(torn.notes.contains { $0.contains("truncated") })
@@ -274,13 +274,13 @@ struct ZooKeeperServerTests {
         var flipped = log
         flipped[used / 2] ^= 0x20
         try flipped.write(to: file)
-        guard case .damaged(let reason) = try self.diskState(of: server).verdict else {
+        guard case .damaged(let reason) = try await self.diskState(of: server).verdict else {
             Issue.record("a flipped byte went unseen")
             return
         }
         #expect(reason.contains(name))
         try server.start()
-        #expect(server.waitForExit() != 0)
+        #expect(try await server.waitForExit() != 0)
 
         // The only snapshot is corrupt.
         try log.write(to: file)
@@ -289,19 +289,20 @@ struct ZooKeeperServerTests {
         broken[40] ^= 1
         try broken.write(to: snapshot)
         #expect(
-            try self.diskState(of: server).verdict
+            try await self.diskState(of: server).verdict
                 == .damaged("no snapshot is valid; \(snapshot.lastPathComponent): the checksum is wrong")
         )
         try server.start()
-        #expect(server.waitForExit() != 0)
+        #expect(try await server.waitForExit() != 0)
 
         try FileManager.default.removeItem(at: snapshot)
         // Whether a server starts from logs alone depends on its version and settings.
-        guard case .unknown(let reason) = try self.diskState(of: server).verdict, reason.contains("no snapshot") else {
+        guard case .unknown(let reason) = try await self.diskState(of: server).verdict, reason.contains("no snapshot")
+        else {
             Issue.record("logs without a snapshot went unseen")
             return
         }
         try FileManager.default.removeItem(at: server.versionDirectory)
-        #expect(try self.diskState(of: server).verdict == .lost)
+        #expect(try await self.diskState(of: server).verdict == .lost)
     }
 }

@@ -7,6 +7,7 @@ import RunPlan
 import RunVocabulary
 import RunbookCompiler
 import RunbookSource
+import TestSupport
 import Testing
 
 @Suite struct FileTests {
@@ -110,54 +111,50 @@ import Testing
         }
 
         /// Runs a shell command in which `$SCRIPT` is the script of an action, and returns all that it prints.
-        func output(of command: String, for index: Int = 0) throws -> String {
+        func output(of command: String, for index: Int = 0) async throws -> String {
             guard case .script(let script, let own) = self.acts[index].command else {
                 return "no script"
             }
-            let (process, pipe) = (Process(), Pipe())
-            process.executableURL = URL(fileURLWithPath: "/bin/sh")
-            process.arguments = ["-c", "cd && " + command]
             let variables = (own + self.acts[index].fileVariables).map { ($0.name, $0.value) }
-            process.environment = Dictionary(
+            let environment = Dictionary(
                 uniqueKeysWithValues: variables + [
                     ("SCRIPT", script), ("HOME", self.directory), ("PATH", "/usr/bin:/bin"),
                 ]
             )
-            (process.standardOutput, process.standardError) = (pipe, pipe)
-            try process.run()
-            let data = pipe.fileHandleForReading.readDataToEndOfFile()
-            process.waitUntilExit()
-            return String(decoding: data, as: UTF8.self)
+            let words = ["-c", "cd && " + command]
+            return try await TestProcess("/bin/sh", words, environment: environment, output: .merged).end().output
         }
     }
 
-    @Test func `the scripts pass ShellCheck`() throws {
+    @Test func `the scripts pass ShellCheck`() async throws {
         let host = try Host()
         for index in 0...1 {
-            #expect(try host.output(of: #"printf %s "$SCRIPT" | shellcheck -s sh - && echo ok"#, for: index) == "ok\n")
+            #expect(
+                try await host.output(of: #"printf %s "$SCRIPT" | shellcheck -s sh - && echo ok"#, for: index) == "ok\n"
+            )
         }
     }
 
     @Test(arguments: ["dash", "bash", "busybox sh"])
-    func `a cut input changes nothing, and a second attempt keeps the first copy`(shell: String) throws {
+    func `a cut input changes nothing, and a second attempt keeps the first copy`(shell: String) async throws {
         let host = try Host()
-        let cut = try host.output(of: #"printf who | \#(shell) -c "$SCRIPT"; ls -A"#)
+        let cut = try await host.output(of: #"printf who | \#(shell) -c "$SCRIPT"; ls -A"#)
         #expect(cut == "received 3 of 5 bytes, so \(host.directory)/x was not written\nx\n" && host.content == "old")
         for _ in 1...2 {
-            #expect(try host.output(of: #"printf whole | \#(shell) -c "$SCRIPT""#).hasPrefix("changed=true\n"))
+            #expect(try await host.output(of: #"printf whole | \#(shell) -c "$SCRIPT""#).hasPrefix("changed=true\n"))
             #expect(host.content == "whole")
         }
         for changed in [true, false] {
-            #expect(try host.output(of: #"\#(shell) -c "$SCRIPT""#, for: 1) == "changed=\(changed)\n")
+            #expect(try await host.output(of: #"\#(shell) -c "$SCRIPT""#, for: 1) == "changed=\(changed)\n")
             #expect(host.content == "old")
         }
     }
 
-    @Test func `a write removes the copies that are older than seven days`() throws {
+    @Test func `a write removes the copies that are older than seven days`() async throws {
         let command = """
             mkdir -p .selfheal/files/a .selfheal/files/b && touch -d '169 hours ago' .selfheal/files/a &&
             touch -d '167 hours ago' .selfheal/files/b && printf whole | sh -c "$SCRIPT" >/dev/null && ls -d .selfheal/files/?
             """
-        #expect(try Host().output(of: command) == ".selfheal/files/b\n")
+        #expect(try await Host().output(of: command) == ".selfheal/files/b\n")
     }
 }

@@ -5,6 +5,7 @@ import Foundation
 import RunCore
 import RunPlan
 import RunVocabulary
+import TestSupport
 import Testing
 
 @testable import RunExecutor
@@ -58,16 +59,11 @@ import Testing
         #"printf %q "$S""#, #"LC_ALL=C; printf %q "$S""#, #"set -x; : "$S""#, #"declare -p S"#, #"echo "${S@Q}""#,
         #"dash -c 'export -p' | grep ' S='"#, #"echo "$S" | fold -w 40"#,
     ])
-    func `a secret is masked as real tools print it, wherever the chunks end`(script: String) throws {
-        let (process, pipe) = (Process(), Pipe())
-        process.executableURL = URL(filePath: "/bin/bash")
-        process.arguments = ["-c", script]
-        process.environment = ["S": Self.awkward, "PATH": "/usr/bin:/bin", "LC_ALL": "C.UTF-8"]
-        (process.standardOutput, process.standardError) = (pipe, pipe)
-        try process.run()
-        let printed = String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-        process.waitUntilExit()
-        try #require(process.terminationStatus == 0 && printed.count >= Self.awkward.count)
+    func `a secret is masked as real tools print it, wherever the chunks end`(script: String) async throws {
+        let environment = ["S": Self.awkward, "PATH": "/usr/bin:/bin", "LC_ALL": "C.UTF-8"]
+        let shell = try await TestProcess("/bin/bash", ["-c", script], environment: environment, output: .merged).end()
+        let printed = shell.output
+        try #require(shell.status == 0 && printed.count >= Self.awkward.count)
         let mask = SecretMask([Self.awkward])
         let masked = mask.mask(printed)
         #expect(masked.contains("<secret>") && masked.count <= 24, "\(masked)")

@@ -109,16 +109,16 @@ import Testing
     ]
 
     @Test(arguments: cases)
-    func `a probe script returns what its runbook expects`(one: Case) throws {
-        try Self.withFolder { directory in
+    func `a probe script returns what its runbook expects`(one: Case) async throws {
+        try await Self.withFolder { directory in
             for name in ["kafka-topics", "kafka-configs", "kafka-consumer-groups"] {
-                try Self.write("#!/bin/sh\nprintf '\(one.prints)\\n'\n", directory, "\(name).sh")
+                try await Self.write("#!/bin/sh\nprintf '\(one.prints)\\n'\n", directory, "\(name).sh")
             }
             for partition in ["orders-12", "clicks-eu-0"] {
-                try Self.write("", directory, partition)
+                try await Self.write("", directory, partition)
             }
             let arguments = one.arguments.map { $0 == "BIN" ? directory.path() : $0 }
-            let (status, output) = try Self.run(one.runbook, one.program, arguments, in: directory)
+            let (status, output) = try await Self.run(one.runbook, one.program, arguments, in: directory)
             #expect(status == one.status, "\(output)")
             #expect(one.says.isEmpty || output.contains(one.says), "\(output)")
         }
@@ -134,10 +134,10 @@ import Testing
         ("touch -d 2020-01-01 *.log", "cleanup.policy=compact,delete", 0, "would free 80 KiB"),
         ("touch -d 2020-01-01 *.log", "remote.storage.enable=true", 0, "tiered storage"),
     ])
-    func `a deletion must free enough space`(ageing: String, setting: String, status: Int, says: String) throws {
-        try Self.withFolder { directory in
-            try Self.write("#!/bin/sh\necho orders\n", directory, "kafka-topics.sh")
-            try Self.write("#!/bin/sh\necho '  \(setting) sensitive=false'\n", directory, "kafka-configs.sh")
+    func `a deletion must free enough space`(ageing: String, setting: String, status: Int, says: String) async throws {
+        try await Self.withFolder { directory in
+            try await Self.write("#!/bin/sh\necho orders\n", directory, "kafka-topics.sh")
+            try await Self.write("#!/bin/sh\necho '  \(setting) sensitive=false'\n", directory, "kafka-configs.sh")
             let setup = """
                 df() { echo heading; echo '/dev/sdb 1000 900 100 90% /data'; }
                 mkdir orders-0
@@ -146,7 +146,7 @@ import Testing
 
                 """
             let script = try setup + Self.text(of: "topic-is-there", in: "broker_disk_full")
-            let result = try Self.run(
+            let result = try await Self.run(
                 ["-c", script, "sh", ".", "b:1", "", "orders", ".", "85", "3600000"],
                 in: directory
             )
@@ -157,33 +157,36 @@ import Testing
     @Test(arguments: [
         ("tiered storage", "local.retention.ms=5\nlocal.retention.ms=60\n"), ("not yet tiered", ""),
     ])
-    func `only the local retention of a tiered topic is lowered and restored`(shown: String, changes: String) throws {
+    func `only the local retention of a tiered topic is lowered and restored`(
+        shown: String,
+        changes: String
+    ) async throws {
         let plan = try SimulationFixture.plan("broker_disk_full")
-        try Self.withFolder { directory in
+        try await Self.withFolder { directory in
             let tool = #"""
                 #!/bin/sh
                 for last; do :; done
                 [ "$last" = --describe ] || exec echo "$last"
                 printf '  %s sensitive=false\n' local.retention.ms=60 remote.storage.enable=true retention.ms=900
                 """#
-            try Self.write(tool, directory, "kafka-configs.sh")
+            try await Self.write(tool, directory, "kafka-configs.sh")
             var output = ""
             for (_, state) in plan.states where state.step == "let_records_go" || state.step == "set_retention_back" {
                 guard case .run(let action) = state.action, case .script(let text, _) = action.command else { continue }
                 let variables = "HOME=$PWD RUN=1 BIN=. SERVER=b:1 CONFIG= TOPIC=orders KEEP=5 APPROVED='\(shown)'\n"
-                output += try Self.run(["-c", variables + text], in: directory).output
+                output += try await Self.run(["-c", variables + text], in: directory).output
             }
             #expect(output == changes)
         }
     }
 
-    @Test func `a missing Kafka tool gives an unknown result`() throws {
-        try Self.withFolder { directory in
+    @Test func `a missing Kafka tool gives an unknown result`() async throws {
+        try await Self.withFolder { directory in
             for (runbook, program) in [
                 ("consumer_lag", "lag-within"), ("consumer_lag", "group-state"),
                 ("under_replicated_partitions", "missed-by-all"),
             ] {
-                let (status, _) = try Self.run(
+                let (status, _) = try await Self.run(
                     runbook,
                     program,
                     [directory.path(), "b:1", "", "g", "1"],
@@ -216,10 +219,10 @@ import Testing
     }
 
     @Test(arguments: ["", "/etc/kafka/an admin.properties"])
-    func `the client properties arrive as one argument, or not at all`(file: String) throws {
-        try Self.withFolder { directory in
-            try Self.write("#!/bin/sh\nprintf '<%s>' \"$@\"\n", directory, "kafka-consumer-groups.sh")
-            let (_, output) = try Self.run(
+    func `the client properties arrive as one argument, or not at all`(file: String) async throws {
+        try await Self.withFolder { directory in
+            try await Self.write("#!/bin/sh\nprintf '<%s>' \"$@\"\n", directory, "kafka-consumer-groups.sh")
+            let (_, output) = try await Self.run(
                 "consumer_lag",
                 "group-state",
                 [directory.path(), "b:1", file, "g"],
@@ -231,7 +234,7 @@ import Testing
     }
 
     // A controller without a leader replaces quorum-state at every election round.
-    @Test func `a metadata log is copied while its directory keeps changing`() throws {
+    @Test func `a metadata log is copied while its directory keeps changing`() async throws {
         let state = try #require(
             try SimulationFixture.plan("kraft_quorum_loss").states.first { $0.1.step == "copy_logs" }?.1
         )
@@ -252,8 +255,8 @@ import Testing
             tar -tf backup/c1-5/metadata.tar; ls backup/c1-5/quorum-state
             exit $status
             """
-        try Self.withFolder { directory in
-            let (status, output) = try Self.run(["-c", harness, "harness", script], in: directory)
+        try await Self.withFolder { directory in
+            let (status, output) = try await Self.run(["-c", harness, "harness", script], in: directory)
             #expect(status == 0)
             #expect(
                 output.split(separator: "\n") == [
@@ -263,13 +266,13 @@ import Testing
         }
     }
 
-    @Test func `the longer of two metadata logs sorts later`() throws {
-        try Self.withFolder { directory in
+    @Test func `the longer of two metadata logs sorts later`() async throws {
+        try await Self.withFolder { directory in
             let log = directory.appending(path: "__cluster_metadata-0")
             try FileManager.default.createDirectory(at: log, withIntermediateDirectories: true)
-            try Self.write("version=1\n", directory, "meta.properties")
-            func healthCheck() throws -> String {
-                let (status, output) = try Self.run(
+            try await Self.write("version=1\n", directory, "meta.properties")
+            func healthCheck() async throws -> String {
+                let (status, output) = try await Self.run(
                     "kraft_quorum_loss",
                     "metadata-log",
                     [directory.path()],
@@ -278,15 +281,21 @@ import Testing
                 #expect(status == 0)
                 return output
             }
-            #expect(try Self.run("kraft_quorum_loss", "metadata-log", [directory.path()], in: directory).status == 1)
-            try Self.write("", log, "00000000000000000000.log")
-            let first = try healthCheck()
-            try Self.write(String(repeating: "x", count: 2_000), log, "00000000000000000000.log")
-            let longer = try healthCheck()
-            try Self.write("", log, "00000000000000041290.log")
-            let later = try healthCheck()
-            try Self.write("{\"clusterId\":\"\",\"leaderId\":1,\"leaderEpoch\":12,\"votedId\":-1}", log, "quorum-state")
-            let newer = try healthCheck()
+            #expect(
+                try await Self.run("kraft_quorum_loss", "metadata-log", [directory.path()], in: directory).status == 1
+            )
+            try await Self.write("", log, "00000000000000000000.log")
+            let first = try await healthCheck()
+            try await Self.write(String(repeating: "x", count: 2_000), log, "00000000000000000000.log")
+            let longer = try await healthCheck()
+            try await Self.write("", log, "00000000000000041290.log")
+            let later = try await healthCheck()
+            try await Self.write(
+                "{\"clusterId\":\"\",\"leaderId\":1,\"leaderEpoch\":12,\"votedId\":-1}",
+                log,
+                "quorum-state"
+            )
+            let newer = try await healthCheck()
             #expect([newer, first, later, longer].sorted() == [first, longer, later, newer])
         }
     }
@@ -298,24 +307,13 @@ import Testing
         _ program: String,
         _ arguments: [String],
         in directory: URL
-    ) throws -> (status: Int32, output: String) {
-        try self.run(["-c", try self.text(of: program, in: runbook), program] + arguments, in: directory)
+    ) async throws -> (status: Int32, output: String) {
+        try await self.run(["-c", try self.text(of: program, in: runbook), program] + arguments, in: directory)
     }
 
-    private static func run(_ arguments: [String], in directory: URL) throws -> (status: Int32, output: String) {
-        let process = Process()
-        process.executableURL = URL(filePath: "/bin/sh")
-        process.arguments = arguments
-        process.currentDirectoryURL = directory
-        let output = Pipe()
-        process.standardOutput = output
-        process.standardError = FileHandle.nullDevice
-        process.standardInput = FileHandle.nullDevice
-        try process.run()
-        // Read to the end first, because a full pipe would block the process.
-        let text = String(decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
-        process.waitUntilExit()
-        return (process.terminationStatus, text)
+    private static func run(_ arguments: [String], in directory: URL) async throws -> (status: Int32, output: String) {
+        let outcome = try await TestProcess("/bin/sh", arguments, directory: directory.path, output: .captured).end()
+        return (outcome.status, outcome.output)
     }
 
     /// Returns the `sh -c` script of the probe with this program name.
@@ -333,15 +331,15 @@ import Testing
         return try #require(found, "no probe of \(runbook) is called \(program)")[2]
     }
 
-    private static func withFolder(_ body: (URL) throws -> Void) throws {
+    private static func withFolder(_ body: (URL) async throws -> Void) async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "selfheal-programs-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: directory) }
-        try body(directory)
+        try await body(directory)
     }
 
-    private static func write(_ text: String, _ directory: URL, _ name: String) throws {
-        try writeProgram(text, to: directory.appending(path: name).path())
+    private static func write(_ text: String, _ directory: URL, _ name: String) async throws {
+        try await writeProgram(text, to: directory.appending(path: name).path())
     }
 }
 

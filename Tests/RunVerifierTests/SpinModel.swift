@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 
 /// A Promela model, explored by spin.
 ///
@@ -40,29 +41,10 @@ struct SpinModel {
     }
 
     private static func run(_ words: [String], in directory: URL) async throws -> String {
-        let process = Process()
-        process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = words
-        process.currentDirectoryURL = directory
-        let output = directory.appending(path: "output-\(words[0].replacing("/", with: "-"))")
-        try Data().write(to: output)
-        let handle = try FileHandle(forWritingTo: output)
-        process.standardOutput = handle
-        process.standardError = handle
-        process.standardInput = FileHandle.nullDevice
-        try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
-            process.terminationHandler = { _ in continuation.resume() }
-            do {
-                try process.run()
-            } catch {
-                continuation.resume(throwing: error)
-            }
+        let outcome = try await TestProcess("/usr/bin/env", words, directory: directory.path, output: .merged).end()
+        guard outcome.status == 0 else {
+            throw SpinFailure(description: "\(words) ended with \(outcome.status): \(outcome.output)")
         }
-        try handle.close()
-        let text = try String(contentsOf: output, encoding: .utf8)
-        guard process.terminationStatus == 0 else {
-            throw SpinFailure(description: "\(words) ended with \(process.terminationStatus): \(text)")
-        }
-        return text
+        return outcome.output
     }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import Testing
 
 @testable import SSHClient
@@ -42,13 +43,13 @@ import Testing
         #expect(try self.accepted(text, "zk1", port: 2_222) == [Self.key])
     }
 
-    @Test func `ssh-keygen's hashed names are found, and others are not`() throws {
+    @Test func `ssh-keygen's hashed names are found, and others are not`() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "selfheal-known-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: directory) }
         let file = directory.appending(path: "known_hosts")
         try "zk1.example.com \(Self.key)\n[zk2]:2222 \(Self.other)\n".write(to: file, atomically: true, encoding: .utf8)
-        try TestServer.run("/usr/bin/ssh-keygen", ["-q", "-H", "-f", file.path])
+        try await TestServer.run("/usr/bin/ssh-keygen", ["-q", "-H", "-f", file.path])
         let text = try String(contentsOf: file, encoding: .utf8)
         #expect(!text.contains("zk1"))
         #expect(try self.accepted(text, "zk1.example.com") == [Self.key])
@@ -73,10 +74,10 @@ import Testing
 
     // MARK: Against sshd
 
-    private func server(_ lines: (TestServer) throws -> [String]) throws -> (TestServer, SSHHost, URL) {
-        let server = try TestServer()
-        try server.makeKey("other", type: "ed25519")
-        try server.makeKey("elliptic", type: "ecdsa")
+    private func server(_ lines: (TestServer) throws -> [String]) async throws -> (TestServer, SSHHost, URL) {
+        let server = try await TestServer()
+        try await server.makeKey("other", type: "ed25519")
+        try await server.makeKey("elliptic", type: "ecdsa")
         let file = server.file("known_hosts")
         try (lines(server).joined(separator: "\n") + "\n").write(to: file, atomically: true, encoding: .utf8)
         var host = try server.host()
@@ -101,7 +102,7 @@ import Testing
     }
 
     @Test func `a key in the file authenticates the host`() async throws {
-        let (server, host, file) = try self.server { ["[127.0.0.1]:\($0.port) \(try $0.hostKey())"] }
+        let (server, host, file) = try await self.server { ["[127.0.0.1]:\($0.port) \(try $0.hostKey())"] }
         let before = try Data(contentsOf: file)
         #expect(try await SSHClient().run("true", on: host, timeout: .seconds(30)).succeeded)
         #expect(try Data(contentsOf: file) == before)
@@ -109,7 +110,7 @@ import Testing
     }
 
     @Test func `an unknown host is refused, and nothing is written`() async throws {
-        let (server, host, file) = try self.server { ["zk9 \(try $0.hostKey())"] }
+        let (server, host, file) = try await self.server { ["zk9 \(try $0.hostKey())"] }
         let before = try Data(contentsOf: file)
         let error = try await self.refusal(by: host, server)
         #expect(error.code == .unknownHostKey)
@@ -118,17 +119,19 @@ import Testing
     }
 
     @Test func `a changed key is refused`() async throws {
-        let (server, host, _) = try self.server { ["127.0.0.1 \(try $0.publicKey("other"))"] }
+        let (server, host, _) = try await self.server { ["127.0.0.1 \(try $0.publicKey("other"))"] }
         #expect(try await self.refusal(by: host, server).code == .changedHostKey)
     }
 
     @Test func `a key of another type is refused`() async throws {
-        let (server, host, _) = try self.server { ["127.0.0.1 \(try $0.publicKey("elliptic"))"] }
+        let (server, host, _) = try await self.server { ["127.0.0.1 \(try $0.publicKey("elliptic"))"] }
         #expect(try await self.refusal(by: host, server).code == .hostKeyTypeNotPinned)
     }
 
     @Test func `a revoked key is refused, though it is pinned elsewhere`() async throws {
-        let (server, host, _) = try self.server { ["@revoked * \(try $0.hostKey())", "127.0.0.1 \(try $0.hostKey())"] }
+        let (server, host, _) = try await self.server {
+            ["@revoked * \(try $0.hostKey())", "127.0.0.1 \(try $0.hostKey())"]
+        }
         #expect(try await self.refusal(by: host, server).code == .revokedHostKey)
         var pinned = host
         pinned.hostKeys = [try server.hostKey()]
@@ -136,14 +139,14 @@ import Testing
     }
 
     @Test func `a certificate authority does not vouch for a host without a certificate`() async throws {
-        let (server, host, _) = try self.server { ["@cert-authority 127.0.0.1 \(try $0.hostKey())"] }
+        let (server, host, _) = try await self.server { ["@cert-authority 127.0.0.1 \(try $0.hostKey())"] }
         let error = try await self.refusal(by: host, server)
         #expect(error.code == .unknownHostKey)
         #expect(error.message.contains("certificate"))
     }
 
     @Test func `a missing, damaged or world-writable file, or a directory, is refused`() async throws {
-        let (server, host, file) = try self.server { ["127.0.0.1 \(try $0.hostKey())"] }
+        let (server, host, file) = try await self.server { ["127.0.0.1 \(try $0.hostKey())"] }
         var broken = host
         for path in [server.file("missing").path, server.directory.path] {
             broken.knownHosts = path

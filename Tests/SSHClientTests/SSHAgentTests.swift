@@ -3,43 +3,38 @@
 
 import Foundation
 import SSHClient
+import ServerFixtures
 import TestSupport
 import Testing
 
 /// A real ssh-agent, which is stopped on deinitialization.
-final class TestAgent: @unchecked Sendable {
+final class TestAgent: Sendable {
     let socket: String
-    private let process: pid_t
+    private let process: TestProcess
 
-    init(in directory: URL) throws {
+    init(in directory: URL) async throws {
         self.socket = directory.appending(path: "agent").path
-        self.process = try startProgram("/usr/bin/ssh-agent", ["-D", "-a", self.socket])
+        self.process = try TestProcess("/usr/bin/ssh-agent", ["-D", "-a", self.socket])
         // The socket file exists shortly before the agent listens. Once it does, 'ssh-add -l' exits with 1, meaning no
         // keys.
-        for _ in 0..<1_000 {
-            let question = ["SSH_AUTH_SOCK=\(self.socket)", "ssh-add", "-l"]
-            if try runProgram("/usr/bin/env", question) == 1 { return }
-            usleep(5_000)
-        }
-        throw TestServer.Failure(description: "the ssh-agent does not answer")
+        let question = ["SSH_AUTH_SOCK=\(self.socket)", "ssh-add", "-l"]
+        try await waitUntil("the ssh-agent to answer") { try await runProgram("/usr/bin/env", question) == 1 }
     }
 
     deinit {
         self.stop()
     }
 
-    func add(_ path: String) throws {
-        try TestServer.run("/usr/bin/env", ["SSH_AUTH_SOCK=\(self.socket)", "ssh-add", "-q", path])
+    func add(_ path: String) async throws {
+        try await TestServer.run("/usr/bin/env", ["SSH_AUTH_SOCK=\(self.socket)", "ssh-add", "-q", path])
     }
 
     func signal(_ signal: Int32) {
-        kill(self.process, signal)
+        self.process.signal(signal)
     }
 
     func stop() {
-        kill(self.process, SIGCONT)
-        kill(self.process, SIGKILL)
-        waitForEnd(of: self.process)
+        self.process.stop()
     }
 }
 
@@ -61,13 +56,13 @@ final class TestAgent: @unchecked Sendable {
 
     @Test(arguments: ["ed25519", "ecdsa", "rsa"])
     func `an agent authenticates with only the named key`(type: String) async throws {
-        let server = try TestServer()
-        let agent = try TestAgent(in: server.directory)
-        try server.makeKey("stranger", type: "ed25519")
-        try server.makeKey("mine", type: type)
+        let server = try await TestServer()
+        let agent = try await TestAgent(in: server.directory)
+        try await server.makeKey("stranger", type: "ed25519")
+        try await server.makeKey("mine", type: type)
         try server.authorize("mine")
-        try agent.add(server.file("stranger").path)
-        try agent.add(server.file("mine").path)
+        try await agent.add(server.file("stranger").path)
+        try await agent.add(server.file("mine").path)
         var host = try server.host()
         host.identity = .agent(socket: agent.socket, publicKey: try server.publicKey("mine"))
         for _ in 0..<3 {
@@ -79,19 +74,19 @@ final class TestAgent: @unchecked Sendable {
     }
 
     @Test func `a key that the agent does not have is named`() async throws {
-        let server = try TestServer()
-        let agent = try TestAgent(in: server.directory)
+        let server = try await TestServer()
+        let agent = try await TestAgent(in: server.directory)
         var host = try server.host()
         host.identity = .agent(socket: agent.socket, publicKey: try server.publicKey("user"))
         let error = try await self.refusal(by: host)
         #expect(error.code == .agentUnavailable)
         #expect(error.message.contains(try server.publicKey("user").fingerprint), "\(error.message)")
-        try agent.add(server.file("user").path)
+        try await agent.add(server.file("user").path)
         #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
     }
 
     @Test func `an unavailable agent is reported`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         var host = try server.host()
         host.identity = .agent(socket: "/nonexistent/agent", publicKey: try server.publicKey("user"))
         let error = try await self.refusal(by: host)
@@ -100,10 +95,10 @@ final class TestAgent: @unchecked Sendable {
     }
 
     @Test func `a key that the host does not know is refused with the agent, too`() async throws {
-        let server = try TestServer()
-        let agent = try TestAgent(in: server.directory)
-        try server.makeKey("stranger", type: "ed25519")
-        try agent.add(server.file("stranger").path)
+        let server = try await TestServer()
+        let agent = try await TestAgent(in: server.directory)
+        try await server.makeKey("stranger", type: "ed25519")
+        try await agent.add(server.file("stranger").path)
         var host = try server.host()
         host.identity = .agent(socket: agent.socket, publicKey: try server.publicKey("stranger"))
         let error = try await self.refusal(by: host)
@@ -111,9 +106,9 @@ final class TestAgent: @unchecked Sendable {
     }
 
     @Test func `an agent that hangs delays no other host`() async throws {
-        let server = try TestServer()
-        let agent = try TestAgent(in: server.directory)
-        try agent.add(server.file("user").path)
+        let server = try await TestServer()
+        let agent = try await TestAgent(in: server.directory)
+        try await agent.add(server.file("user").path)
         var slow = try server.host()
         slow.name = "slow"
         slow.identity = .agent(socket: agent.socket, publicKey: try server.publicKey("user"))

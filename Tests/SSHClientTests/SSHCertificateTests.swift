@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 import Testing
 
 @testable import SSHClient
@@ -13,20 +14,20 @@ extension TestServer {
         by authority: String = "ca",
         type: String = "ed25519",
         _ options: [String]
-    ) throws {
+    ) async throws {
         if !FileManager.default.fileExists(atPath: self.file(authority).path) {
-            try self.makeKey(authority, type: type)
+            try await self.makeKey(authority, type: type)
         }
         let arguments =
             ["-q", "-s", self.file(authority).path, "-I", "test"] + options + [self.file("\(key).pub").path]
-        try Self.run("/usr/bin/ssh-keygen", arguments)
+        try await Self.run("/usr/bin/ssh-keygen", arguments)
     }
 
-    fileprivate func restart(adding line: String) throws {
+    fileprivate func restart(adding line: String) async throws {
         self.stop()
         let text = try String(contentsOf: self.file("sshd_config"), encoding: .utf8)
         try (text + line + "\n").write(to: self.file("sshd_config"), atomically: true, encoding: .utf8)
-        try self.start()
+        try await self.start()
     }
 
     /// Returns the server as a host that is trusted only through these known-hosts lines.
@@ -56,15 +57,15 @@ extension TestServer {
 
     @Test(arguments: ["ed25519", "ecdsa", "rsa"])
     func `a user certificate logs in from beside the key and from an agent`(type: String) async throws {
-        let server = try TestServer()
-        try server.makeKey("mine", type: type)
-        try server.sign("mine", ["-n", NSUserName()])
-        try server.restart(adding: "TrustedUserCAKeys \(server.file("ca.pub").path)")
+        let server = try await TestServer()
+        try await server.makeKey("mine", type: type)
+        try await server.sign("mine", ["-n", NSUserName()])
+        try await server.restart(adding: "TrustedUserCAKeys \(server.file("ca.pub").path)")
         var host = try server.host(key: "mine")
         #expect(try await self.failure(host) == nil)
 
-        let agent = try TestAgent(in: server.directory)
-        try agent.add(server.file("mine").path)
+        let agent = try await TestAgent(in: server.directory)
+        try await agent.add(server.file("mine").path)
         let line = try String(contentsOf: server.file("mine-cert.pub"), encoding: .utf8)
         #expect(try SSHPublicKey(keyOrCertificate: line) == server.publicKey("mine"))
         host.identity = .agent(socket: agent.socket, publicKey: try server.publicKey("mine"))
@@ -72,25 +73,25 @@ extension TestServer {
     }
 
     @Test func `an expired user certificate is named, and does not keep an authorized key out`() async throws {
-        let server = try TestServer()
-        try server.makeKey("mine", type: "ed25519")
-        try server.sign("mine", ["-n", NSUserName(), "-V", "-2h:-1h"])
-        try server.restart(adding: "TrustedUserCAKeys \(server.file("ca.pub").path)")
+        let server = try await TestServer()
+        try await server.makeKey("mine", type: "ed25519")
+        try await server.sign("mine", ["-n", NSUserName(), "-V", "-2h:-1h"])
+        try await server.restart(adding: "TrustedUserCAKeys \(server.file("ca.pub").path)")
         var host = try server.host(key: "mine")
         #expect(try await self.failure(host)?.message.contains("mine-cert.pub' expired") == true)
         try server.authorize("mine")
         #expect(try await self.failure(host) == nil)
-        let agent = try TestAgent(in: server.directory)
-        try agent.add(server.file("mine").path)
+        let agent = try await TestAgent(in: server.directory)
+        try await agent.add(server.file("mine").path)
         host.identity = .agent(socket: agent.socket, publicKey: try server.publicKey("mine"))
         #expect(try await self.failure(host) == nil)
     }
 
     @Test(arguments: [("ed25519", "ed25519"), ("ecdsa", "rsa"), ("rsa", "ecdsa")])
     func `a host certificate is trusted, also behind a jump host`(authority: String, key: String) async throws {
-        let server = try TestServer(keyTypes: Array(Set(["ed25519", key])))
-        try server.sign("host_\(key)", type: authority, ["-h", "-n", "other,127.0.0.1", "-V", "-5m:+1h"])
-        try server.restart(adding: "HostCertificate \(server.file("host_\(key)-cert.pub").path)")
+        let server = try await TestServer(keyTypes: Array(Set(["ed25519", key])))
+        try await server.sign("host_\(key)", type: authority, ["-h", "-n", "other,127.0.0.1", "-V", "-5m:+1h"])
+        try await server.restart(adding: "HostCertificate \(server.file("host_\(key)-cert.pub").path)")
         let trust = "@cert-authority 127.0.0.* \(try server.publicKey("ca"))"
         var host = try server.host(knownBy: [trust])
         #expect(try await self.failure(host) == nil)
@@ -101,9 +102,9 @@ extension TestServer {
     }
 
     @Test func `a host certificate that is revoked or from another authority is refused before login`() async throws {
-        let server = try TestServer(options: ["KexAlgorithms ecdh-sha2-nistp256"])
-        try server.sign("host_ed25519", ["-h", "-n", "127.0.0.1"])
-        try server.restart(adding: "HostCertificate \(server.file("host_ed25519-cert.pub").path)")
+        let server = try await TestServer(options: ["KexAlgorithms ecdh-sha2-nistp256"])
+        try await server.sign("host_ed25519", ["-h", "-n", "127.0.0.1"])
+        try await server.restart(adding: "HostCertificate \(server.file("host_ed25519-cert.pub").path)")
         let trust = "@cert-authority * \(try server.publicKey("ca"))"
         for name in ["ca.pub", "host_ed25519.pub", "host_ed25519-cert.pub"] {
             let line = try String(contentsOf: server.file(name), encoding: .utf8)
@@ -116,8 +117,8 @@ extension TestServer {
         #expect(try !server.log().contains("Accepted publickey"))
     }
 
-    @Test func `principals, validity, type and options of a host certificate are checked`() throws {
-        let server = try TestServer()
+    @Test func `principals, validity, type and options of a host certificate are checked`() async throws {
+        let server = try await TestServer()
         let cases: [(options: [String], problem: String?)] = [
             (["-h", "-n", "127.0.0.1"], nil), (["-h", "-n", "127.0.*"], nil), (["-h"], nil),
             (["-h", "-n", "127.0.0.11,alpha"], "not for '127.0.0.1'"), (["-h", "-V", "-2h:-1h"], "expired"),
@@ -125,7 +126,7 @@ extension TestServer {
             (["-h", "-O", "critical:future@example.com"], "critical options"),
         ]
         for (options, problem) in cases {
-            try server.sign("host_ed25519", options)
+            try await server.sign("host_ed25519", options)
             let pins = HostKeyPins(authorities: [try server.publicKey("ca")])
             let refusal = HostCertificateCheck.refusal(
                 of: try server.certificate("host_ed25519"),
@@ -137,9 +138,9 @@ extension TestServer {
     }
 
     @Test(arguments: ["ed25519", "ecdsa", "rsa"])
-    func `a certificate with any byte changed or missing is refused`(type: String) throws {
-        let server = try TestServer()
-        try server.sign("host_ed25519", type: type, ["-h", "-n", "127.0.0.1"])
+    func `a certificate with any byte changed or missing is refused`(type: String) async throws {
+        let server = try await TestServer()
+        try await server.sign("host_ed25519", type: type, ["-h", "-n", "127.0.0.1"])
         let (host, blob) = (try server.host(), try server.certificate("host_ed25519").blob)
         let pins = HostKeyPins(authorities: [try server.publicKey("ca")])
         func isTrusted(_ blob: [UInt8]) -> Bool {

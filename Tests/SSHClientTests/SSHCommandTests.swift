@@ -4,6 +4,7 @@
 import Foundation
 import RunVocabulary
 import SSHClient
+import ServerFixtures
 import Testing
 
 /// Tests running commands on a real sshd.
@@ -12,8 +13,8 @@ import Testing
     let host: SSHHost
     let client: SSHClient
 
-    init() throws {
-        self.server = try TestServer()
+    init() async throws {
+        self.server = try await TestServer()
         self.host = try self.server.host()
         self.client = try SSHClient()
     }
@@ -34,7 +35,7 @@ import Testing
 
     @Test(arguments: ["ed25519", "ecdsa", "rsa"])
     func `every key type authenticates`(type: String) async throws {
-        try self.server.makeKey("mine", type: type)
+        try await self.server.makeKey("mine", type: type)
         try self.server.authorize("mine")
         let host = try self.server.host(key: "mine")
         #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)

@@ -3,6 +3,7 @@
 
 import Foundation
 import SSHClient
+import ServerFixtures
 import Synchronization
 import Testing
 
@@ -12,7 +13,7 @@ import Testing
     // with key exchanges and exits in the middle of them, several times.
     @Test(arguments: 1...6)
     func `a process that exits with open connections does not crash`(round: Int) async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let directory = server.directory.path
         let port = server.port
         await #expect(processExitsWith: .exitCode(7)) {

@@ -3,6 +3,7 @@
 
 import Foundation
 import SSHClient
+import ServerFixtures
 import Testing
 
 /// Tests timeouts, cancellation and lost connections, especially whether the command may have started.
@@ -14,7 +15,7 @@ import Testing
     }
 
     @Test func `a command times out, and the connection stays usable`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let host = try server.host()
         var configuration = SSHClient.Configuration()
         configuration.closeGrace = .seconds(600)
@@ -32,7 +33,7 @@ import Testing
     // A server that keeps a session for each abandoned command does not fill up. The test abandons more commands than
     // one connection or the server's MaxSessions allows.
     @Test func `timed-out commands do not exhaust a host's channels`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let host = try server.host()
         for _ in 0..<3 {
             await withTaskGroup(of: Void.self) { group in
@@ -54,7 +55,7 @@ import Testing
     }
 
     @Test func `a cancelled command returns at once and may have started`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let host = try server.host()
         let watch = OutputWaiter()
         let running = Task {
@@ -74,7 +75,7 @@ import Testing
 
     @Test func `a command cancelled before it is sent has not started`() async throws {
         let listener = try Listener(backlog: 8)
-        let server = try TestServer()
+        let server = try await TestServer()
         var host = try server.host()
         host.port = listener.port
         let silent = host
@@ -90,9 +91,9 @@ import Testing
     }
 
     @Test func `a closed port is a refused connection`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         var host = try server.host()
-        host.port = try TestServer.freePort()
+        host.port = try ClosedPort.reserve()
         let error = await Self.error(of: self.client, on: host)
         #expect(error?.code == .connectionRefused)
         #expect(error?.commandMayHaveStarted == false)
@@ -107,7 +108,7 @@ import Testing
                 close(client)
             }
         }
-        let server = try TestServer()
+        let server = try await TestServer()
         var host = try server.host()
         host.port = listener.port
         host.connectTimeout = .milliseconds(300)
@@ -119,7 +120,7 @@ import Testing
 
     @Test func `a listener that never greets times out in the handshake`() async throws {
         let listener = try Listener(backlog: 8)
-        let server = try TestServer()
+        let server = try await TestServer()
         var host = try server.host()
         host.port = listener.port
         host.connectTimeout = .seconds(2)
@@ -130,7 +131,7 @@ import Testing
 
     @Test func `the command's own time limit ends waiting for a connection`() async throws {
         let listener = try Listener(backlog: 8)
-        let server = try TestServer()
+        let server = try await TestServer()
         var host = try server.host()
         host.port = listener.port
         let error = await sshError { () throws(SSHError) in
@@ -141,7 +142,7 @@ import Testing
     }
 
     @Test func `a name that does not exist is not found`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         var host = try server.host()
         host.address = "no-such-host.invalid"
         let error = await Self.error(of: self.client, on: host)
@@ -150,14 +151,14 @@ import Testing
     }
 
     @Test func `a name is resolved`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         var host = try server.host()
         host.address = "localhost"
         #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
     }
 
     @Test func `a connection killed under a command leaves it in doubt`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let host = try server.host()
         let watch = OutputWaiter()
         async let running = sshError { () throws(SSHError) in
@@ -171,11 +172,11 @@ import Testing
     }
 
     @Test func `a restarted server serves the next command`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let host = try server.host()
         #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
         server.stop()
-        try server.start()
+        try await server.start()
         #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
         #expect(self.client.counters.sessionsOpened == 2)
     }
@@ -183,7 +184,7 @@ import Testing
     // A dead pooled connection never causes a command to fail. The test repeatedly kills the connection and sends the
     // next command at the same moment.
     @Test func `a command moves to another connection if its own has just died`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let host = try server.host()
         for _ in 0..<20 {
             #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
@@ -195,7 +196,7 @@ import Testing
     }
 
     @Test func `a server with one session per connection serves eight concurrent commands`() async throws {
-        let server = try TestServer(options: ["MaxSessions 1"])
+        let server = try await TestServer(options: ["MaxSessions 1"])
         let host = try server.host()
         try await withThrowingTaskGroup(of: Bool.self) { group in
             for _ in 0..<8 {
@@ -210,7 +211,7 @@ import Testing
     }
 
     @Test func `a server that drops connections at random is retried`() async throws {
-        let server = try TestServer(options: ["MaxStartups 1:60:100"])
+        let server = try await TestServer(options: ["MaxStartups 1:60:100"])
         let host = try server.host()
         try await withThrowingTaskGroup(of: Bool.self) { group in
             for _ in 0..<40 {
@@ -226,7 +227,7 @@ import Testing
 
     @Test func `an unresponsive host delays no other`() async throws {
         let listener = try Listener(backlog: 64)
-        let server = try TestServer()
+        let server = try await TestServer()
         let host = try server.host()
         var silent = host
         silent.port = listener.port
@@ -248,8 +249,8 @@ import Testing
     }
 
     @Test func `a reader that has stopped delays no other`() async throws {
-        let server = try TestServer()
-        let other = try TestServer()
+        let server = try await TestServer()
+        let other = try await TestServer()
         let host = try server.host()
         let input = [UInt8](repeating: 0, count: 16 << 20)
         let watch = OutputWaiter()
@@ -273,7 +274,7 @@ import Testing
 
     @Test func `too many commands are refused rather than queued`() async throws {
         let listener = try Listener(backlog: 8)
-        let server = try TestServer()
+        let server = try await TestServer()
         var host = try server.host()
         host.port = listener.port
         let silent = host
@@ -297,7 +298,7 @@ import Testing
     }
 
     @Test func `with no time to idle each command gets its own connection`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let host = try server.host()
         var configuration = SSHClient.Configuration()
         configuration.idleTimeout = .zero

@@ -3,6 +3,8 @@
 
 import Foundation
 import SSHClient
+import ServerFixtures
+import TestSupport
 import Testing
 
 /// Tests hosts that are reached through jump hosts.
@@ -30,8 +32,8 @@ import Testing
     }
 
     @Test func `a host behind another is reached through it`() async throws {
-        let outer = try TestServer()
-        let inner = try TestServer()
+        let outer = try await TestServer()
+        let inner = try await TestServer()
         let host = try self.host(inner, behind: [outer.host()])
         let result = try await self.client.run("echo $SELFHEAL_TEST_SERVER", on: host, timeout: .seconds(30))
         #expect(String(decoding: result.standardOutput, as: UTF8.self) == "\(inner.directory.lastPathComponent)\n")
@@ -40,7 +42,7 @@ import Testing
     }
 
     @Test func `a name with an underscore and a user with a domain are sent as they are`() async throws {
-        let outer = try TestServer(options: ["PermitOpen 127.0.0.1:*"])
+        let outer = try await TestServer(options: ["PermitOpen 127.0.0.1:*"])
         var host = try self.host(outer, behind: [outer.host()])
         host.user = #"CORP\ada"#
         #expect(try await self.refusal(by: host).code == .authenticationRefused)
@@ -51,7 +53,7 @@ import Testing
     }
 
     @Test func `IPv6 literals name a host and its jump host`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         // The IPv4-mapped form needs no IPv6 address on the loopback interface.
         var jump = try server.host()
         jump.address = "::ffff:127.0.0.1"
@@ -61,8 +63,8 @@ import Testing
     }
 
     @Test func `a megabyte makes the round trip through three jump hosts`() async throws {
-        let servers = try (0..<3).map { _ in try TestServer() }
-        let inner = try TestServer()
+        let servers = try await (0..<3).asyncMap { _ in try await TestServer() }
+        let inner = try await TestServer()
         let host = try self.host(inner, behind: servers.map { try $0.host() })
         let input = (0..<1_048_576).map { UInt8(truncatingIfNeeded: $0 &* 2_654_435_761 >> 7) }
         let result = try await self.client.run(
@@ -77,8 +79,8 @@ import Testing
     }
 
     @Test func `many hosts share the connection to their jump host, which commands use as well`() async throws {
-        let outer = try TestServer()
-        let inner = try TestServer()
+        let outer = try await TestServer()
+        let inner = try await TestServer()
         let jump = try outer.host()
         let hosts = try (0..<12).map { number in
             var host = try self.host(inner, behind: [jump])
@@ -99,8 +101,8 @@ import Testing
     }
 
     @Test func `a changed jump host key fails the connection and is named`() async throws {
-        let outer = try TestServer()
-        let inner = try TestServer()
+        let outer = try await TestServer()
+        let inner = try await TestServer()
         var jump = try outer.host()
         jump.name = "bastion"
         jump.hostKeys = [try inner.hostKey()]
@@ -113,8 +115,8 @@ import Testing
     }
 
     @Test func `the target's key is still checked behind a jump host`() async throws {
-        let outer = try TestServer()
-        let inner = try TestServer()
+        let outer = try await TestServer()
+        let inner = try await TestServer()
         var host = try self.host(inner, behind: [outer.host()])
         host.hostKeys = [try outer.hostKey()]
         let error = try await self.refusal(by: host)
@@ -124,24 +126,24 @@ import Testing
     }
 
     @Test func `a jump host that refuses forwarding is reported`() async throws {
-        let outer = try TestServer(options: ["AllowTcpForwarding no"])
-        let inner = try TestServer()
+        let outer = try await TestServer(options: ["AllowTcpForwarding no"])
+        let inner = try await TestServer()
         let error = try await self.refusal(by: self.host(inner, behind: [outer.host()]))
         #expect(error.code == .unreachable)
         #expect(error.message.contains("AllowTcpForwarding"))
     }
 
     @Test func `a host that is down behind its jump host is unreachable`() async throws {
-        let outer = try TestServer()
-        let inner = try TestServer()
+        let outer = try await TestServer()
+        let inner = try await TestServer()
         inner.stop()
         let error = try await self.refusal(by: self.host(inner, behind: [outer.host()]))
         #expect(error.code == .unreachable)
     }
 
     @Test func `a jump host that dies under a command leaves it in doubt`() async throws {
-        let outer = try TestServer()
-        let inner = try TestServer()
+        let outer = try await TestServer()
+        let inner = try await TestServer()
         let host = try self.host(inner, behind: [outer.host()])
         let watch = OutputWaiter()
         async let error = sshError { () throws(SSHError) in
@@ -162,7 +164,7 @@ import Testing
     }
 
     @Test func `at most three jump hosts are allowed, and they cannot be nested`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let jump = try server.host()
         let far = try self.host(server, behind: [jump, jump, jump, jump])
         #expect(try await self.refusal(by: far).code == .invalidHost)

@@ -3,6 +3,7 @@
 
 import Foundation
 import SSHClient
+import ServerFixtures
 import Testing
 
 /// Tests peers that die silently.
@@ -14,7 +15,7 @@ import Testing
     }
 
     @Test func `a frozen sshd is disconnected although TCP still acknowledges`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let client = try self.client(deadPeerAfter: .seconds(3))
         let host = try server.host()
         let watch = OutputWaiter()
@@ -33,7 +34,7 @@ import Testing
     }
 
     @Test func `a long silent command is not mistaken for a dead peer`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let client = try self.client(deadPeerAfter: .milliseconds(600))
         let result = try await client.run("sleep 2; echo done", on: server.host(), timeout: .seconds(30))
         #expect(result.standardOutput == Array("done\n".utf8))
@@ -43,8 +44,8 @@ import Testing
     // Avoid a time limit, which a busy machine would miss. The other hosts must finish while the frozen one is still
     // pending.
     @Test func `a frozen host delays no other`() async throws {
-        let frozen = try TestServer()
-        let other = try TestServer()
+        let frozen = try await TestServer()
+        let other = try await TestServer()
         let client = try self.client(deadPeerAfter: .seconds(600))
         let host = try frozen.host()
         #expect(try await client.run("true", on: host, timeout: .seconds(60)).succeeded)

@@ -3,6 +3,7 @@
 
 import Foundation
 import SSHClient
+import ServerFixtures
 import Testing
 
 /// Tests rejected hosts, keys and commands, and that nothing is sent in those cases.
@@ -23,8 +24,8 @@ import Testing
     }
 
     @Test func `a changed host key is refused before authentication`() async throws {
-        let server = try TestServer()
-        try server.makeKey("other", type: "ed25519")
+        let server = try await TestServer()
+        try await server.makeKey("other", type: "ed25519")
         var host = try server.host()
         let presented = try server.hostKey()
         let pinned = try server.publicKey("other")
@@ -44,15 +45,15 @@ import Testing
         let banner = FileManager.default.temporaryDirectory.appending(path: "banner-\(UUID().uuidString)")
         try "Closed for\n\u{1B}[2Jmaintenance\n".write(to: banner, atomically: true, encoding: .utf8)
         defer { try? FileManager.default.removeItem(at: banner) }
-        let server = try TestServer(options: ["Banner \(banner.path)"])
-        try server.makeKey("other", type: "ed25519")
+        let server = try await TestServer(options: ["Banner \(banner.path)"])
+        try await server.makeKey("other", type: "ed25519")
         let error = try await self.refusal(by: try server.host(key: "other"))
         #expect(error.message.contains("the host said: 'Closed for \u{FFFD}[2Jmaintenance'"), "\(error)")
     }
 
     @Test func `a host key of a type that is not pinned is refused`() async throws {
-        let server = try TestServer(keyTypes: ["ed25519"])
-        try server.makeKey("other", type: "ecdsa")
+        let server = try await TestServer(keyTypes: ["ed25519"])
+        try await server.makeKey("other", type: "ecdsa")
         var host = try server.host()
         host.hostKeys = [try server.publicKey("other")]
         let error = try await self.refusal(by: host)
@@ -64,7 +65,7 @@ import Testing
 
     @Test(arguments: ["ed25519", "ecdsa", "rsa"])
     func `a server with several keys is known by whichever is pinned`(type: String) async throws {
-        let server = try TestServer(keyTypes: ["ed25519", "ecdsa", "rsa"])
+        let server = try await TestServer(keyTypes: ["ed25519", "ecdsa", "rsa"])
         var host = try server.host()
         host.hostKeys = [try server.hostKey(type)]
         let result = try await self.client.run("true", on: host, timeout: .seconds(30))
@@ -81,7 +82,7 @@ import Testing
     }
 
     @Test func `a server that offers only SHA-1 signatures is refused`() async throws {
-        let server = try TestServer(keyTypes: ["rsa"], options: ["HostKeyAlgorithms ssh-rsa"])
+        let server = try await TestServer(keyTypes: ["rsa"], options: ["HostKeyAlgorithms ssh-rsa"])
         let error = try await self.refusal(by: try server.host(type: "rsa"))
         #expect(error.code == .handshakeFailed)
         #expect(error.message.contains("no algorithm in common"))
@@ -97,7 +98,7 @@ import Testing
     func `a server without a common algorithm is refused before authentication`(
         options: [String]
     ) async throws {
-        let server = try TestServer(options: options)
+        let server = try await TestServer(options: options)
         let error = try await self.refusal(by: try server.host())
         #expect(error.code == .handshakeFailed)
         #expect(error.message.contains("no algorithm in common"), "\(error.message)")
@@ -106,16 +107,16 @@ import Testing
     }
 
     @Test func `client authentication does not use SHA-1 either`() async throws {
-        let server = try TestServer(options: ["PubkeyAcceptedAlgorithms ssh-rsa"])
-        try server.makeKey("old", type: "rsa")
+        let server = try await TestServer(options: ["PubkeyAcceptedAlgorithms ssh-rsa"])
+        try await server.makeKey("old", type: "rsa")
         try server.authorize("old")
         let error = try await self.refusal(by: try server.host(key: "old"))
         #expect(error.code == .authenticationRefused)
     }
 
     @Test func `a key that the server does not know is refused`() async throws {
-        let server = try TestServer()
-        try server.makeKey("stranger", type: "ed25519")
+        let server = try await TestServer()
+        try await server.makeKey("stranger", type: "ed25519")
         let error = try await self.refusal(by: try server.host(key: "stranger"))
         #expect(error.code == .authenticationRefused)
         #expect(error.message.contains("authorized_keys"))
@@ -123,7 +124,7 @@ import Testing
     }
 
     @Test func `a key that others may read is refused`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         let path = server.file("user").path
         try FileManager.default.setAttributes([.posixPermissions: 0o640], ofItemAtPath: path)
         let error = try await self.refusal(by: try server.host())
@@ -132,15 +133,15 @@ import Testing
     }
 
     @Test func `a key file that is missing, a directory or invalid is refused`() async throws {
-        let server = try TestServer()
+        let server = try await TestServer()
         #expect(try await self.refusal(by: try server.host(key: "nothing")).code == .keyFileUnreadable)
         #expect(try await self.refusal(by: try server.host(key: ".")).code == .keyFileUnreadable)
         #expect(try await self.refusal(by: try server.host(key: "user.pub")).code == .keyFileUnreadable)
     }
 
     @Test func `a passphrase opens a key, and without the right one it is refused`() async throws {
-        let server = try TestServer()
-        try server.makeKey("locked", type: "ed25519", passphrase: "open sesame")
+        let server = try await TestServer()
+        try await server.makeKey("locked", type: "ed25519", passphrase: "open sesame")
         try server.authorize("locked")
         let right = try server.host(key: "locked", passphrase: SSHPassphrase("open sesame"))
         #expect(try await self.client.run("true", on: right, timeout: .seconds(30)).succeeded)
@@ -180,7 +181,7 @@ import Testing
     }
 
     @Test func `a server that refuses commands is reported, and nothing has started`() async throws {
-        let server = try TestServer(options: ["MaxSessions 0"])
+        let server = try await TestServer(options: ["MaxSessions 0"])
         let error = try await self.refusal(by: try server.host())
         #expect(error.code == .channelRefused)
     }

@@ -11,7 +11,7 @@ import RunVocabulary
 import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import SelfhealDaemon

@@ -10,6 +10,7 @@ import RunVocabulary
 import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
+import ServerFixtures
 import SocketAPI
 import Synchronization
 import TestSupport
@@ -161,20 +162,14 @@ import Testing
             var words = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=\(name) "
             words += "-addext subjectAltName=\(alternative) -out \(file(name)).pem -keyout \(file(name)).key "
             words += name == "ca" ? "" : "-CA \(file("ca.pem")) -CAkey \(file("ca.key"))"
-            try #require(try runProgram("/usr/bin/openssl", words.split(separator: " ").map(String.init)) == 0)
+            try #require(try await runProgram("/usr/bin/openssl", words.split(separator: " ").map(String.init)) == 0)
         }
         func me(from address: String) async throws -> String {
             let words =
                 "-s -m 120 --noproxy * --interface \(address) --cacert \(file("ca.pem")) --cert \(file("ada.pem")) "
                 + "--key \(file("ada.key")) -o \(file("out")) https://127.0.0.1:\(site.port("b"))/api/v1/me"
             try? FileManager.default.removeItem(atPath: file("out"))
-            let curl = try startProgram("/usr/bin/curl", words.split(separator: " ").map(String.init))
-            await withCheckedContinuation { (done: CheckedContinuation<Void, Never>) in
-                Thread.detachNewThread {
-                    _ = waitForEnd(of: curl)
-                    done.resume()
-                }
-            }
+            _ = try await runProgram("/usr/bin/curl", words.split(separator: " ").map(String.init))
             return try String(contentsOfFile: file("out"), encoding: .utf8)
         }
         try await site.start("a")

@@ -7,7 +7,7 @@ import RunStorage
 import RunVocabulary
 import SQLiteStorage
 import SelfhealConfiguration
-import TestSupport
+import ServerFixtures
 import Testing
 
 @testable import SelfhealDaemon

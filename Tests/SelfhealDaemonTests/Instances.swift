@@ -16,6 +16,7 @@ import RunbookYAML
 import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
+import ServerFixtures
 import Synchronization
 import SystemIO
 import TestSupport

@@ -5,6 +5,7 @@ import Dispatch
 import RunVocabulary
 import SelfhealDaemon
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite struct LogBufferTests {
@@ -54,7 +55,7 @@ import Testing
         #expect(written.all.filter { $0 != "0" } == (1...100).map { "\($0)" })
     }
 
-    @Test func `logging does not block on a stalled reader, and dropped entries are counted`() {
+    @Test func `logging does not block on a stalled reader, and dropped entries are counted`() async {
         let written = Written()
         let (stalled, gate) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
         var limits = LogBuffer.Limits()
@@ -65,14 +66,14 @@ import Testing
             written.add(entries)
         }
         book.add(Self.entry(0))
-        stalled.wait()
+        await onOwnThread { stalled.wait() }
         for number in 1...100 {
             book.add(Self.entry(number))
         }
         for _ in 0..<10 {
             gate.signal()
         }
-        book.flush(within: .seconds(60))
+        await onOwnThread { book.flush(within: .seconds(60)) }
         let note = "90 lines dropped here, because the log's reader is too slow"
         #expect(written.all == (0...10).map { "\($0)" } + [note])
     }

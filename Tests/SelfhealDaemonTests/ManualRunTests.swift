@@ -12,8 +12,8 @@ import RunVocabulary
 import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
+import ServerFixtures
 import SocketAPI
-import TestSupport
 import Testing
 
 /// Tests manual runs that are submitted to a daemon over its socket.

@@ -9,6 +9,7 @@ import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -233,27 +234,16 @@ import Testing
         ] {
             #expect(metrics.contains(line), "\(line) is not in\n\(metrics)")
         }
-        #expect(try Self.promtool(metrics) == "")
+        #expect(try await Self.promtool(metrics) == "")
         try await service.stop()
         try FileManager.default.removeItem(atPath: directory)
     }
 
     /// Returns the output of `promtool` for a metrics page.
-    private static func promtool(_ page: String) throws -> String {
-        let (input, output) = (Pipe(), Pipe())
-        let tool = Process()
-        tool.executableURL = URL(filePath: "/usr/bin/promtool")
-        tool.arguments = ["check", "metrics"]
-        tool.standardInput = input
-        tool.standardOutput = output
-        tool.standardError = output
-        try tool.run()
-        try input.fileHandleForWriting.write(contentsOf: Data(page.utf8))
-        try input.fileHandleForWriting.close()
-        let text = try output.fileHandleForReading.readToEnd() ?? Data()
-        // The tool prints nothing if the page is valid. Do not wait for its exit, because this process's command runner
-        // reaps it before Foundation does.
-        return String(decoding: text, as: UTF8.self)
+    private static func promtool(_ page: String) async throws -> String {
+        let input = TestProcess.Input.bytes(Array(page.utf8))
+        return try await TestProcess("/usr/bin/promtool", ["check", "metrics"], input: input, output: .merged).end()
+            .output
     }
 
     @Test func `a valid change applies without a restart, and an invalid one is only reported`() async throws {

@@ -8,6 +8,7 @@ import RunPlan
 import RunPorts
 import RunVocabulary
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import SelfhealDaemon
@@ -100,15 +101,13 @@ import Testing
         let prober = Self.prober(oracle)
         let inventory = Self.inventory([try Self.query("up")])
         oracle.beSilent()
-        await withTaskGroup(of: ProbeReport.self) { group in
+        try await withThrowingTaskGroup(of: ProbeReport.self) { group in
             for node in inventory.nodes {
                 group.addTask { await prober.healthCheck(at: node.name, by: "query", in: inventory, within: nil) }
             }
-            while oracle.asked.isEmpty {
-                await Task.yield()
-            }
+            try await waitUntil("the first query") { !oracle.asked.isEmpty }
             oracle.speak()
-            for await report in group {
+            for try await report in group {
                 #expect(report.facts["value"] == .double(1))
             }
         }

@@ -8,6 +8,7 @@ import RunPlan
 import RunPorts
 import RunVocabulary
 import SelfhealConfiguration
+import ServerFixtures
 import Synchronization
 import TestSupport
 import Testing

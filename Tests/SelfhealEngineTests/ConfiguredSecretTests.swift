@@ -10,8 +10,8 @@ import RunbookSource
 import RunbookYAML
 import SelfhealConfiguration
 import SelfhealEngine
+import ServerFixtures
 import Synchronization
-import TestSupport
 import Testing
 
 /// Runs use the secrets of the configuration, and the store never holds them.

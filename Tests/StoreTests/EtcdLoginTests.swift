@@ -4,6 +4,7 @@
 import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -13,12 +14,12 @@ import Testing
 @Suite struct EtcdLoginTests {
     private static func server() async throws -> EtcdServer {
         let etcd = try await EtcdServer.started()
-        try etcd.control("user", "add", "root:root")
-        try etcd.control("user", "grant-role", "root", "root")
-        try etcd.control("user", "add", "healer:pass word")
-        try etcd.control("role", "add", "healer")
-        try etcd.control("role", "grant-permission", "healer", "--prefix", "readwrite", "selfheal/")
-        try etcd.control("user", "grant-role", "healer", "healer")
+        try await etcd.control("user", "add", "root:root")
+        try await etcd.control("user", "grant-role", "root", "root")
+        try await etcd.control("user", "add", "healer:pass word")
+        try await etcd.control("role", "add", "healer")
+        try await etcd.control("role", "grant-permission", "healer", "--prefix", "readwrite", "selfheal/")
+        try await etcd.control("user", "grant-role", "healer", "healer")
         return etcd
     }
 
@@ -37,12 +38,12 @@ import Testing
 
         // The credentials do no harm before the login is enabled.
         #expect(try await first.acquire(store: "s", as: "a"))
-        try etcd.control("auth", "enable")
+        try await etcd.control("auth", "enable")
         #expect(try await !second.acquire(store: "s", as: "b"))
         #expect(try await first.renew())
         // Disabling the login revokes all tokens.
-        try etcd.control("--user", "root:root", "auth", "disable")
-        try etcd.control("auth", "enable")
+        try await etcd.control("--user", "root:root", "auth", "disable")
+        try await etcd.control("auth", "enable")
         await first.release()
         #expect(try await second.acquire(store: "s", as: "b"))
 
@@ -55,7 +56,7 @@ import Testing
     @Test func `the failover lock and doctor log in`() async throws {
         let etcd = try await Self.server()
         defer { etcd.stop() }
-        try etcd.control("auth", "enable")
+        try await etcd.control("auth", "enable")
         let (east, west) = (try ClosedPort(), try ClosedPort())
         func run(_ words: String..., prefix: String = "selfheal/failover") async throws -> Selfheal.Outcome {
             let project = try Project([

@@ -3,6 +3,7 @@
 
 import Foundation
 import RunVocabulary
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -16,9 +17,9 @@ import Testing
     init() async throws {
         (self.project, self.pagerDuty) = (try Project(["password": "first"]), try VendorMock.pagerDuty())
         self.ports = [try ClosedPort(), try ClosedPort()]
-        self.server = try PostgresServer(password: "root")
+        self.server = try await PostgresServer(password: "root")
         try await self.server.start()
-        try self.server.execute("CREATE ROLE heal LOGIN PASSWORD 'first'; GRANT ALL ON SCHEMA public TO heal")
+        try await self.server.execute("CREATE ROLE heal LOGIN PASSWORD 'first'; GRANT ALL ON SCHEMA public TO heal")
     }
 
     private func write(_ text: String, _ name: String) throws {
@@ -71,8 +72,8 @@ import Testing
         defer { daemon.signal(SIGKILL) }
         try self.write("runbook: work\nstepz: []", "work-b.yaml")
         try await self.waitForAlert("work-b.yaml", "trigger")
-        try self.server.execute("ALTER ROLE heal PASSWORD 'second'")
-        try self.server.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'heal'")
+        try await self.server.execute("ALTER ROLE heal PASSWORD 'second'")
+        try await self.server.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'heal'")
         try await self.waitForAlert("cannot become the leader", "trigger")
         try self.write("second", "password")
         try await self.waitForAlert("cannot become the leader", "resolve")

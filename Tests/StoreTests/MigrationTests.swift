@@ -5,6 +5,7 @@ import Foundation
 import Outbox
 import RunStorage
 import SQLiteStorage
+import ServerFixtures
 import TestSupport
 import Testing
 

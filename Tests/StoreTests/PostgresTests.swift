@@ -6,6 +6,7 @@ import PostgresStorage
 import RunStorage
 import RunVocabulary
 import SQLiteStorage
+import ServerFixtures
 import TestSupport
 import Testing
 

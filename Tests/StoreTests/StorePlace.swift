@@ -7,7 +7,7 @@ import PostgresStorage
 import RunStorage
 import RunVocabulary
 import SQLiteStorage
-import TestSupport
+import ServerFixtures
 
 /// A kind of store; the tests that take one as an argument are the conformance suite of `Store`.
 enum Backend: CaseIterable {
@@ -24,13 +24,13 @@ struct SharedServer {
 
     /// A commit waits for the absent standby only in a database that sets `synchronous_commit` to `on`.
     static let shared = Task { () throws -> SharedServer in
-        let server = try PostgresServer(password: "p@ss")
+        let server = try await PostgresServer(password: "p@ss")
         Self.running = server
         atexit {
             SharedServer.running?.stop()
             SharedServer.running = nil
         }
-        let certificate = try server.createCertificate()
+        let certificate = try await server.createCertificate()
         try await server.start([
             "max_connections=400", "ssl=on", "synchronous_standby_names=absent", "synchronous_commit=local",
             "autovacuum=off",

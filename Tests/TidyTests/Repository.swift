@@ -58,15 +58,15 @@ enum Repository {
         try FileManager.default.contentsOfDirectory(atPath: self.root.appending(path: directory).path()).sorted()
     }
 
-    static func paths(under directory: String) throws -> [String] {
+    static func paths(under directory: String, ofType type: FileAttributeType = .typeRegular) throws -> [String] {
         var paths: [String] = []
         // Release, fuzzer and other builds have their own directories, such as `.build-release`.
         for name in try self.names(in: directory) where !self.passedOver.contains(name) && !name.hasPrefix(".build-") {
             let path = directory.isEmpty ? name : "\(directory)/\(name)"
             let attributes = try FileManager.default.attributesOfItem(atPath: self.root.appending(path: path).path())
             switch attributes[.type] as? FileAttributeType {
-            case .typeDirectory: paths += try self.paths(under: path)
-            case .typeRegular: paths.append(path)
+            case .typeDirectory: paths += try self.paths(under: path, ofType: type)
+            case type: paths.append(path)
             default: break
             }
         }

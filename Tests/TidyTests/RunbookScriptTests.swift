@@ -4,6 +4,7 @@
 import Foundation
 import RunbookSource
 import RunbookYAML
+import TestSupport
 import Testing
 
 /// Runs ShellCheck on the scripts inside the shipped runbooks and examples.
@@ -17,7 +18,7 @@ import Testing
         return (own.map { [$0] } ?? []) + (node.sequence ?? node.mapping?.map(\.value) ?? []).flatMap(self.scripts)
     }
 
-    @Test func `every script passes ShellCheck`() throws {
+    @Test func `every script passes ShellCheck`() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "scripts-\(UUID())")
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: directory) }
@@ -35,13 +36,8 @@ import Testing
                 }
             }
         }
-        let (process, output) = (Process(), Pipe())
-        process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = ["shellcheck", "--shell=sh", "--format=gcc"] + files
-        (process.currentDirectoryURL, process.standardOutput, process.standardError) = (directory, output, output)
-        try process.run()
-        let findings = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-        process.waitUntilExit()
-        #expect(files.count > 20 && process.terminationStatus == 0, "\(findings)")
+        let words = ["shellcheck", "--shell=sh", "--format=gcc"] + files
+        let check = try await TestProcess("/usr/bin/env", words, directory: directory.path, output: .merged).end()
+        #expect(files.count > 20 && check.status == 0, "\(check.output)")
     }
 }

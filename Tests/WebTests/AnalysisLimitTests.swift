@@ -3,6 +3,8 @@
 
 import Foundation
 import RunVocabulary
+import ServerFixtures
+import TestSupport
 import Testing
 
 /// Tests the child processes that verify and simulate for pages.

@@ -3,7 +3,7 @@
 
 import Foundation
 import RunVocabulary
-import TestSupport
+import ServerFixtures
 import Testing
 
 @Suite struct ApprovalPageTests {

@@ -3,6 +3,8 @@
 
 import Foundation
 import RunVocabulary
+import ServerFixtures
+import TestSupport
 import Testing
 
 @Suite(.serialized, .enabled(if: Browser.isInstalled, "needs chromium-driver and axe-core; see scripts/packages"))

@@ -3,6 +3,7 @@
 
 import Foundation
 import RunVocabulary
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -33,7 +34,7 @@ import Testing
     }
 
     @Test func `a gate pages level by level, across a crash, until its approvers have voted`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         let levels =
             "[{ to: approvers }, { after: 2s, to: 'person:vic' }, { after: 20m, to: [approvers, 'person:oli'] }]"
@@ -41,17 +42,17 @@ import Testing
         var daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
         let (run, digest) = try await site.runAtGate()
-        let first = [try sink.next(), try sink.next()]
+        let first = [try await sink.next(), try await sink.next()]
         #expect(first.flatMap(\.to).sorted() == ["ada@example.com", "lin@example.com"])
         #expect(first[0].body.contains("selfheal approve \(run)") && first[0].body.contains("selfheal ack \(run)"))
         daemon.signal(SIGKILL)
         _ = try await daemon.end()
         daemon = try await site.serve()
         // A page that was in flight at the crash may arrive again, with the same id.
-        var mail = try sink.next()
+        var mail = try await sink.next()
         while mail.to != ["vic@example.com"] {
             #expect(first.map { $0.header("Message-ID") }.contains(mail.header("Message-ID")))
-            mail = try sink.next()
+            mail = try await sink.next()
         }
         let later = { try await Self.pending(in: site).filter { $0 != "vic@example.com" } }
         #expect(try await later() == ["ada@example.com", "lin@example.com", "oli@example.com"])
@@ -63,13 +64,13 @@ import Testing
     }
 
     @Test func `an acknowledgement stops the pages, and a later failure starts them again`() async throws {
-        let sink = try MailSink()
+        let sink = try await MailSink()
         defer { sink.stop() }
         let site = try Self.site(sink, levels: "[{ to: 'person:vic' }, { after: 20m, to: 'person:ada' }]")
         let daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
         let (run, _) = try await site.runAtGate()
-        _ = try sink.next()
+        _ = try await sink.next()
         let lin = try await site.token(for: "lin")
         #expect(try await site.call("/runs/\(run)", as: lin).json["is_paging"] == true)
         // The starter has the permission, but is neither an approver nor paged.
@@ -79,7 +80,7 @@ import Testing
         #expect(detail["is_paging"] == false && detail["gates"]?.arrayValue?.count == 1)
 
         #expect(try await site.project.run("deny", run).status == 0)
-        let failure = try sink.next()
+        let failure = try await sink.next()
         #expect(failure.to == ["vic@example.com"] && failure.body.contains("denied by ada"))
         #expect(try await site.page("/runs/\(run)", nil, as: site.signIn("lin")).html.contains("id=\"acknowledge\""))
         daemon.signal(SIGTERM)

@@ -3,6 +3,7 @@
 
 import Foundation
 import RunVocabulary
+import ServerFixtures
 import TestSupport
 import Testing
 
@@ -98,7 +99,7 @@ import Testing
             "-fs", "--noproxy", "*", "-o", "/dev/null", "-H", "Authorization: Bearer the-token-of-the-webhook",
             "-H", "Content-Type: application/json", "--data", #"{"who":"me"}"#, "\(site.address)/webhooks/hello",
         ]
-        #expect(try runProgram("/usr/bin/curl", request) == 0)
+        #expect(try await runProgram("/usr/bin/curl", request) == 0)
         try await daemon.writes("its label 'who' has another value")
         #expect(!daemon.output.contains("hello me"))
     }

@@ -4,6 +4,7 @@
 import Foundation
 import JWTKit
 import RunVocabulary
+import ServerFixtures
 import Synchronization
 import TestSupport
 import Testing

@@ -4,6 +4,8 @@
 import CurlTransfer
 import Foundation
 import RunVocabulary
+import ServerFixtures
+import TestSupport
 import Testing
 
 @Suite struct NetworkTests {

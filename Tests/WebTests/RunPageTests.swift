@@ -3,6 +3,7 @@
 
 import Foundation
 import RunVocabulary
+import ServerFixtures
 import TestSupport
 import Testing
 

@@ -4,6 +4,7 @@
 import CurlTransfer
 import Foundation
 import RunVocabulary
+import ServerFixtures
 import TestSupport
 import Testing
 

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
 
 extension Site {
     private static let nginx = "/usr/sbin/nginx"

@@ -7,6 +7,8 @@ package struct WaitTimeout: Error, CustomStringConvertible {
 
 /// Polls a condition that nothing signals, such as the state of a file or of another program.
 ///
+/// The pauses grow, because many conditions start a program.
+///
 /// - Throws: ``WaitTimeout`` after the time limit, which only a broken test reaches.
 package func waitUntil(
     _ description: String,
@@ -14,10 +16,12 @@ package func waitUntil(
     _ condition: () async throws -> Bool
 ) async throws {
     let end = ContinuousClock.now + limit
+    var pause = Duration.milliseconds(10)
     while try await !condition() {
         guard ContinuousClock.now < end else {
             throw WaitTimeout(description: "timed out waiting for: \(description)")
         }
-        try await Task.sleep(for: .milliseconds(50))
+        try await Task.sleep(for: pause)
+        pause = min(pause * 1.5, .milliseconds(250))
     }
 }

@@ -1,1 +1,0 @@
-../SSHClientTests/DroppingNetwork.swift

@@ -1,1 +1,0 @@
-../WebTests/Site.swift

@@ -1,1 +1,0 @@
-../FailoverTests/ConsulServer.swift
