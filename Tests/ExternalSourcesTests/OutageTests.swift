@@ -4,6 +4,7 @@
 import Foundation
 import RunVocabulary
 import SSHClient
+import ServerFixtures
 import Synchronization
 import TestSupport
 import Testing
@@ -146,7 +147,7 @@ extension TestServer {
         let secretID = project.text(of: "secret-id").trimmingCharacters(in: .newlines)
         for secret in ["pl4nted", "hvs.CA", secretID] {
             #expect(!output.contains(secret))
-            #expect(try runProgram("/usr/bin/grep", ["-rqF", secret, "\(project.directory)/.selfheal"]) == 1)
+            #expect(try await runProgram("/usr/bin/grep", ["-rqF", secret, "\(project.directory)/.selfheal"]) == 1)
         }
     }
 
@@ -206,7 +207,7 @@ extension TestServer {
         try await vault.call("secret/data/selfheal/api", method: "DELETE")
         try await daemon.writes("Vault has no secret")
         #expect(try await call(reference).status != 0)
-        #expect(try runProgram("/usr/bin/grep", ["-rq", "pl4nted", project.directory]) == 1)
+        #expect(try await runProgram("/usr/bin/grep", ["-rq", "pl4nted", project.directory]) == 1)
 
         // A reload that needs a new value neither waits for a silent Vault nor takes effect without the value.
         vault.suspend()
@@ -219,9 +220,9 @@ extension TestServer {
     }
 
     @Test func `a rotated password of the store takes effect without a restart`() async throws {
-        let (vault, database) = (try await VaultServer(), try PostgresServer(password: "administrator"))
+        let (vault, database) = (try await VaultServer(), try await PostgresServer(password: "administrator"))
         try await database.start()
-        try database.execute("create role selfheal login superuser password 'first-password'")
+        try await database.execute("create role selfheal login superuser password 'first-password'")
         try await vault.put("store", ["password": "first-password"])
         let password = "${vault:secret/selfheal/store#password}"
         let project = try Project([
@@ -246,10 +247,13 @@ extension TestServer {
         let daemon = try await project.serve()
         defer { daemon.signal(SIGKILL) }
         try await daemon.writes("is the leader")
-        try database.execute("alter role selfheal password 'second-password'")
+        // A leader restarts if a write fails, so let it finish the writes of its start. The query fails until then.
+        let hasStarted = "select 1 / count(*) from selfheal_setting where key = 'observed periods'"
+        try await waitUntil("the last of those writes") { (try? await database.execute(hasStarted)) != nil }
+        try await database.execute("alter role selfheal password 'second-password'")
         try await vault.put("store", ["password": "second-password"])
         try await daemon.writes("the configuration was reloaded")
-        try database.execute("select pg_terminate_backend(pid) from pg_stat_activity where usename = 'selfheal'")
+        try await database.execute("select pg_terminate_backend(pid) from pg_stat_activity where usename = 'selfheal'")
         let run = try await project.run("run", "look.yaml")
         #expect(run.status == 0, "\(run)\n\(daemon.output)")
         #expect(!daemon.output.contains("leadership_lost"), "\(daemon.output)")

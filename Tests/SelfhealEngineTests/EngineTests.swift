@@ -89,7 +89,7 @@ import Testing
         #expect(try await driving.value == .cancelled)
         await control.close()
         let late = try await line.send(.cancel(run: "run-1", because: ""))
-        #expect(late == .refused("run run-1 has ended: cancelled"))
+        #expect(!late.isDone && late.text == "run run-1 has ended: cancelled")
     }
 
     // A damaged journal stops only its own run. The test appends an invalid record to an interrupted run that holds a

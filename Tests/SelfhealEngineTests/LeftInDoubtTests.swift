@@ -74,14 +74,14 @@ import Testing
         #expect(try await self.state(in: fixture) == "ended_in_doubt cancelled")
         let line = OperatorClient(configuration: fixture.configuration)
         let wrong = try await line.send(self.settle("other"))
-        #expect(wrong == .refused("'other' of run run-1 is not in doubt: in doubt: 'act'"))
+        #expect(!wrong.isDone && wrong.text == "'other' of run run-1 is not in doubt: in doubt: 'act'")
         let settled = try await line.send(self.settle())
         #expect(settled == .done("'act' is settled: the command happened; it has ended: cancelled"))
         #expect(try await self.state(in: fixture) == "ended cancelled")
         let again = try await line.send(self.settle())
-        #expect(again == .refused("'act' of run run-1 is not in doubt: the run has no command in doubt"))
+        #expect(!again.isDone && again.text == "'act' of run run-1 is not in doubt: the run has no command in doubt")
         let late = try await line.send(.cancel(run: "run-1", because: ""))
-        #expect(late == .refused("run run-1 has ended: cancelled"))
+        #expect(!late.isDone && late.text == "run run-1 has ended: cancelled")
     }
 
     @Test func `the runbook's next run does not start until the command in doubt is settled`() async throws {

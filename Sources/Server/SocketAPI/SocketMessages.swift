@@ -35,8 +35,9 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
     package var retry: RetryPreview?
     /// The order that starts the retry.
     package var order: ManualRunOrder?
-    /// The result of a ``ReadRequest``, or its failure.
+    /// The result of a ``ReadRequest``.
     package var document: Document?
+    /// The reason for a refusal, if the engine gave one.
     package var failure: ControlFailure?
     package var holds: [HoldEntry]?
 
@@ -56,6 +57,7 @@ package struct OperatorAnswer: Hashable, Sendable, Codable {
             }
         } catch let failure as ControlFailure {
             self = .refused(failure.text)
+            self.failure = failure
         }
     }
 

@@ -108,7 +108,7 @@ struct Exec: AsyncParsableCommand {
         }
         // No daemon holds the store, so this process becomes its engine.
         let (binding, run) = try Self.bind(order, in: configuration)
-        let session = try await LiveSession.open(all, isQuiet: false)
+        let session = try await LiveSession.open(all, isQuiet: false) { try await self.submit(order, configuration) }
         let duties = self.configuration.accompany(session.control)
         defer { duties.cancel() }
         if !run.isAnyway {

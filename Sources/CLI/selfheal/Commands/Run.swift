@@ -113,15 +113,15 @@ struct Run: AsyncParsableCommand {
             return try await self.printDryRun(of: binding, configuration)
         }
         binding.isStepwise = self.step ? true : nil
-        let remoteSession = RemoteSession(configuration, isQuiet: self.quiet, showsExpressions: self.expressions.isSet)
-        try await self.configuration.refuseSettings(ignoredBy: remoteSession)
-        try await remoteSession.submitToDaemon(binding, source: TextFile.text(of: file), isAnyway: self.anyway)
+        try await self.submit(binding, from: file, configuration)
         guard incomplete == nil else {
             Terminal.printMessage("the run was not started: the daemon has stopped, and the configuration lacks values")
             throw ExitCode.weFailed
         }
         // No daemon holds the store, so this process becomes its engine.
-        let session = try await LiveSession.open(all, isQuiet: self.quiet, showsExpressions: self.expressions.isSet)
+        let session = try await LiveSession.open(all, isQuiet: self.quiet, showsExpressions: self.expressions.isSet) {
+            try await self.submit(binding, from: file, configuration)
+        }
         let duties = self.configuration.accompany(session.control)
         defer { duties.cancel() }
         if !self.anyway {
@@ -129,6 +129,13 @@ struct Run: AsyncParsableCommand {
         }
         try await session.begin(binding, source: file)
         try await session.finish(binding.run, despiteDoubt: self.anyway)
+    }
+
+    /// Lets the store's daemon execute the run, and returns only if there is none.
+    private func submit(_ binding: RunBinding, from file: String, _ configuration: SelfhealConfiguration) async throws {
+        let session = RemoteSession(configuration, isQuiet: self.quiet, showsExpressions: self.expressions.isSet)
+        try await self.configuration.refuseSettings(ignoredBy: session)
+        try await session.submitToDaemon(binding, source: TextFile.text(of: file), isAnyway: self.anyway)
     }
 
     private func printDryRun(of binding: RunBinding, _ configuration: SelfhealConfiguration) async throws {

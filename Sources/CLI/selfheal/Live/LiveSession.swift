@@ -34,10 +34,14 @@ struct LiveSession {
         _exit(ExitCode.weFailed.rawValue)
     }
 
+    /// Makes this process the store's engine.
+    ///
+    /// If a daemon turns out to hold the store, `submit` is called once it is ready, and throws the run's exit status.
     static func open(
         _ configuration: SelfhealConfiguration,
         isQuiet: Bool,
-        showsExpressions: Bool = false
+        showsExpressions: Bool = false,
+        orSubmit submit: (() async throws -> Void)? = nil
     ) async throws -> LiveSession {
         do throws(EngineError) {
             let control = try await ControlService.open(configuration, exit: Self.exitWithoutLease)
@@ -47,6 +51,11 @@ struct LiveSession {
                 printer: ProgressPrinter(isQuiet: isQuiet, showsExpressions: showsExpressions)
             )
         } catch {
+            let client = OperatorClient(configuration: configuration) { Terminal.printMessage($0) }
+            if error.isHeld, let submit, await client.waitForDaemon() {
+                try await submit()
+                return try await self.open(configuration, isQuiet: isQuiet, showsExpressions: showsExpressions)
+            }
             Terminal.printMessage(error.message)
             if error.isHeld,
                 configuration.storePostgres == nil || StoreState(configuration: configuration).engine != nil

@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ProjectFiles
 import RunPorts
 import RunStorage
 import SelfhealEngine
@@ -16,10 +15,10 @@ extension StoreState {
 
     /// Describes the engine that owns the store and what the user can do about it.
     func holder() async -> String {
-        guard let process = self.engine else {
+        guard self.engine != nil else {
             return "that engine has exited in the meantime; try again"
         }
-        if Self.words(of: process).dropFirst().first == "serve" {
+        if self.isHeldByDaemon {
             return "that engine is 'selfheal serve', which resumes every run automatically; 'selfheal runs' lists them"
         }
         let runs = await self.read { try await $0.runs(.unfinished) } ?? []
@@ -31,13 +30,5 @@ extension StoreState {
             ? ", which is waiting for approval (see 'selfheal show \(run.id)')" : ""
         return "that engine is executing run \(run.id) of '\(run.runbook)'\(gate); wait for it, or stop it with "
             + "'selfheal cancel \(run.id)'"
-    }
-
-    /// Returns the command line of a process, or an empty array if it cannot be read.
-    private static func words(of process: Int32) -> [String] {
-        guard case .success(let bytes) = TextFile.read("/proc/\(process)/cmdline") else {
-            return []
-        }
-        return bytes.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
     }
 }

@@ -16,7 +16,7 @@ package struct OperatorClient: Sendable {
     let configuration: SelfhealConfiguration
     let timeLimit: Duration
     private let notice: Duration
-    private let onDelay: @Sendable (String) -> Void
+    let onDelay: @Sendable (String) -> Void
 
     /// Creates a client that waits up to `timeLimit` for the engine.
     ///
@@ -34,24 +34,25 @@ package struct OperatorClient: Sendable {
     }
 
     package func send(_ request: OperatorRequest) async throws(EngineError) -> OperatorAnswer {
-        if let answer = try await self.ask(request) {
-            return answer
-        }
-        return try await self.sendToStore(request)
+        try await self.deliver(request) { () throws(EngineError) in try await self.sendToStore(request) }
     }
 
     /// Sends a request to the running engine, and returns `nil` if there is none.
     package func sendToEngine(_ request: OperatorRequest) async throws(EngineError) -> OperatorAnswer? {
-        try await self.ask(request)
+        if let answer = try await self.ask(request) {
+            return answer
+        }
+        return await self.waitForDaemon() ? try await self.ask(request) : nil
     }
 
     /// Sends a request.
     ///
     /// Without an engine, a freeze or a hold is persisted for the next one.
     package func send(_ request: DaemonRequest) async throws(EngineError) -> OperatorAnswer {
-        if let answer = try await self.ask(request) {
-            return answer
-        }
+        try await self.deliver(request) { () throws(EngineError) in try await self.sendToStore(request) }
+    }
+
+    private func sendToStore(_ request: DaemonRequest) async throws(EngineError) -> OperatorAnswer {
         switch request {
         case .why, .status, .closeProblem, .debug: return .refused(ControlFailure.noDaemon.text)
         default: break
@@ -77,10 +78,11 @@ package struct OperatorClient: Sendable {
 
     /// Sends a request about credentials, which works without an engine too.
     package func send(_ request: CredentialRequest) async throws(EngineError) -> OperatorAnswer {
-        if let answer = try await self.ask(request) {
-            return answer
-        }
-        return try await self.askStore(request) { log in
+        try await self.deliver(request) { () throws(EngineError) in try await self.sendToStore(request) }
+    }
+
+    private func sendToStore(_ request: CredentialRequest) async throws(EngineError) -> OperatorAnswer {
+        try await self.askStore(request) { log in
             try await CredentialService(accessLog: log).perform(
                 request,
                 as: self.configuration.localPrincipal,
@@ -192,7 +194,7 @@ package struct OperatorClient: Sendable {
     }
 
     /// Returns `nil` if no engine is running.
-    private func ask(_ request: some Encodable & Sendable) async throws(EngineError) -> OperatorAnswer? {
+    func ask(_ request: some Encodable & Sendable) async throws(EngineError) -> OperatorAnswer? {
         guard let client = try self.connect() else {
             return nil
         }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Glibc
 package import Monitoring
 import RunReports
 package import RunStorage
@@ -21,6 +22,17 @@ package struct StoreState {
     /// The process ID of the engine that owns the store, if any.
     package var engine: Int32? {
         StoreStatus.engine(ofStoreIn: self.configuration.storeDirectory)
+    }
+
+    /// Whether the process that owns the store is `selfheal serve`.
+    package var isHeldByDaemon: Bool {
+        guard let process = self.engine, let file = fopen("/proc/\(process)/cmdline", "re") else {
+            return false
+        }
+        defer { fclose(file) }
+        var bytes = [UInt8](repeating: 0, count: 2 * Int(PATH_MAX))
+        _ = fread(&bytes, 1, bytes.count, file)
+        return bytes.split(separator: 0).dropFirst().first?.elementsEqual("serve".utf8) ?? false
     }
 
     /// Whether the store's directory belongs to another user, so that this process must ask its engine.
