@@ -24,8 +24,7 @@ struct EngineIncarnation {
         secrets: RunSecrets = RunSecrets(),
         clock: any WallClock = JumpingClock(),
         history: [RunEvent] = [],
-        fault: MemoryJournal.Fault? = nil,
-        batchWindow: Duration = .milliseconds(50)
+        fault: MemoryJournal.Fault? = nil
     ) {
         self.hosts = hosts
         self.history = history
@@ -42,8 +41,7 @@ struct EngineIncarnation {
                 observer: self.witness,
                 clock: clock,
                 secrets: secrets
-            ),
-            batchWindow: batchWindow
+            )
         )
     }
 

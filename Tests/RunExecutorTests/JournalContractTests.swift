@@ -42,18 +42,33 @@ import Testing
     }
 
     @Test func `the results of concurrent commands share one append, before later records`() async throws {
-        let runbook = Sample.oneCommand("effect: changes, batch: { size: 3 }", step: "  - { id: rest, pause: 1s }")
-        let life = EngineIncarnation(try PlanFixture.binding(runbook, nodes: 3), batchWindow: .seconds(3_600))
+        let later = "  - { id: tell, notify: { channels: [oncall], severity: info, message: done } }"
+        let runbook = Sample.oneCommand("effect: changes, batch: { size: 3 }", step: later)
+        let life = EngineIncarnation(try PlanFixture.binding(runbook, nodes: 3), clock: ManualClock())
         #expect(try await life.run() == .succeeded)
         let ends = life.journal.batches.map { $0.count { if case .ended = $0 { true } else { false } } }
         #expect(ends.filter { $0 > 0 } == [3], "\(life.journal.batches)")
         #expect(life.hosts.complaints.isEmpty && life.journal.complaints.isEmpty)
     }
 
+    @Test func `a batched result is flushed when its window ends`() async throws {
+        let clock = ManualClock()
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.pair(), nodes: 2), clock: clock)
+        life.hosts.hold("change n2")
+        async let outcome = life.run()
+        let end = await clock.nextAlarm()
+        #expect(end == clock.now + Milliseconds(50))
+        #expect(!life.journal.holds { if case .ended = $0 { true } else { false } })
+        clock.set(end)
+        await life.witness.wait { if case .note(.targetEnded(_, "n1", .succeeded, _)) = $0 { true } else { false } }
+        life.hosts.release("change n2")
+        #expect(try await outcome == .succeeded)
+    }
+
     // A snapshot shows nothing that a crash could lose. One command's end waits for a batch that never fills, and
     // taking a snapshot makes it durable.
     @Test func `a snapshot first flushes batched records`() async throws {
-        let life = EngineIncarnation(try PlanFixture.binding(Sample.pair(), nodes: 2), batchWindow: .seconds(3_600))
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.pair(), nodes: 2), clock: ManualClock())
         life.hosts.hold("change n2")
         async let outcome = life.run()
         await life.hosts.waitForLedger(2)
@@ -71,7 +86,7 @@ import Testing
     func `a result that cannot be recovered is flushed without batching`() async throws {
         let life = EngineIncarnation(
             try PlanFixture.binding(Sample.pair(", repeat: never"), nodes: 2),
-            batchWindow: .seconds(3_600)
+            clock: ManualClock()
         )
         life.hosts.hold("change n2")
         async let outcome = life.run()

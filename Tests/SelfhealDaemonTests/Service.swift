@@ -162,7 +162,8 @@ final class Service: Sendable {
         triggers: String? = nil,
         people: Bool = false,
         body: String? = nil,
-        faults: StoreFaults? = nil
+        faults: StoreFaults? = nil,
+        healthClock: any WallClock = SystemWallClock()
     ) async throws {
         let configuration = try Self.configuration(directory, watch: watch, people: people)
         let store = try faults.map {
@@ -190,6 +191,7 @@ final class Service: Sendable {
                 files: LoadedFiles(configuration: engine.configuration, runbooks: runbooks)
             )
         )
+        dependencies.healthClock = healthClock
         dependencies.writeTimeLimit = faults == nil ? .minutes(10) : .seconds(1)
         let daemon = Daemon(control: control, runbooks: runbooks, dependencies: dependencies)
         self.control = control

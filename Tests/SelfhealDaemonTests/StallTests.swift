@@ -4,17 +4,26 @@
 import Dispatch
 import Doctor
 import Foundation
+import RunTestSupport
 import RunVocabulary
 import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
+import ServerFixtures
 import Synchronization
 import TestSupport
 import Testing
 
 /// A daemon that hangs or has stopped does not look healthy.
 @Suite struct StallTests {
+    /// Lets the heartbeat and the check of the store each complete one round.
+    private static func tick(_ clock: ManualClock) async throws {
+        try await waitUntil("both timers") { clock.sleeperCount == 2 }
+        clock.advance(by: .seconds(1))
+        try await waitUntil("the end of the round") { clock.sleeperCount == 2 }
+    }
+
     @Test func `a hanging write fails the health checks, pages, and stops the heartbeat until it ends`() async throws {
         let pings = Mutex<[String]>([])
         let receiver = try ScriptedServer { connection, _ in
@@ -34,11 +43,18 @@ import Testing
         let directory = try Service.directory()
         let url = "http://127.0.0.1:\(receiver.port)/ping/abc"
         let watch = "channels: [record]\n  heartbeat_url: \(url)\n  heartbeat_url_interval: 1s"
-        let service = try await Service(directory, watch: watch, faults: faults)
-        try await waitUntil("a heartbeat") { pings.withLock { $0.first } == "GET /ping/abc HTTP/1.1" }
+        let clock = ManualClock()
+        let service = try await Service(directory, watch: watch, faults: faults, healthClock: clock)
+        try await waitUntil("a healthy daemon") { try await RawClient.get(port: service.port, "/health").status == 200 }
+        try await Self.tick(clock)
+        #expect(pings.withLock { $0 } == ["GET /ping/abc HTTP/1.1"])
 
         hangs.store(true, ordering: .relaxed)
         async let write: Void = service.engine.setWatchedUntil(Instant(milliseconds: 7))
+        try await waitUntil("the hanging write") { !hangs.load(ordering: .relaxed) }
+        for _ in 1...3 {
+            try await Self.tick(clock)
+        }
         try await waitUntil("the page") {
             (try? String(contentsOfFile: "\(directory)/notices.jsonl", encoding: .utf8))?.contains("cannot heal")
                 == true
@@ -52,11 +68,15 @@ import Testing
         try await waitUntil("the marker") { FileManager.default.fileExists(atPath: marker) }
         let findings = await DaemonCheck.findings(in: service.engine.configuration)
         #expect(findings.map(\.grade) == [.wrong])
+        try await Self.tick(clock)
         #expect(pings.withLock { $0.count } == count)
 
         release.signal()
         try await write
-        try await waitUntil("the next heartbeat") { pings.withLock { $0.count } > count }
+        try await waitUntil("the next heartbeat") {
+            try await Self.tick(clock)
+            return pings.withLock { $0.count } > count
+        }
         try await waitUntil("the resolution") { !FileManager.default.fileExists(atPath: marker) }
         try await service.stop()
         try FileManager.default.removeItem(atPath: directory)

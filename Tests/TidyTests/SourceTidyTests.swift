@@ -39,6 +39,17 @@ import Testing
         }
     }
 
+    @Test(arguments: ["SelfhealEngine", "RunExecutor"])
+    func `the engine sleeps only on a clock that it is given`(module: String) throws {
+        for file in try Repository.swiftFiles(ofModule: module) {
+            for (number, line) in file.lines where line.contains("sleep(") {
+                if line.contains(/(Task\.|Thread\.|Clock\(\)\.|u|nano)sleep\(/) {
+                    Issue.record("\(file.path):\(number): take a WallClock, so that tests can use virtual time")
+                }
+            }
+        }
+    }
+
     @Test(arguments: [
         ("CLibssh", "SSHClient"), ("CLibcurl", "CurlTransfer"),
         ("CLibYAML", "RunbookYAML"), ("CLibpq", "PostgresClient"),

@@ -57,13 +57,13 @@ package struct RunDriver: Sendable {
 
     private let dependencies: Dependencies
     private let binding: RunBinding
-    private let batchWindow: Duration
+    private let batchWindow: Milliseconds
     package let handle: Handle
 
     /// Creates a driver.
     ///
     /// `batchWindow` is how long the end of a command may wait to share a flush with others.
-    package init(binding: RunBinding, dependencies: Dependencies, batchWindow: Duration = .milliseconds(50)) {
+    package init(binding: RunBinding, dependencies: Dependencies, batchWindow: Milliseconds = Milliseconds(50)) {
         self.binding = binding
         self.dependencies = dependencies
         self.batchWindow = batchWindow
@@ -159,7 +159,8 @@ package struct RunDriver: Sendable {
         var next: Int64 = 1
         /// The events that the machine has handled but that are not yet journaled.
         var held: [Step] = []
-        private var heldSince = ContinuousClock.now
+        /// The time by which they must be journaled.
+        private(set) var flushAt = Instant(milliseconds: 0)
         /// The running commands whose result can be recovered from their hosts' receipts.
         private var recoverable: Set<EffectID> = []
         /// The status last written to the run list, or `nil` until this engine has written it.
@@ -184,16 +185,16 @@ package struct RunDriver: Sendable {
         /// Records the steps, and returns whether their flush may wait.
         ///
         /// It may if they have no effects, can be recovered after a crash, and another flush will follow.
-        mutating func mayWait(with steps: [Step], atMost window: Duration) -> Bool {
+        mutating func mayWait(with steps: [Step], atMost window: Milliseconds, at now: Instant) -> Bool {
             if self.held.isEmpty {
-                self.heldSince = ContinuousClock.now
+                self.flushAt = now + window
             }
             var isHarmless = true
             for step in steps {
                 isHarmless = self.isHarmless(step) && isHarmless
             }
             return isHarmless && !self.recoverable.isEmpty && self.held.count < RunDriver.heldLimit
-                && ContinuousClock.now - self.heldSince < window
+                && now < self.flushAt
         }
 
         private mutating func isHarmless(_ step: Step) -> Bool {
@@ -257,13 +258,13 @@ package struct RunDriver: Sendable {
             }
         }
         let isFirst = position.held.isEmpty
-        let mayWait = position.mayWait(with: steps, atMost: self.batchWindow)
+        let mayWait = position.mayWait(with: steps, atMost: self.batchWindow, at: self.dependencies.clock.now)
         position.held += steps
         let answers = batch.compactMap(\.done)
         guard !mayWait || !answers.isEmpty else {
             if isFirst {
-                work.addTask { [inbox = self.handle.inbox, window = self.batchWindow] in
-                    try? await Task.sleep(for: window, clock: .continuous)
+                work.addTask { [inbox = self.handle.inbox, clock = self.dependencies.clock, end = position.flushAt] in
+                    await clock.sleep(until: end)
                     inbox.wake()
                 }
             }

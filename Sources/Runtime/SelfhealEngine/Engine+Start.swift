@@ -46,7 +46,8 @@ extension Engine {
         let pin = StoredIncarnations.FirstPin(
             receiptsIn: self.receiptDirectory,
             term: Term(self.store.term),
-            of: self.supervisor
+            of: self.supervisor,
+            clock: self.clock
         )
         let row = try self.row(of: binding, source)
         let founding = StoreLog.NewRun(

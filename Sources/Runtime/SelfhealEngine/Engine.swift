@@ -105,9 +105,9 @@ package final class Engine: Sendable {
         } catch {
             throw EngineError("\(error)")
         }
-        self.locks = LockManager(store: self.store) { SystemWallClock().now }
+        self.locks = LockManager(store: self.store, clock: self.clock)
         self.freezes = FreezeStore(store: self.store, audit: self.auditTrail)
-        self.holds = HoldStore(store: self.store, audit: self.auditTrail)
+        self.holds = HoldStore(store: self.store, audit: self.auditTrail, clock: self.clock)
         self.silences = SilenceKeeper(self.holds, of: self.store)
         self.transfer = CurlTransfer()
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
@@ -117,7 +117,7 @@ package final class Engine: Sendable {
         self.settings = Mutex(configuration)
         let channels = try configuration.outboxChannels(over: self.transfer).checking(lease)
         let measured = self.debugControls.measuring(channels)
-        self.outbox = OutboxDispatcher(store: self.store, clock: SystemWallClock(), channels: measured)
+        self.outbox = OutboxDispatcher(store: self.store, clock: self.clock, channels: measured)
         self.followHolds()
     }
 
@@ -396,6 +396,7 @@ package final class Engine: Sendable {
             },
             run: run,
             store: self.store,
+            clock: self.clock,
             objection: objection
         )
         let guardRails = try await self.guardRails(

@@ -21,6 +21,7 @@ package final class ManualClock: WallClock {
     }
 
     package var now: Instant { self.state.withLock(\.now) }
+    package var sleeperCount: Int { self.state.withLock(\.sleepers.count) }
 
     package func sleep(until moment: Instant) async {
         let number = self.state.withLock { state in

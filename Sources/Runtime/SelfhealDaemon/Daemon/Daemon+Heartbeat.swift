@@ -12,17 +12,18 @@ import SelfhealEngine
 extension Daemon {
     /// Requests `watch.heartbeat_url` at its interval, and only while the daemon is healthy.
     func pingHeartbeatURL() async {
+        let clock = self.dependencies.healthClock
         var transfer: CurlTransfer?
-        var last: ContinuousClock.Instant?
+        var last: Instant?
         var knownFailure: String?
-        while (try? await Task.sleep(for: .milliseconds(500), clock: .continuous)) != nil {
+        while await clock.sleep(for: Milliseconds(500)) {
             let configuration = self.engine.configuration
             guard let url = configuration.heartbeatURL, self.healthProblem == nil,
-                last.map({ .now >= $0 + configuration.heartbeatURLInterval.duration }) ?? true
+                last.map({ clock.now >= $0 + configuration.heartbeatURLInterval }) ?? true
             else {
                 continue
             }
-            last = .now
+            last = clock.now
             let client = transfer ?? CurlTransfer()
             transfer = client
             let tls = configuration.inventory.endpoint(for: url.reveal())?.tls ?? TLSOptions()

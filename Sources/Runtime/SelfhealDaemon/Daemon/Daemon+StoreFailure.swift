@@ -22,7 +22,7 @@ extension Daemon {
     func watchStore() async {
         self.pages.resolve(.exit, "The daemon has restarted.")
         var known: (write: Int?, since: Instant, checks: Int) = (nil, self.now, 0)
-        while (try? await Task.sleep(for: Self.stallCheckInterval.duration, clock: .continuous)) != nil {
+        while await self.dependencies.healthClock.sleep(for: Self.stallCheckInterval) {
             let write = self.engine.currentStoreWrite
             known = write != nil && write == known.write ? (write, known.since, known.checks + 1) : (write, self.now, 0)
             // Checks are counted instead of the time, so that a pause of the whole process is not taken for a hang.

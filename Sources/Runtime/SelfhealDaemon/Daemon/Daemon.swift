@@ -54,6 +54,8 @@ package struct Daemon: Sendable {
         package var shedLog: @Sendable () -> Void
         /// The time after which a write to the store counts as hung.
         package var writeTimeLimit = Milliseconds.seconds(15)
+        /// The clock of the heartbeat and of the checks for a hung write.
+        package var healthClock: any WallClock = SystemWallClock()
 
         package init(
             logger: Logger,

@@ -21,12 +21,14 @@ package final class FreezeStore: Sendable {
     /// The number of the daemon's own freezes that are kept; a further one replaces the newest.
     private static let ownLimit = 20
 
+    /// The key under which all changes take turns, because the freezes of single clusters share one stored value.
+    private static let turn: RunID = "freezes"
+
     private let store: any Store
     private let audit: AuditTrail?
     /// `nil` until the store has been read.
     private let knowledge = Mutex<Freezes?>(nil)
-    /// Whether a request is being performed; the freezes of single clusters share one stored value.
-    private let isBusy = Atomic(false)
+    private let turns = RunTurns()
 
     /// Creates a view of the freezes; `audit` is needed only to change them.
     package init(store: any Store, audit: AuditTrail? = nil) {
@@ -58,11 +60,20 @@ package final class FreezeStore: Sendable {
         _ request: DaemonRequest,
         by person: PersonName,
         in configuration: SelfhealConfiguration,
-        changed: (_ old: Freezes, _ new: Freezes) -> Void = { _, _ in }
+        changed: @Sendable (_ old: Freezes, _ new: Freezes) -> Void = { _, _ in }
     ) async throws -> ControlResult {
-        let old = try await self.takeTurn()
-        defer { self.isBusy.store(false, ordering: .releasing) }
-        defer { changed(old, self.known) }
+        try await self.takingTurn { old in
+            defer { changed(old, self.known) }
+            return try await self.apply(request, to: old, by: person, in: configuration)
+        }
+    }
+
+    private func apply(
+        _ request: DaemonRequest,
+        to old: Freezes,
+        by person: PersonName,
+        in configuration: SelfhealConfiguration
+    ) async throws -> ControlResult {
         switch request {
         case .freeze(let because, let name, let pauses):
             let cluster = try name.map { try configuration.cluster(named: $0).inventory }
@@ -123,35 +134,32 @@ package final class FreezeStore: Sendable {
     /// Freezes all clusters for one of the daemon's own reasons, beside any other freeze.
     @discardableResult
     func freezeAll(because reason: String, at moment: Instant) async throws -> Freeze {
-        var all = try await self.takeTurn().all
-        defer { self.isBusy.store(false, ordering: .releasing) }
-        all.removeAll { $0.isOfDaemon && $0.because == reason }
-        if all.count >= Self.ownLimit, let newest = all.lastIndex(where: \.isOfDaemon) {
-            all.remove(at: newest)
+        try await self.takingTurn { old in
+            var all = old.all
+            all.removeAll { $0.isOfDaemon && $0.because == reason }
+            if all.count >= Self.ownLimit, let newest = all.lastIndex(where: \.isOfDaemon) {
+                all.remove(at: newest)
+            }
+            let freeze = Freeze(by: Engine.daemonName, because: reason, since: moment)
+            try await self.keep(all + [freeze], by: freeze.by)
+            return freeze
         }
-        let freeze = Freeze(by: Engine.daemonName, because: reason, since: moment)
-        try await self.keep(all + [freeze], by: freeze.by)
-        return freeze
     }
 
     /// Lifts one freeze of all clusters and no other, and returns whether it was still active.
     func lift(_ freeze: Freeze) async throws -> Bool {
-        let all = try await self.takeTurn().all
-        defer { self.isBusy.store(false, ordering: .releasing) }
-        guard all.contains(freeze) else {
-            return false
+        try await self.takingTurn { old in
+            guard old.all.contains(freeze) else {
+                return false
+            }
+            try await self.keep(old.all.filter { $0 != freeze }, by: freeze.by)
+            return true
         }
-        try await self.keep(all.filter { $0 != freeze }, by: freeze.by)
-        return true
     }
 
-    /// Waits until no other change is in progress, and returns the freezes; the caller must clear `isBusy`.
-    private func takeTurn() async throws -> Freezes {
-        _ = try await self.current()
-        while self.isBusy.exchange(true, ordering: .acquiring) {
-            try await Task.sleep(for: .milliseconds(5), clock: .continuous)
-        }
-        return self.known
+    /// Calls `body` with the freezes once no other change is in progress.
+    private func takingTurn<Value: Sendable>(_ body: @Sendable (Freezes) async throws -> Value) async throws -> Value {
+        try await self.turns.takingTurn(in: Self.turn) { try await body(self.current()) }
     }
 
     /// Persists the freezes of all clusters, which then take effect.

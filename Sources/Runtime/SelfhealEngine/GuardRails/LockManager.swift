@@ -28,16 +28,21 @@ actor LockManager {
     /// The polling interval.
     ///
     /// The holder may end in another process.
-    private static let pause = Duration.milliseconds(200)
+    private static let pause = Milliseconds(200)
+    /// The key under which all changes take turns.
+    private static let turn: RunID = "locks"
 
     private let store: any Store
-    private let now: @Sendable () -> Instant
+    private let clock: any WallClock
+    /// Serializes lock operations, so that two runs never take the same lock, and none loses a lock that it has just
+    /// taken over.
+    private let turns = RunTurns()
     /// The runs that take their locks once their start is approved.
     private var asked: [RunID: [PlanLock]] = [:]
 
-    init(store: any Store, now: @escaping @Sendable () -> Instant) {
+    init(store: any Store, clock: any WallClock) {
         self.store = store
-        self.now = now
+        self.clock = clock
     }
 
     /// Takes a run's locks, waiting at least as long as its runbook allows.
@@ -54,11 +59,11 @@ actor LockManager {
         guard !locks.isEmpty else {
             return nil
         }
-        let start = self.now()
+        let start = self.clock.now
         var isShown = false
         while let conflict = try await self.tryToTake(locks, for: binding.run) {
             let wait = max(conflict.lock.wait, least)
-            guard self.now() < start + wait, !Task.isCancelled else {
+            guard self.clock.now < start + wait, !Task.isCancelled else {
                 return conflict.text(after: wait)
             }
             if !isShown {
@@ -66,7 +71,7 @@ actor LockManager {
                 waits(true)
                 isShown = true
             }
-            try? await Task.sleep(for: Self.pause, clock: .continuous)
+            await self.clock.sleep(for: Self.pause)
         }
         if isShown {
             try await self.show(.running, of: binding.run)
@@ -111,36 +116,25 @@ actor LockManager {
         guard !locks.isEmpty else {
             return
         }
-        try await self.waitForTurn()
-        defer { self.isBusy = false }
-        for lock in locks where try await self.store.value(for: StateKeys.holder(of: lock)) == run.text {
-            try await self.store.set(StateKeys.holder(of: lock), to: nil)
+        try await self.turns.takingTurn(in: Self.turn) {
+            for lock in locks where try await self.store.value(for: StateKeys.holder(of: lock)) == run.text {
+                try await self.store.set(StateKeys.holder(of: lock), to: nil)
+            }
         }
-    }
-
-    /// Serializes lock operations, so that two runs never take the same lock, and none loses a lock that it has just
-    /// taken over.
-    private var isBusy = false
-
-    private func waitForTurn() async throws {
-        while self.isBusy {
-            try await Task.sleep(for: .milliseconds(5), clock: .continuous)
-        }
-        self.isBusy = true
     }
 
     private func tryToTake(_ locks: [PlanLock], for run: RunID) async throws -> Conflict? {
-        try await self.waitForTurn()
-        defer { self.isBusy = false }
-        for lock in locks {
-            if let holder = try await self.holder(of: lock), holder != run {
-                return Conflict(lock: lock, holder: holder)
+        try await self.turns.takingTurn(in: Self.turn) {
+            for lock in locks {
+                if let holder = try await self.holder(of: lock), holder != run {
+                    return Conflict(lock: lock, holder: holder)
+                }
             }
+            for lock in locks {
+                try await self.store.set(StateKeys.holder(of: lock), to: run.text)
+            }
+            return nil
         }
-        for lock in locks {
-            try await self.store.set(StateKeys.holder(of: lock), to: run.text)
-        }
-        return nil
     }
 
     private func holder(of lock: PlanLock) async throws -> RunID? {
@@ -160,7 +154,7 @@ actor LockManager {
     }
 
     private func show(_ state: RunState, of run: RunID) async throws {
-        let now = self.now().milliseconds
+        let now = self.clock.now.milliseconds
         let update = RunUpdate(run: run.text, state: state.rawValue, outcome: nil, updatedAt: now)
         try await self.store.append([], runUpdate: update, audit: [])
     }

@@ -22,6 +22,7 @@ package final class HoldStore: Sendable {
     /// The key under which all changes take turns.
     private static let turn: RunID = "holds"
 
+    let clock: any WallClock
     private let store: any Store
     private let audit: AuditTrail?
     /// `nil` until the store has been read.
@@ -30,18 +31,19 @@ package final class HoldStore: Sendable {
     private let observer = Mutex<Observer?>(nil)
 
     /// Creates a view of the holds; `audit` is needed only for the changes of operators.
-    package init(store: any Store, audit: AuditTrail? = nil) {
+    package init(store: any Store, audit: AuditTrail? = nil, clock: any WallClock = SystemWallClock()) {
+        self.clock = clock
         self.store = store
         self.audit = audit
     }
 
     package func current() async throws -> [Hold] {
-        try await self.loaded().holds(at: SystemWallClock().now)
+        try await self.loaded().holds(at: self.clock.now)
     }
 
     /// The holds for synchronous callers, which are valid once a run has written to its journal.
     var known: [Hold] {
-        self.ledger.withLock { $0 }?.holds(at: SystemWallClock().now) ?? []
+        self.ledger.withLock { $0 }?.holds(at: self.clock.now) ?? []
     }
 
     /// Calls `body` after each change, in order.
@@ -59,7 +61,7 @@ package final class HoldStore: Sendable {
     package func place(_ hold: Hold) async throws {
         try await self.change { ledger in
             try ledger.place(hold)
-            return ((), [Self.event(.maintenanceStarted, of: hold, by: hold.by)])
+            return ((), [self.event(.maintenanceStarted, of: hold, by: hold.by)])
         }
     }
 
@@ -70,17 +72,17 @@ package final class HoldStore: Sendable {
     ) async throws -> [Hold] {
         try await self.change { ledger in
             let ended = try body(&ledger)
-            return (ended, ended.map { Self.event(.maintenanceEnded, of: $0, by: person) })
+            return (ended, ended.map { self.event(.maintenanceEnded, of: $0, by: person) })
         }
     }
 
     package func forgetLapsedHolds(on nodes: [NodeName]) async throws {
-        try await self.change { ($0.forgetLapsedHolds(on: Set(nodes), at: SystemWallClock().now), []) }
+        try await self.change { ($0.forgetLapsedHolds(on: Set(nodes), at: self.clock.now), []) }
     }
 
     /// Ends the hold of a run that can never continue.
     func lapse(_ run: RunID) async throws {
-        try await self.change { ($0.lapse(run, at: SystemWallClock().now), []) }
+        try await self.change { ($0.lapse(run, at: self.clock.now), []) }
     }
 
     /// Follows the events of a run before they are journaled, so that no command is sent ahead of its hold.
@@ -144,10 +146,10 @@ package final class HoldStore: Sendable {
         }
     }
 
-    private static func event(_ kind: AuditEvent.Kind, of hold: Hold, by person: PersonName) -> AuditEvent {
+    private func event(_ kind: AuditEvent.Kind, of hold: Hold, by person: PersonName) -> AuditEvent {
         AuditEvent(
             kind,
-            at: SystemWallClock().now,
+            at: self.clock.now,
             by: person.text,
             run: hold.run?.text,
             [

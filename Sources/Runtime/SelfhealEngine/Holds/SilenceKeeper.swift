@@ -7,19 +7,18 @@ package import RunStorage
 import RunVocabulary
 package import SelfhealConfiguration
 import Synchronization
-import SystemIO
 
 /// Keeps Alertmanager's silences up to date, without ever delaying a run.
 package final class SilenceKeeper: Sendable {
     private struct State {
         var task: Task<Void, Never>?
         /// The retries that are left for the last change.
-        var pauses: ArraySlice<Duration> = []
+        var pauses: ArraySlice<Milliseconds> = []
         var failure: String?
     }
 
     /// The pauses between the attempts after a change; further attempts wait for the next renewal.
-    private static let retryPauses: [Duration] = [.seconds(1), .seconds(4), .seconds(15), .seconds(40)]
+    private static let retryPauses: [Milliseconds] = [.seconds(1), .seconds(4), .seconds(15), .seconds(40)]
     /// The key under which all attempts take turns.
     private static let turn: RunID = "silences"
 
@@ -30,6 +29,7 @@ package final class SilenceKeeper: Sendable {
     /// The changes that arrive during an attempt share the next one.
     private let wakeUps = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
+    /// Creates a keeper that uses the clock of `holds`.
     package init(_ holds: HoldStore, of store: any Store) {
         self.holds = holds
         self.store = store
@@ -71,7 +71,7 @@ package final class SilenceKeeper: Sendable {
     }
 
     private func work(under configuration: @Sendable () -> SelfhealConfiguration?) async {
-        var timer: Task<Void, any Error>?
+        var timer: Task<Void, Never>?
         for await _ in self.wakeUps.stream {
             timer?.cancel()
             guard let current = configuration() else {
@@ -79,9 +79,10 @@ package final class SilenceKeeper: Sendable {
             }
             let hasFailed = await self.update(under: current) != nil
             let pause = hasFailed ? self.state.withLock { $0.pauses.popFirst() } : nil
-            timer = Task { [wakeUps = self.wakeUps.continuation] in
-                try await Task.sleep(for: pause ?? AlertmanagerSilences.renewal.duration, clock: .continuous)
-                wakeUps.yield()
+            timer = Task { [clock = self.holds.clock, wakeUps = self.wakeUps.continuation] in
+                if await clock.sleep(for: pause ?? AlertmanagerSilences.renewal) {
+                    wakeUps.yield()
+                }
             }
         }
         timer?.cancel()
@@ -99,7 +100,7 @@ package final class SilenceKeeper: Sendable {
                 .update(
                     to: try await self.holds.current(),
                     in: configuration.spanningInventory,
-                    at: SystemWallClock().now
+                    at: self.holds.clock.now
                 )
         } catch {
             failure = (error as? AlertmanagerSilences.Failure)?.text ?? EngineError(describing: error).message

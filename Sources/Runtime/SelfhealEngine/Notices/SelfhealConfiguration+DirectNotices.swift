@@ -5,14 +5,14 @@ import CurlTransfer
 package import Monitoring
 import Notifications
 import Outbox
-import RunVocabulary
+package import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
 
 /// Sends notices without a store.
 extension SelfhealConfiguration {
     /// The pauses between the attempts to send one notice.
-    private static let directPauses: [Duration] = [.seconds(1), .seconds(5), .seconds(15), .seconds(60)]
+    private static let directPauses: [Milliseconds] = [.seconds(1), .seconds(5), .seconds(15), .seconds(60)]
 
     /// The channels that are notified of a takeover by a standby.
     package var takeoverChannels: [String] {
@@ -20,16 +20,23 @@ extension SelfhealConfiguration {
     }
 
     /// Sends a notice on each channel, and returns a description of each failure.
-    package func sendDirectly(_ notice: MonitorNotice, on names: [String], isResolution: Bool) async -> [String] {
+    package func sendDirectly(
+        _ notice: MonitorNotice,
+        on names: [String],
+        isResolution: Bool,
+        clock: any WallClock = SystemWallClock()
+    ) async -> [String] {
         let transfer = CurlTransfer()
-        var message = self.noticeRoutes.message(of: notice, at: SystemWallClock().now)
+        var message = self.noticeRoutes.message(of: notice, at: clock.now)
         message.kind = isResolution ? .resolved : message.kind
         var failures: [String] = []
         do {
             let channels = try self.outboxChannels(over: transfer)
             await withTaskGroup(of: String?.self) { [message] group in
                 for name in names where !isResolution || channels.withFollowUps.contains(name) {
-                    group.addTask { await Self.send(OutboxRow(message, to: name, origin: .daemon), through: channels) }
+                    group.addTask {
+                        await Self.send(OutboxRow(message, to: name, origin: .daemon), through: channels, clock: clock)
+                    }
                 }
                 for await case let failure? in group {
                     failures.append(failure)
@@ -42,7 +49,11 @@ extension SelfhealConfiguration {
         return failures
     }
 
-    private static func send(_ row: OutboxRow, through channels: OutboxDispatcher.Channels) async -> String? {
+    private static func send(
+        _ row: OutboxRow,
+        through channels: OutboxDispatcher.Channels,
+        clock: any WallClock
+    ) async -> String? {
         var pauses = self.directPauses[...]
         while true {
             switch await channels.attempt(row, nil).outcome {
@@ -52,7 +63,7 @@ extension SelfhealConfiguration {
                 guard let pause = pauses.popFirst() else {
                     return "a page on channel '\(row.channel)' failed: \(problem)"
                 }
-                try? await Task.sleep(for: pause, clock: .continuous)
+                await clock.sleep(for: pause)
             }
         }
     }

@@ -29,13 +29,13 @@ package struct StoredIncarnations: IncarnationMemory {
     }
 
     package func wasJustRead(at place: String) -> Bool {
-        self.first.map { $0.place == place && ContinuousClock.now - $0.moment < Self.freshness } ?? false
+        self.first.map { $0.place == place && $0.clock.now < $0.moment + Self.freshness } ?? false
     }
 
     /// How long a fresh reading stays valid.
     ///
     /// A run may wait for hours before its first command.
-    private static let freshness = Duration.seconds(1)
+    private static let freshness = Milliseconds.seconds(1)
 
     package func remember(_ incarnation: String, at place: String) async throws {
         try await self.store.set(StateKeys.incarnation(of: self.run, at: place), to: incarnation)
@@ -43,18 +43,21 @@ package struct StoredIncarnations: IncarnationMemory {
 
     /// The local receipt store's incarnation before a run starts, so that a new run can persist it without an extra
     /// flush.
-    package struct FirstPin: Hashable, Sendable {
+    package struct FirstPin: Sendable {
         let place: String
         let text: String
-        let moment = ContinuousClock.now
+        let clock: any WallClock
+        let moment: Instant
 
         /// Fails if no engine of this term has prepared the local receipt store.
-        package init?(receiptsIn directory: String, term: Term, of supervisor: LocalSupervisor) {
+        package init?(receiptsIn directory: String, term: Term, of supervisor: LocalSupervisor, clock: any WallClock) {
             guard let pin = supervisor.pin(ofReceiptsIn: directory, term: term) else {
                 return nil
             }
             self.place = pin.place
             self.text = pin.text
+            self.clock = clock
+            self.moment = clock.now
         }
 
         package func setting(of run: RunID) throws -> StoreSetting {
