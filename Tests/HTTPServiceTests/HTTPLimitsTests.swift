@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTPService
-import TestSupport
+import ServerFixtures
 import Testing
 
 /// Tests the limits on untrusted clients, and that no partial, late or ambiguous request reaches a handler.
@@ -200,16 +200,18 @@ import Testing
     }
 
     @Test func `a hundred idle connections do not block other clients`() async throws {
-        let served = try await ServerFixture(Self.limits { $0.connections = 20 })
+        // None of them times out, so the server must make room.
+        let limits = Self.limits {
+            ($0.connections, $0.requestTime, $0.idleTime) = (20, .seconds(3_600), .seconds(3_600))
+        }
+        let served = try await ServerFixture(limits)
         let idle = try (0..<100).map { number in
             let client = try RawClient(port: served.port)
             // A partial request does not count as a request.
             client.send(number % 2 == 0 ? "" : "GET / HTT")
             return client
         }
-        let begin = ContinuousClock.now
         #expect(try await served.status("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n") == "200")
-        #expect(ContinuousClock.now - begin < .seconds(9), "before any of them was given up for its silence")
         withExtendedLifetime(idle) {}
         await served.server.stop()
     }

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import ServerFixtures
+import TestSupport
 import Testing
 
 extension IntegrationTests {
@@ -43,13 +45,11 @@ extension IntegrationTests {
             let path = try Selfheal.write("", "\(hostile.name).yaml", in: directory)
             defer { try? FileManager.default.removeItem(atPath: directory) }
             try Data(hostile.bytes).write(to: URL(fileURLWithPath: path))
-            let start = ContinuousClock.now
-            let check = try await Selfheal.run("check", path)
-            let took = ContinuousClock.now - start
+            // The kernel kills it after two seconds of CPU time, which other processes do not use up.
+            let check = try await Running(["--cpu=2", Selfheal.path, "check", path], program: "/usr/bin/prlimit").end()
             #expect(check.status == 1, "\(check.description.prefix(2_000))")
             #expect(check.output.contains(path + hostile.place), "\(check.output.prefix(500))")
             #expect(check.output.utf8.count < 20_000, "a refusal is a page at most")
-            #expect(took < .seconds(2))
         }
 
         @Test func `a missing file is reported as such`() async throws {

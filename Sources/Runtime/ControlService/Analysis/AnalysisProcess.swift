@@ -10,11 +10,19 @@ import SystemIO
 
 /// Verifies or simulates in a child process of the same program, which has limits on its memory and time.
 ///
-/// The child has the lowest priority, so it does not delay probes or runs, and its memory returns to the system when it ends.
+/// The child has a low priority, so it does not delay probes or runs, and its memory returns to the system when it ends.
 package enum AnalysisProcess {
     enum Job: Sendable, Codable {
         case verify(AnalysisInput)
         case simulate(AnalysisInput, SimulationOptions, down: [String])
+
+        /// A caller waits for a simulation, which the lowest priority would starve on a busy machine.
+        fileprivate var niceness: Int32 {
+            switch self {
+            case .verify: 19
+            case .simulate: 5
+            }
+        }
     }
 
     private struct Request: Sendable, Codable {
@@ -33,7 +41,6 @@ package enum AnalysisProcess {
     private static let memoryLimit = 256 << 20
     private static let outputLimit = 4 << 20
     private static let memoryStatus: Int32 = 12
-    private static let niceness: Int32 = 19
     private static let checkMicroseconds: UInt32 = 10_000
 
     /// Returns the memory for one child: what the daemon's own limit leaves, up to a fixed limit.
@@ -86,18 +93,18 @@ package enum AnalysisProcess {
     /// Performs the request on standard input, and exits early if it exceeds its memory or the daemon ends.
     package static func main() -> Never {
         let parent = getppid()
+        guard let request = try? self.readRequest() else {
+            _exit(EXIT_FAILURE)
+        }
         // The kernel ends this process first if memory runs out. Where it schedules by session, 'nice' is not enough.
-        for (file, value) in [("oom_score_adj", 1_000), ("autogroup", self.niceness)] {
+        for (file, value) in [("oom_score_adj", 1_000), ("autogroup", request.job.niceness)] {
             let descriptor = open("/proc/self/\(file)", O_WRONLY | O_CLOEXEC)
             _ = write(descriptor, "\(value)", "\(value)".utf8.count)
             close(descriptor)
         }
-        guard let request = try? self.readRequest() else {
-            _exit(EXIT_FAILURE)
-        }
         let isStarted = BackgroundThread.start(name: "analysis") {
             // On Linux this affects only the calling thread, so the checks below stay on time.
-            _ = nice(self.niceness)
+            _ = nice(request.job.niceness)
             switch request.job {
             case .verify(let input):
                 // A search that stops by itself can still report the violations that it has found.
