@@ -181,7 +181,7 @@ import Testing
     @Test func `an unresolvable name is never reported as down`() async {
         // If no name service responds, the result cannot be "not found".
         switch await self.ask(80, timeout: .seconds(30), address: "no-such-host.invalid").outcome {
-        case .nameNotFound, .unreachable, .timedOut(.lookup): break
+        case .nameNotFound, .lookupFailed, .timedOut(.lookup): break
         case let outcome: Issue.record("unexpected: \(outcome)")
         }
     }

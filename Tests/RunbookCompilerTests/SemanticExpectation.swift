@@ -90,6 +90,7 @@ func expectProblem(
     let (plan, found) = compile(source)
     let text = found.map { source.render($0) }.joined(separator: "\n")
     expected.typo = expectTypo(of: found.first, in: source, at: location)
+    expected.cause = found.first?.cause
     #expect(found == [expected], "\(text)", sourceLocation: location)
     #expect((plan == nil) == (severity == .error), sourceLocation: location)
 }

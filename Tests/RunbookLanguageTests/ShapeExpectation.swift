@@ -35,6 +35,7 @@ func expectProblem(
     let found = shapeProblems(in: source)
     let text = found.map { source.render($0) }.joined(separator: "\n")
     expected.typo = found.first?.typo
+    expected.cause = found.first?.cause
     #expect(found == [expected], "\(text)", sourceLocation: location)
 }
 

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunPlan
+
 /// The built-in rules, in the format of a site's rules file.
 ///
 /// Scores above 60 are for causes, and those up to 60 for symptoms and for circumstances that may be unrelated.
@@ -140,13 +142,13 @@ enum BuiltinRules {
             score: 48
             when: >-
               node.health == 'unknown' && tcp.state == 'open' && !monitor.answered
-              && !(tls.enabled && tls.problem.contains('certificate')) && !node.problem.contains("the plug-in '")
+              && !(tls.enabled && tls.problem.contains('certificate')) && !node.problem.contains("\#(ProblemPhrase.failedPlugin)")
             evidence: "Port ${{ tcp.port }} is open, but the monitor reported: ${{ node.problem }}."
             recommendation: Look for a deadlock or long garbage collection. Take a thread dump before you restart it.
           plugin_failed:
             title: A monitor's plug-in gives no result
             score: 40
-            when: node.health == 'unknown' && node.problem.contains("the plug-in '")
+            when: node.health == 'unknown' && node.problem.contains("\#(ProblemPhrase.failedPlugin)")
             evidence: "The monitor reported: ${{ node.problem }}."
             recommendation: Run 'selfheal probe monitors ${{ node.name }}', and fix the plug-in. The node itself may be healthy.
           reports_unhealthy:

@@ -36,7 +36,7 @@ extension Action {
     ///
     /// The summary itself is stored and matched by runbook tests, so it has no quotes.
     var quotedSummary: String {
-        guard case .arguments(let words) = self.command, self.summary == words.joined(separator: " ") else {
+        guard case .arguments(let words) = self.command, self.summary == ActionRendering.summary(of: words) else {
             return self.summary
         }
         return self.command.headline

@@ -249,12 +249,13 @@ package struct Timeline: Sendable {
         let text =
             switch result.kind {
             case .succeeded where Self.isInstantaneous(verb):
-                "✓ \(name)\(label?.title == nil ? " (\(verb))" : "")\(why)"
-            case .succeeded: "✓ \(outcome)"
+                "\(TimelineMark.succeeded) \(name)\(label?.title == nil ? " (\(verb))" : "")\(why)"
+            case .succeeded: "\(TimelineMark.succeeded) \(outcome)"
             case .skipped: "– \(outcome)"
-            case .failed: "✗ \(outcome)"
-            case .decided where verb == "choose": "◆ \(name)\(why)"
-            case .decided: "◆ \(name.beforeClause) \(result.word)\(result.reason.map { " – \($0)" } ?? "")"
+            case .failed: "\(TimelineMark.failed) \(outcome)"
+            case .decided where verb == "choose": "\(TimelineMark.decided) \(name)\(why)"
+            case .decided:
+                "\(TimelineMark.decided) \(name.beforeClause) \(result.word)\(result.reason.map { " – \($0)" } ?? "")"
             case .finished: "■ \(name): \(result.word)"
             }
         let source = Self.isInstantaneous(verb) ? label?.source : nil
@@ -303,7 +304,7 @@ package struct Timeline: Sendable {
             let left = lines.count - self.outputLines
             let more = left > 0 ? ["… \(left) earlier lines omitted; 'selfheal show --format json' has them"] : []
             let shown = more + lines.suffix(self.outputLines).map { String($0).shortened(to: self.outputWidth) }
-            return shown.map { Line(at: at, weight: .detail, text: "│ \($0.printable)") }
+            return shown.map { Line(at: at, weight: .detail, text: "\(TimelineMark.output) \($0.printable)") }
         }
     }
 

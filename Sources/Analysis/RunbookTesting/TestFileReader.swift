@@ -211,7 +211,7 @@ package struct TestFileReader {
         }
         // The generated nodes are unknown without the runbook, so errors about nodes would be wrong.
         let aboutNodes = diagnostics.filter {
-            [607, 700].contains($0.code.number) || $0.message.hasSuffix("'cluster'")
+            [607, 700].contains($0.code.number) || $0.cause == .missingKey("cluster")
         }
         return (nil, diagnostics.filter { !aboutNodes.contains($0) || $0.code.number == 601 })
     }

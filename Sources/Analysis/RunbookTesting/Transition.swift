@@ -229,7 +229,7 @@ extension PlanState {
     ) -> Transition.Exit? {
         switch (self.action, outcome) {
         case (.choose(let action), _) where action.form != nil && chosen != nil:
-            outcome == .refused ? .isUnknown : chosen == "otherwise" ? .isFalse : .isTrue
+            outcome == .refused ? .isUnknown : chosen == ChooseAction.otherwiseReason ? .isFalse : .isTrue
         case (.choose(let action), .succeeded): action.exit(chosen)
         case (.approve, .succeeded): .granted
         case (.approve(let action), .refused), (.approve(let action), .timedOut):
@@ -251,10 +251,10 @@ extension ChooseAction {
         guard let chosen else {
             return nil
         }
-        if let index = self.branches.firstIndex(where: { chosen == "'\($0.when.text)' holds" }) {
+        if let index = self.branches.firstIndex(where: { chosen == $0.reason }) {
             return .branch(index + 1)
         }
-        return chosen == "otherwise" || self.ifUnknown == nil ? .otherwise : .ifUnknown
+        return chosen == ChooseAction.otherwiseReason || self.ifUnknown == nil ? .otherwise : .ifUnknown
     }
 }
 

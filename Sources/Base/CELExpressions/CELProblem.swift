@@ -32,6 +32,13 @@ package struct CELProblem: Hashable, Sendable {
     package var help: String?
     /// A spelling correction, if the text at ``range`` resembles an existing name.
     package var typo: Typo?
+    package var unresolved: Unresolved?
+
+    /// A reference that the checker could not resolve.
+    package enum Unresolved: Hashable, Sendable {
+        case name(String)
+        case field(String, record: String)
+    }
 
     /// A misspelled name and its correction.
     package struct Typo: Hashable, Sendable {

@@ -228,7 +228,7 @@ private struct CELTemplateParser {
             {
                 var literal = CELStringLiteral(self.bytes, opening: opening)
                 index = literal.read()
-                guard literal.problems.allSatisfy({ !$0.message.hasSuffix("never closed") }) else {
+                guard literal.isClosed else {
                     return nil
                 }
                 continue

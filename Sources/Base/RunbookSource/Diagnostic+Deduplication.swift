@@ -110,7 +110,7 @@ extension Diagnostic {
         switch self.code.number {
         case 102: self.typo?.meant == "id"
 
-        case 108: self.message.hasSuffix(" is not a valid step name")
+        case 108: self.cause == .badStepName
         default: self.indicatesMergedEntries
         }
     }
@@ -119,20 +119,18 @@ extension Diagnostic {
     private var indicatesMergedEntries: Bool { self.code.number == 13 || self.code.number == 113 }
 
     fileprivate var hasNamelessVariable: Bool {
-        self.code.number == 206 || self.code.number == 108 && self.message.hasSuffix(" is not a valid variable name")
-            || self.indicatesMergedEntries
+        self.code.number == 206 || self.cause == .badVariableName || self.indicatesMergedEntries
     }
 
     fileprivate var missesStep: Bool {
-        switch self.code.number {
-        case 201, 202: true
-        case 304: self.message.hasPrefix("'steps' has no field ")
+        switch self.cause {
+        case .unknownStep, .unknownField(_, record: "steps"): true
         default: false
         }
     }
 
     fileprivate var missesVariable: Bool {
-        self.code.number == 303 || self.code.number == 304 && self.message.hasPrefix("'parameters' has no field ")
+        if case .unknownField(_, record: "parameters") = self.cause { true } else { self.code.number == 303 }
     }
 
     /// Whether it reports a duplicate key on the line after one that `other` reports.
@@ -150,20 +148,13 @@ private struct DuplicateKey: Hashable {
 
     init?(_ diagnostic: Diagnostic) {
         var path: String { diagnostic.span.path }
-        switch diagnostic.code.number {
-        case 201, 202: self.what = "\(path) step \(Self.quoted(0, in: diagnostic.message))"
-        case 304 where diagnostic.message.hasPrefix("'steps' has no field "):
-            self.what = "\(path) step \(Self.quoted(1, in: diagnostic.message))"
-        case 208, 303: self.what = "\(path) name \(Self.quoted(0, in: diagnostic.message))"
-        case 304, 305, 307: self.what = "\(path) \(diagnostic.code) \(diagnostic.message)"
+        switch diagnostic.cause {
+        case .unknownStep(let name), .unknownField(let name, record: "steps"): self.what = "\(path) step \(name)"
+        case .unknownName(let name): self.what = "\(path) name \(name)"
+        case _ where [304, 305, 307].contains(diagnostic.code.number):
+            self.what = "\(path) \(diagnostic.code) \(diagnostic.message)"
         default: return nil
         }
-    }
-
-    /// The text in the nth pair of quotes.
-    private static func quoted(_ index: Int, in message: String) -> String {
-        let parts = message.split(separator: "'", omittingEmptySubsequences: false)
-        return parts.indices.contains(2 * index + 1) ? String(parts[2 * index + 1]) : message
     }
 }
 

@@ -10,7 +10,8 @@ extension Diagnostic {
             message: "'\(word)' is not a valid value for '\(key)'",
             span: span,
             help: "use one of \(known.joined(separator: ", "))",
-            typo: DidYouMean.typo(for: word, among: known)
+            typo: DidYouMean.typo(for: word, among: known),
+            cause: .badKey(key)
         )
     }
 }

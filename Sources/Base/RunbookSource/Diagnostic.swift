@@ -73,6 +73,7 @@ package struct Diagnostic: Hashable, Sendable {
     /// A suggested fix.
     package var help: String?
     package var typo: Typo?
+    package var cause: Cause?
 
     /// Creates a diagnostic.
     ///
@@ -84,7 +85,8 @@ package struct Diagnostic: Hashable, Sendable {
         span: SourceSpan,
         notes: [Note] = [],
         help: String? = nil,
-        typo: Typo? = nil
+        typo: Typo? = nil,
+        cause: Cause? = nil
     ) {
         self.code = code
         self.severity = severity
@@ -93,6 +95,7 @@ package struct Diagnostic: Hashable, Sendable {
         self.notes = notes
         self.help = typo?.help ?? help
         self.typo = typo
+        self.cause = cause
     }
 }
 

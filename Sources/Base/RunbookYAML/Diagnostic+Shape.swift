@@ -5,22 +5,42 @@ package import RunbookSource
 
 /// Structural errors in a file.
 extension Diagnostic {
-    package static func wrongShape(_ what: String, needed: String, found node: YAMLNode, help: String?) -> Self {
+    /// Reports that a key's value lacks `shape`, which `needed` describes.
+    package static func wrongShape(
+        _ key: String,
+        needed: String,
+        shape: Shape = .single,
+        found node: YAMLNode,
+        help: String?
+    ) -> Self {
         Self(
+            code: Code(101),
+            severity: .error,
+            message: "'\(key)' needs \(needed), but this is \(node.kindName)",
+            span: node.span,
+            help: help ?? self.remedy(for: node, needed, shape),
+            cause: .wrongShape(key: key, needed: shape, isEmpty: node.isNull)
+        )
+    }
+
+    static func notMapping(_ what: String, found node: YAMLNode, help: String?) -> Self {
+        let needed = "a mapping of keys to values"
+        return Self(
             code: Code(101),
             severity: .error,
             message: "\(what) needs \(needed), but this is \(node.kindName)",
             span: node.span,
-            help: help ?? self.remedy(for: node, needed)
+            help: help ?? self.remedy(for: node, needed, .mapping),
+            cause: .wrongShape(key: nil, needed: .mapping, isEmpty: node.isNull)
         )
     }
 
     /// Returns generic help for a value of the wrong shape.
-    private static func remedy(for node: YAMLNode, _ needed: String) -> String {
-        guard !needed.hasPrefix("a mapping") else {
+    private static func remedy(for node: YAMLNode, _ needed: String, _ shape: Shape) -> String {
+        guard shape != .mapping else {
             return "write one 'NAME: …' per line"
         }
-        let isSingle = !needed.hasPrefix("a list")
+        let isSingle = shape != .list
         return switch node.kind {
         case .sequence(let elements) where elements.isEmpty: "add an element to the list, or remove the key"
         case .sequence(let elements) where isSingle:
@@ -57,7 +77,8 @@ extension Diagnostic {
             message: "unknown key '\(key)' in \(what)",
             span: span,
             help: isWord ? all : "inside '{ }' a comma starts the next key; quote a value that contains a comma",
-            typo: isWord ? DidYouMean.typo(for: key, among: known) : nil
+            typo: isWord ? DidYouMean.typo(for: key, among: known) : nil,
+            cause: .badKey(key)
         )
     }
 
@@ -72,7 +93,14 @@ extension Diagnostic {
     }
 
     package static func missingKey(_ key: String, in what: String, at span: SourceSpan, help: String?) -> Self {
-        Self(code: Code(103), severity: .error, message: "\(what) needs '\(key)'", span: span, help: help)
+        Self(
+            code: Code(103),
+            severity: .error,
+            message: "\(what) needs '\(key)'",
+            span: span,
+            help: help,
+            cause: .missingKey(key)
+        )
     }
 
     package static func outOfRange(
@@ -85,7 +113,14 @@ extension Diagnostic {
     }
 
     package static func badValue(_ key: String, _ value: String, at span: SourceSpan, help: String) -> Self {
-        Self(code: Code(106), severity: .error, message: "'\(key)' cannot be \(value)", span: span, help: help)
+        Self(
+            code: Code(106),
+            severity: .error,
+            message: "'\(key)' cannot be \(value)",
+            span: span,
+            help: help,
+            cause: .badKey(key)
+        )
     }
 
     package static func sameMeaning(

@@ -87,7 +87,7 @@ package struct MappingReader {
         self.table = keys
         self.pairs = node.mapping ?? []
         guard node.mapping != nil else {
-            sink.report(.wrongShape(self.what, needed: "a mapping of keys to values", found: node, help: help()))
+            sink.report(.notMapping(self.what, found: node, help: help()))
             return nil
         }
     }
@@ -224,7 +224,7 @@ package struct MappingReader {
                     "write \(pair.key.text):\($0.text) without a space, or quote it to keep the space"
                 }
             }
-            self.sink.report(.wrongShape("'\(key)'", needed: "text", found: node, help: help))
+            self.sink.report(.wrongShape(key, needed: "text", found: node, help: help))
             return nil
         }
         return text
@@ -250,7 +250,7 @@ package struct MappingReader {
     package func int(_ node: YAMLNode, _ key: String, in range: ClosedRange<Int>) -> Spanned<Int>? {
         guard case .int(let number) = node.scalar?.resolved, let value = Int(exactly: number) else {
             let help = "write it in digits, without quotes or a leading 0"
-            self.sink.report(.wrongShape("'\(key)'", needed: "a whole number", found: node, help: help))
+            self.sink.report(.wrongShape(key, needed: "a whole number", found: node, help: help))
             return nil
         }
         guard range.contains(value) else {
@@ -272,7 +272,7 @@ package struct MappingReader {
         guard case .bool(let value) = node.scalar?.resolved else {
             self.sink.report(
                 .wrongShape(
-                    "'\(key)'",
+                    key,
                     needed: "true or false",
                     found: node,
                     help: "write true or false, without quotes"
@@ -329,7 +329,7 @@ package struct MappingReader {
         }
         guard case .sequence(let elements) = node.kind else {
             let help = node.scalar.flatMap { $0.isNull ? nil : "write \(key): [\($0.text)]" }
-            self.sink.report(.wrongShape("'\(key)'", needed: needed, found: node, help: help))
+            self.sink.report(.wrongShape(key, needed: needed, shape: .list, found: node, help: help))
             return nil
         }
         return elements
@@ -341,7 +341,7 @@ package struct MappingReader {
             return nil
         }
         guard case .mapping(let pairs) = node.kind else {
-            self.sink.report(.wrongShape("'\(key)'", needed: needed, found: node, help: nil))
+            self.sink.report(.wrongShape(key, needed: needed, shape: .mapping, found: node, help: nil))
             return nil
         }
         return pairs.map { (Spanned($0.key.text, at: $0.key.span), $0.value) }

@@ -15,9 +15,19 @@ extension Diagnostic {
         at span: SourceSpan,
         notes: [Note] = [],
         help: String? = nil,
-        typo: Typo? = nil
+        typo: Typo? = nil,
+        cause: Cause? = nil
     ) -> Self {
-        Self(code: Code(code), severity: .error, message: message, span: span, notes: notes, help: help, typo: typo)
+        Self(
+            code: Code(code),
+            severity: .error,
+            message: message,
+            span: span,
+            notes: notes,
+            help: help,
+            typo: typo,
+            cause: cause
+        )
     }
 
     private static func warning(_ code: UInt16, _ message: String, at span: SourceSpan, help: String) -> Self {
@@ -115,7 +125,8 @@ extension Diagnostic {
                 202,
                 "step '\(name)' is not in \(here)",
                 at: span,
-                help: "a step can only jump to a step in the same list"
+                help: "a step can only jump to a step in the same list",
+                cause: .unknownStep(name)
             )
         }
         return self.error(
@@ -123,7 +134,8 @@ extension Diagnostic {
             "there is no step '\(name)'",
             at: span,
             help: "available steps: \(known.prefix(12).joined(separator: ", "))",
-            typo: DidYouMean.typo(for: name, among: known)
+            typo: DidYouMean.typo(for: name, among: known),
+            cause: .unknownStep(name)
         )
     }
 
@@ -171,7 +183,8 @@ extension Diagnostic {
             "there is no selection '\(name)'",
             at: span,
             help: "selections are listed under 'targets:'",
-            typo: DidYouMean.typo(for: name, among: known)
+            typo: DidYouMean.typo(for: name, among: known),
+            cause: .unknownName(name)
         )
     }
 
@@ -247,7 +260,13 @@ extension Diagnostic {
     }
 
     static func missingTimeout(of verb: String, at span: SourceSpan) -> Self {
-        self.error(222, "'\(verb)' has no timeout", at: span, help: "add a time limit, such as 'timeout: 10m'")
+        self.error(
+            222,
+            "'\(verb)' has no timeout",
+            at: span,
+            help: "add a time limit, such as 'timeout: 10m'",
+            cause: .missingTimeout(verb: verb)
+        )
     }
 
     static func missingSilence(at span: SourceSpan) -> Self {

@@ -244,7 +244,10 @@ extension RunbookDocument {
             return []
         }
         switch diagnostic.code.number {
-        case 101 where diagnostic.message.contains("needs an expression") && !text.contains("\n"):
+        case 101:
+            guard case .wrongShape(_, needed: .expression, _) = diagnostic.cause, !text.contains("\n") else {
+                return []
+            }
             // A selection is a list already.
             let inside = String(text.dropFirst().dropLast())
             let isSelection = self.index?.mentions.contains { $0.symbol == .init(kind: .selection, name: inside) }
@@ -263,9 +266,10 @@ extension RunbookDocument {
             }
         case 204: return self.fix(adding: "max_visits: 3", to: diagnostic.notes.first?.span, diagnostic)
         // A gate's timeout goes inside the `approve` mapping.
-        case 222 where !diagnostic.message.contains("'approve'"):
+        case 222 where diagnostic.cause == .missingTimeout(verb: "wait"):
             return self.fix(adding: "timeout: 5m", to: self.step(around: diagnostic.span), diagnostic)
-        case 222: return [self.fix(adding: "timeout: 15m", inside: diagnostic)]
+        case 222 where diagnostic.cause == .missingTimeout(verb: "approve"):
+            return [self.fix(adding: "timeout: 15m", inside: diagnostic)]
         case 223: return [self.fix(adding: "on_timeout: refused", inside: diagnostic)]
         case 248:
             let edit = TextEdit(span: diagnostic.span, text: "\"${{ \(text) }}\"")

@@ -65,7 +65,7 @@ extension Diagnostic {
         )
     }
 
-    package static func badName(_ name: String, what: String, at span: SourceSpan) -> Self {
+    package static func badName(_ name: String, what: String, cause: Cause? = nil, at span: SourceSpan) -> Self {
         Self(
             code: Code(108),
             severity: .error,
@@ -73,7 +73,8 @@ extension Diagnostic {
             span: span,
             help: Naming.expressionKeywords.contains(name)
                 ? "it is reserved in expressions; choose another name"
-                : "start with a letter a-z, then use a-z, 0-9 and '_', up to 64 characters"
+                : "start with a letter a-z, then use a-z, 0-9 and '_', up to 64 characters",
+            cause: cause
         )
     }
 
@@ -349,6 +350,12 @@ extension Diagnostic {
             case .template: 308
             case .pattern: 309
             }
+        let cause: Cause? =
+            switch problem.unresolved {
+            case .name(let name): .unknownName(name)
+            case .field(let name, let record): .unknownField(name, record: record)
+            case nil: nil
+            }
         let isUnfinished = problem.kind == .syntax && problem.help == nil
         return Self(
             code: Code(number),
@@ -356,7 +363,8 @@ extension Diagnostic {
             message: problem.message,
             span: span,
             help: problem.help ?? (isUnfinished ? "complete the expression, or remove the last operator" : nil),
-            typo: problem.typo.map { Typo(written: $0.written, meant: $0.meant) }
+            typo: problem.typo.map { Typo(written: $0.written, meant: $0.meant) },
+            cause: cause
         )
     }
 }

@@ -9,18 +9,22 @@ extension RunQuery {
         guard self.since != nil || self.until != nil else {
             return nil
         }
-        let start = try Self.span(of: self.since, named: "since", at: now)?.lowerBound ?? 0
-        let end = try Self.span(of: self.until, named: "until", at: now)?.upperBound ?? .max
+        let start = try Self.span(of: self.since, named: "'since'", at: now)?.lowerBound ?? 0
+        let end = try Self.span(of: self.until, named: "'until'", at: now)?.upperBound ?? .max
         guard start < end else {
             throw ControlFailure(.invalid, "'since' is later than 'until', so no run can match")
         }
         return start..<end
     }
 
-    /// Returns the start of a period that lasts until now.
-    package static func start(since text: String, at now: Instant) throws(ControlFailure) -> Instant {
-        guard let start = try self.span(of: text, named: "since", at: now)?.lowerBound, start < now.milliseconds else {
-            throw ControlFailure(.invalid, "'since' must be in the past, such as 30d or 2026-11-21")
+    /// Returns the start of a period that lasts until now; an error calls the text `name`.
+    package static func start(
+        since text: String,
+        named name: String = "'since'",
+        at now: Instant
+    ) throws(ControlFailure) -> Instant {
+        guard let start = try self.span(of: text, named: name, at: now)?.lowerBound, start < now.milliseconds else {
+            throw ControlFailure(.invalid, "\(name) must be in the past, such as 30d or 2026-11-21")
         }
         return Instant(milliseconds: max(0, start))
     }
@@ -54,7 +58,7 @@ extension RunQuery {
         guard let span = WrittenTime(text)?.span else {
             throw ControlFailure(
                 .invalid,
-                "'\(name)' must be an age such as 12h or 30d, a date such as 2026-11-21, or a time such as "
+                "\(name) must be an age such as 12h or 30d, a date such as 2026-11-21, or a time such as "
                     + "2026-11-21T03:42 (UTC) or 2026-11-21T04:42+01:00; got '\(text.prefix(64).printable)'"
             )
         }

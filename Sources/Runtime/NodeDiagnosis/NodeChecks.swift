@@ -30,7 +30,7 @@ struct NodeChecks: Sendable {
     func facts(of node: Node, monitorProblem: String) async -> [String: Fact] {
         // The problem of a node with several monitors names those that fail, whose port matters most.
         let monitors = node.allMonitors
-        let ordered = monitors.filter { monitorProblem.contains("\($0.title): ") } + monitors
+        let ordered = monitors.filter { $0.isNamed(inMerged: monitorProblem) } + monitors
         let questions = ordered.compactMap { $0.question(about: node) }.filter { $0.asks(node) }
         let declared = ["main", "broker", "client"].compactMap { node.ports[$0].flatMap { UInt16(exactly: $0) } }
         let port = questions.compactMap { $0.port(of: node) ?? $0.url?.port }.first ?? declared.first
@@ -59,8 +59,7 @@ struct NodeChecks: Sendable {
             switch outcome {
             case .completed: "open"
             case .refused: "refused"
-            case .nameNotFound, .timedOut(.lookup): "unresolved"
-            case .unreachable(let reason) where reason.hasPrefix("the name could not be looked up"): "unresolved"
+            case .nameNotFound, .lookupFailed, .timedOut(.lookup): "unresolved"
             case .timedOut: "timeout"
             case .unreachable: "unreachable"
             case .reset, .endedEarly, .tooLong, .cancelled, .notTried: nil

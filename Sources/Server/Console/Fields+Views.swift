@@ -49,7 +49,8 @@ extension Fields {
     init(_ line: TimelineLine) {
         self = [
             "at": Fields.time(line.at), "weight": line.weight, "text": line.text.printableLines,
-            "number": line.number, "source": line.source?.printableLines, "isHeading": line.text.hasPrefix("── "),
+            "number": line.number, "source": line.source?.printableLines,
+            "isHeading": TimelineMark(startOf: line.text) == .heading,
         ]
     }
 

@@ -106,10 +106,11 @@ extension LiveProbeRunner {
             facts =
                 switch error.code {
                 case .refused: ["answered": .bool(false), "problem": .string("connection refused")]
-                case .malformedReply: ["answered": .bool(true), "problem": .string("not HTTP: \(error.message)")]
+                case .malformedReply:
+                    ["answered": .bool(true), "problem": .string("\(ProblemPhrase.notHTTP): \(error.message)")]
                 case .tooLarge: ["answered": .bool(true), "problem": .string(error.message)]
                 case .connectionLost where anyReplyCounts && error.isResponseBroken && request.proxy == .direct:
-                    ["answered": .bool(true), "problem": .string("not HTTP: \(error.message)")]
+                    ["answered": .bool(true), "problem": .string("\(ProblemPhrase.notHTTP): \(error.message)")]
                 default: ["problem": .string(error.message)]
                 }
         }

@@ -25,7 +25,8 @@ extension LiveProbeRunner {
             facts.merge(self.facts(ofBody: response.body, isTruncated: response.isTruncated)) { _, new in new }
             facts["headers"] = ResponseHeaders.lines(response.headers.map { ($0.name, $0.value) }).map { .strings($0) }
             return facts
-        case .malformed(let what): return ["answered": .bool(true), "problem": .string("not HTTP: \(what)")]
+        case .malformed(let what):
+            return ["answered": .bool(true), "problem": .string("\(ProblemPhrase.notHTTP): \(what)")]
         case .failed(.refused): return ["answered": .bool(false), "problem": .string("connection refused")]
         case .failed(let outcome): return ["problem": .string("\(outcome)")]
         }

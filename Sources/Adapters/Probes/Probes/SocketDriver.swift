@@ -114,7 +114,7 @@ final class SocketDriver {
         case .notFound:
             self.finish(job, .nameNotFound)
         case .failed(let reason):
-            self.finish(job, .unreachable("the name could not be looked up: \(reason)"))
+            self.finish(job, .lookupFailed(reason))
         }
     }
 

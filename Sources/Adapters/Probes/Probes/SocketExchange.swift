@@ -75,6 +75,8 @@ package struct SocketReply: Hashable, Sendable {
         case tooLong
         /// The name service says that the name does not exist.
         case nameNotFound
+        /// The name service failed, with its reason.
+        case lookupFailed(String)
         /// The calling task was cancelled.
         case cancelled
         /// Nothing was sent because of a local problem.
@@ -119,6 +121,7 @@ extension SocketReply.Outcome: CustomStringConvertible {
         case .endedEarly: "the peer closed the connection too early"
         case .tooLong: "the response exceeds the read limit"
         case .nameNotFound: "no such host name"
+        case .lookupFailed(let reason): "unreachable: the name could not be looked up: \(reason)"
         case .cancelled: "cancelled"
         case .notTried(let reason): "not tried: \(reason)"
         }

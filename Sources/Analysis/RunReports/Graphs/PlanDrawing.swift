@@ -174,7 +174,7 @@ private struct Drawer {
     private func remarks(on state: PlanState) -> [String] {
         let when = state.when.map { "when \(($0.paraphrase ?? "its condition holds").shortened(to: Self.labelLimit))" }
         let conditions =
-            self.showsExpressions ? state.expressionLines.filter { !$0.hasPrefix("branch:") } : when.map { [$0] } ?? []
+            self.showsExpressions ? state.expressionLines(withBranches: false) : when.map { [$0] } ?? []
         let undo = state.undo.map { "its undo \(self.effects(in: [$0]).last?.rawValue ?? EffectClass.reads.rawValue)" }
         let cleanup = state.cleanup.map {
             "its cleanup \(self.effects(in: [$0]).last?.rawValue ?? EffectClass.reads.rawValue)"

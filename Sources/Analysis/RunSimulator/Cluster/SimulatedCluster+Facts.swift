@@ -60,7 +60,7 @@ extension SimulatedCluster {
             return ["problem": .string("the scenario has no node '\(node)'")]
         }
         guard !monitors.isEmpty else {
-            return ["problem": .string("\(node) has no monitor in the inventory")]
+            return ["problem": .string("\(node) \(ProblemPhrase.noMonitor) in the inventory")]
         }
         let lacksQuorum = self.declaredQuorums.contains(where: \.isLost) && self.lacksQuorum(self.place(of: node))
         let reports = monitors.map { monitor in

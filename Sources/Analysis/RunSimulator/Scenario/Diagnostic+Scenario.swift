@@ -29,7 +29,14 @@ extension Diagnostic {
     }
 
     package static func scenarioMissing(_ key: String, in what: String, at span: SourceSpan, help: String?) -> Self {
-        Self(code: Code(602), severity: .error, message: "\(what) needs '\(key)'", span: span, help: help)
+        Self(
+            code: Code(602),
+            severity: .error,
+            message: "\(what) needs '\(key)'",
+            span: span,
+            help: help,
+            cause: .missingKey(key)
+        )
     }
 
     static func scenarioUnknownWord(_ word: String, for key: String, at span: SourceSpan, known: [String]) -> Self {

@@ -33,7 +33,7 @@ extension ProbeRequest.Question {
         guard let port, node.port(named: port) == nil else {
             return nil
         }
-        return ["problem": .string("\(node.name) has no port '\(port)'")]
+        return ["problem": .string("\(node.name) \(ProblemPhrase.noPort) '\(port)'")]
     }
 
     /// Whether the server is a node's own process, which refuses connections while it is down.

@@ -24,7 +24,7 @@ extension Simulation {
     }
 
     mutating func adviseOnMissingKey(behind reason: String) {
-        guard reason.contains("has no command to") else {
+        guard ProblemPhrase.noServiceCommand.occurs(in: reason) else {
             return
         }
         for service in self.plan.serviceNames where reason.contains("'\(service)'") {

@@ -74,7 +74,7 @@ extension ClusterModel {
         case .broker, .host:
             let monitors = self.inventory.nodes[index].allMonitors
             guard !monitors.isEmpty else {
-                return ["problem": .string("it has no monitor in the inventory")]
+                return ["problem": .string("it \(ProblemPhrase.noMonitor) in the inventory")]
             }
             let reports = monitors.map { monitor in
                 let question: ProbeRequest.Question =

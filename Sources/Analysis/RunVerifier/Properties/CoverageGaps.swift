@@ -134,10 +134,10 @@ struct CoverageGaps {
     private func help(for state: PlanState) -> String {
         let words = StepReads(of: state, in: self.plan).words
         let problem = self.exploration.decisions.problems[state.step] ?? ""
-        if problem.contains("has no port") || problem.contains("has no monitor") {
+        if ProblemPhrase.noPort.occurs(in: problem) || ProblemPhrase.noMonitor.occurs(in: problem) {
             return "add the port or the monitor to the node in the configuration"
         }
-        if problem.contains("not in the inventory") {
+        if ProblemPhrase.notInInventory.occurs(in: problem) {
             return "check the node names in the runbook, in '--param' and in the configuration"
         }
         if self.isConfigured, !words.isDisjoint(with: ["labels", "rack"]) {

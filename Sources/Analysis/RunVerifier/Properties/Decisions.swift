@@ -105,7 +105,8 @@ struct Decisions: Sendable {
             return []
         }
         let branches = action.branches.map { ($0.reason, $0.next, "by line \($0.when.place.line)") }
-        return (branches + [("otherwise", action.otherwise, "by 'otherwise'")]).compactMap { words, next, how in
+        let otherwise = (ChooseAction.otherwiseReason, action.otherwise, "by 'otherwise'")
+        return (branches + [otherwise]).compactMap { words, next, how in
             guard case .state(let next) = next, self.chosen[state.step]?.contains(words) != true else {
                 return nil
             }
@@ -125,6 +126,6 @@ extension StepLocations {
         guard case .choose(let action) = self.plan.states.first(where: { $0.state.step == step })?.state.action else {
             return false
         }
-        return reason != "otherwise" && !action.branches.contains { $0.reason == reason }
+        return reason != ChooseAction.otherwiseReason && !action.branches.contains { $0.reason == reason }
     }
 }

@@ -101,9 +101,12 @@ struct CELChecker {
         _ message: String,
         at range: Range<Int>,
         help: String? = nil,
-        typo: CELProblem.Typo? = nil
+        typo: CELProblem.Typo? = nil,
+        unresolved: CELProblem.Unresolved? = nil
     ) -> CELType {
-        self.problems.append(CELProblem(kind, message, at: range, help: help, typo: typo))
+        var problem = CELProblem(kind, message, at: range, help: help, typo: typo)
+        problem.unresolved = unresolved
+        self.problems.append(problem)
         return .error
     }
 
@@ -185,7 +188,8 @@ struct CELChecker {
             typo: isFunction || fields.count > 1
                 ? nil
                 : fields.first.map { CELProblem.Typo(written: name, meant: $0) }
-                    ?? Suggestion.typo(for: name, among: names + ["true", "false", "null"])
+                    ?? Suggestion.typo(for: name, among: names + ["true", "false", "null"]),
+            unresolved: .name(name)
         )
     }
 
@@ -240,7 +244,8 @@ struct CELChecker {
                 "'\(record.name)' has no field '\(selection.field)'",
                 at: selection.fieldRange,
                 help: Self.list(record),
-                typo: Suggestion.typo(for: selection.field, among: record.fields.map(\.name))
+                typo: Suggestion.typo(for: selection.field, among: record.fields.map(\.name)),
+                unresolved: .field(selection.field, record: record.name)
             )
         case .map(let key, let value):
             if key.fits(.string) {

@@ -47,6 +47,7 @@ struct CELStringLiteral {
     /// The value, as UTF-8 for a string.
     private(set) var content: [UInt8] = []
     private(set) var problems: [CELProblem] = []
+    private(set) var isClosed = false
 
     init(_ bytes: [UInt8], opening: Opening) {
         self.bytes = bytes
@@ -59,6 +60,7 @@ struct CELStringLiteral {
         while self.position < self.bytes.count {
             let byte = self.bytes[self.position]
             if byte == self.opening.quote, let end = self.closing() {
+                self.isClosed = true
                 return end
             }
             if !self.opening.isTriple, byte == UInt8(ascii: "\n") || byte == UInt8(ascii: "\r") {

@@ -110,7 +110,7 @@ private struct JSONTreeDecoder: Decoder {
 
     func mismatch(_ type: any Any.Type, expected: String) -> DecodingError {
         var found = self.json.kindName
-        if case .double = self.json, expected == "a whole number" {
+        if case .double = self.json, type is any FixedWidthInteger.Type {
             found = "a number with a fraction"
         }
         return .typeMismatch(

@@ -27,6 +27,7 @@ package struct KafkaStatus: Hashable, Sendable {
     }
 
     var answering: Int { self.controllers.count { $0.leads != nil } }
+    var respondingBrokers: Int { self.views.count { $0 != nil } }
 
     /// The worst view counts, because a broker that is cut off keeps an old one.
     package var underReplicated: Int? { self.views.compactMap { $0?.underReplicated }.max() }
@@ -38,7 +39,7 @@ package struct KafkaStatus: Hashable, Sendable {
         var problems = self.controllers.filter { $0.leads == nil || !$0.sshd.isRunning }.map {
             "controller \($0.name) is not responding"
         }
-        let answering = self.views.count { $0 != nil }
+        let answering = self.respondingBrokers
         if answering < self.views.count {
             problems.append("\(answering) of \(self.views.count) brokers are responding")
         } else if self.registered < self.views.count {

@@ -67,6 +67,7 @@ extension LabStatus {
         struct Kafka: Encodable {
             let mode: KafkaSetup.Mode
             let controllers: [Controller]
+            let respondingBrokers: Int
             let underReplicated: Int?
             let offline: Int?
             let problems: [String]
@@ -82,6 +83,7 @@ extension LabStatus {
                         says: $0.says
                     )
                 }
+                self.respondingBrokers = status.respondingBrokers
                 self.underReplicated = status.underReplicated
                 self.offline = status.offline
                 self.problems = status.problems

@@ -20,7 +20,7 @@ extension SelfhealConfiguration {
 extension DemoDaemon {
     /// Waits until the daemon listens, and prints a link that signs the user in to its console.
     func printSignInLink() async throws {
-        let port = try await self.next("listening").message.split(separator: " ").last ?? ""
+        let port = try await self.next("listening").subject.first { $0.name == "port" }?.value.intValue ?? 0
         let user = self.control.engine.configuration.localPrincipal
         if case .credential(let link, _) = try await self.control.perform(.loginLink(person: nil), as: user) {
             Terminal.printMessage(

@@ -243,9 +243,8 @@ struct WallTime {
 extension RunReport {
     /// Each step with its outcome and time.
     var steps: [String] {
-        self.reportLines.compactMap { line in
-            ["✓ ", "✗ ", "◆ ", "── "].contains(where: line.hasPrefix) ? line : nil
-        }
+        let marks: [TimelineMark?] = [.heading, .succeeded, .failed, .decided]
+        return self.reportLines.filter { marks.contains(TimelineMark(startOf: $0)) }
     }
 
     var votes: [String] {

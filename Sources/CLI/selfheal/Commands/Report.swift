@@ -47,9 +47,9 @@ struct Report: AsyncParsableCommand {
             throw ValidationError("--since covers all runs of a period; remove the run's id and --as-test")
         }
         do {
-            _ = try RunQuery.start(since: since, at: SystemWallClock().now)
+            _ = try RunQuery.start(since: since, named: "--since", at: SystemWallClock().now)
         } catch {
-            throw ValidationError(error.text.replacing("'since'", with: "--since"))
+            throw ValidationError(error.text)
         }
     }
 

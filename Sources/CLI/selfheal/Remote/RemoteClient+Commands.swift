@@ -141,7 +141,7 @@ extension RemoteClient {
         var shown = 0
         while true {
             let run: RunDetail = try await self.get(["runs", entry.run], query: ["from": "\(shown)"])
-            for line in isQuiet ? [] : run.timeline where !printsOutput || !line.text.hasPrefix("│") {
+            for line in isQuiet ? [] : run.timeline where !printsOutput || TimelineMark(startOf: line.text) != .output {
                 for part in showsExpressions ? line.line.withSource : [line.line] {
                     Terminal.printMessage(part.text(since: Instant(milliseconds: entry.createdAt)).printableLines)
                 }

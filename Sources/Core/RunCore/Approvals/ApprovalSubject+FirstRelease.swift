@@ -132,11 +132,12 @@ extension ApprovalSubject {
 /// Messages show them, and the first release hashed them, so they must keep their wording.
 extension CELUnknown {
     static func notInInventory(_ node: NodeName) -> Self {
-        Self("'\(node)' is not in the inventory")
+        Self("'\(node)' is \(ProblemPhrase.notInInventory)")
     }
 
     static func notInInventory(_ nodes: [NodeName], selection: String) -> Self {
-        Self("'\(selection)' names nodes that are not in the inventory: \(nodes.map(\.text).joined(separator: ", "))")
+        let names = nodes.map(\.text).joined(separator: ", ")
+        return Self("'\(selection)' names nodes that are \(ProblemPhrase.notInInventory): \(names)")
     }
 
     static func noID(_ node: NodeName) -> Self {

@@ -10,6 +10,18 @@ package enum ActionRendering {
     case command(Action.Command, summary: String)
     case refused(String)
 
+    /// Returns the summary of a command that a step gives as a list of words.
+    ///
+    /// A retry stores the summaries of earlier commands and not their words, so this format must not change.
+    package static func summary(of words: [String]) -> String {
+        words.joined(separator: " ")
+    }
+
+    /// Whether the summary is that of a command with these first words and at least one more.
+    package static func isSummary(_ summary: String, ofCommandStartingWith words: [String]) -> Bool {
+        summary.hasPrefix(self.summary(of: words + [""]))
+    }
+
     static func render(_ action: PlanAction, on target: NodeName?, _ context: RunContext) -> ActionRendering {
         switch action {
         case .run(let action): self.render(action, on: target, context)
@@ -58,7 +70,9 @@ package enum ActionRendering {
                 return .refused("'service' needs a target of the inventory")
             }
             guard let command = context.binding.inventory.command(of: name, verb, on: node) else {
-                return .refused("the inventory has no command to \(verb.rawValue) '\(name)' on \(target)")
+                return .refused(
+                    "the inventory \(ProblemPhrase.noServiceCommand) \(verb.rawValue) '\(name)' on \(target)"
+                )
             }
             return .command(.arguments(command), summary: "\(verb.rawValue) \(name)")
         case .command(let templates):
@@ -73,7 +87,7 @@ package enum ActionRendering {
                 }
                 words += arguments
             }
-            return .command(.arguments(words), summary: words.joined(separator: " "))
+            return .command(.arguments(words), summary: self.summary(of: words))
         case .script(let text, let templates):
             var environment: [Action.Variable] = []
             for template in templates {

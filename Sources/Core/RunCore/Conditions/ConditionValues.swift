@@ -131,10 +131,11 @@ struct ConditionValues {
         var statements = self.values(in: left, &inspector)
         let isSimple = Self.name(of: left) != nil || left.sized != nil
         if self.isFailure, isSimple, statements.count == 1, !right.reads(Self.outputFields),
-            let relation = (result ? operation.negated : operation)?.relation, let expected = inspector.value(of: right)
+            let required = result ? operation.negated : operation, let relation = required.relation,
+            let expected = inspector.value(of: right)
         {
             // "is empty, expected not empty" would add nothing.
-            let isPlain = relation == "not "
+            let isPlain = required == .notEqual
             statements[0].text += isPlain ? "" : ", expected \(relation)\(Self.shown(expected))"
             return statements
         }
@@ -172,8 +173,8 @@ struct ConditionValues {
         if let owner = node.owner.flatMap({ inspector.value(of: $0) }), owner.isNamed {
             subject = owner.displayName
         }
-        if case .bool(let holds) = value, name.hasPrefix("succeeded of ") {
-            return [Statement(text: "\(name.dropFirst("succeeded of ".count)) has \(holds ? "" : "not ")succeeded")]
+        if case .bool(let holds) = value, let (step, field) = Self.stepField(node), field == "succeeded" {
+            return [Statement(text: "'\(step)' has \(holds ? "" : "not ")succeeded")]
         }
         guard case .bool(let holds) = value, Paraphrase.adjectives.contains(name) || name == "answered" else {
             return [Statement(subject: subject, text: "\(name) is \(Self.shown(value))")]
@@ -181,13 +182,27 @@ struct ConditionValues {
         return [Statement(subject: subject, text: holds ? name : name == "answered" ? "no answer" : "not \(name)")]
     }
 
+    /// Returns the parts of `steps.STEP.FIELD`, which may be inside a conversion.
+    private static func stepField(_ node: CELNode) -> (step: String, field: String)? {
+        switch node.kind {
+        case .select(let selection), .optionalSelect(let selection):
+            guard case .select(let step) = selection.operand.kind, case .global("steps") = step.operand.kind else {
+                return nil
+            }
+            return (step.field, selection.field)
+        case .call(let call) where self.conversions.contains(call.name):
+            return (call.receiver ?? call.arguments.first).flatMap(self.stepField)
+        default: return nil
+        }
+    }
+
     /// Returns the name of a variable or a field.
     private static func name(of node: CELNode) -> String? {
         switch node.kind {
         case .global(let name), .local(let name, _): return name.spaced
         case .select(let selection), .optionalSelect(let selection):
-            if case .select(let step) = selection.operand.kind, case .global("steps") = step.operand.kind {
-                return "\(selection.field.spaced) of '\(step.field)'"
+            if let (step, field) = self.stepField(node) {
+                return "\(field.spaced) of '\(step)'"
             }
             if case .global("cluster") = selection.operand.kind {
                 return "the cluster's \(selection.field)"

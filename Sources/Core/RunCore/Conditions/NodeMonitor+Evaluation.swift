@@ -137,6 +137,13 @@ extension NodeMonitor {
 
     // MARK: Several monitors
 
+    private var problemPrefix: String { "\(self.title): " }
+
+    /// Whether the `problem` from ``merged(_:)`` names this monitor.
+    package func isNamed(inMerged problem: String) -> Bool {
+        problem.contains(self.problemPrefix)
+    }
+
     /// Merges the facts of several monitors for one node.
     ///
     /// The node is down if any monitor reports it down. It is up if one reports it up and no required monitor is
@@ -166,7 +173,7 @@ extension NodeMonitor {
         merged["answered"] = answers.contains(.bool(true)) ? .bool(true) : answers.first
         let problems = words.filter { $0.facts["serving"] != .bool(true) }.map { word in
             let problem = if case .string(let text) = word.facts["problem"], !text.isEmpty { text } else { "no answer" }
-            return "\(word.monitor.title): \(problem)"
+            return word.monitor.problemPrefix + problem
         }
         merged["problem"] = .string(problems.joined(separator: "; "))
         return merged

@@ -17,6 +17,8 @@ package struct OpaqueSource: Hashable, Sendable {
     /// The elapsed time, which is another one at each event.
     static let elapsed = OpaqueSource(name: "elapsed")
 
+    private static let targetSeparator = " on "
+
     let term: String
 
     init(name: String) {
@@ -24,7 +26,7 @@ package struct OpaqueSource: Hashable, Sendable {
     }
 
     package init(resultOf step: StepKey, on target: NodeName?) {
-        self.init(name: "steps.\(step)\(target.map { " on \($0)" } ?? "")")
+        self.init(name: "steps.\(step)\(target.map { Self.targetSeparator + $0.text } ?? "")")
     }
 
     /// Returns opaque facts for these fields of a probe's result.
@@ -45,7 +47,7 @@ package struct OpaqueSource: Hashable, Sendable {
 
     /// The word by which an expression reads it: `steps.NAME`, or a field such as `labels`.
     var word: String {
-        let first = self.term.dropFirst().dropLast().split(separator: " on ").first ?? ""
+        let first = self.term.dropFirst().dropLast().split(separator: Self.targetSeparator).first ?? ""
         return first.hasPrefix("steps.")
             ? "steps.\(StepKey(String(first.dropFirst("steps.".count))).stepName)" : String(first.prefix { $0 != " " })
     }

@@ -59,12 +59,13 @@ package struct Narration: Sendable {
         guard !before.starts(with: phases) else {
             return []
         }
-        return ["── \(phases.joined(separator: " › "))\(label.iteration.map { " · \($0)" } ?? "") ──"]
+        let title = phases.joined(separator: " › ") + (label.iteration.map { " · \($0)" } ?? "")
+        return ["\(TimelineMark.heading) \(title) \(TimelineMark.heading)"]
     }
 
     /// Records the branch of a `chose` note.
     package mutating func choose(_ branch: String, at key: StepKey) {
-        self.lastChoice = (key, branch == "otherwise")
+        self.lastChoice = (key, branch == ChooseAction.otherwiseReason)
     }
 
     /// Describes the end of a step, or returns `nil` if there is nothing to show.

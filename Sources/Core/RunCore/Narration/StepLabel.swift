@@ -96,9 +96,15 @@ extension PlanState {
 
     /// Its conditions and lists with their keys, as in `until: result.serving`.
     package var expressionLines: [String] {
+        self.expressionLines(withBranches: true)
+    }
+
+    /// Returns ``expressionLines``, with or without the branches of a `choose`.
+    package func expressionLines(withBranches: Bool) -> [String] {
         var entries: [(key: String, expression: Expression?)] = [("when", self.when)]
         switch self.action {
-        case .choose(let action): entries += action.branches.map { (action.form?.rawValue ?? "branch", $0.when) }
+        case .choose(let action) where withBranches || action.form != nil:
+            entries += action.branches.map { (action.form?.rawValue ?? "branch", $0.when) }
         case .wait(let action): entries.append(("until", action.until))
         case .forEach(let loop): entries.append(("in", loop.elements))
         default: break

@@ -166,7 +166,7 @@ extension StepMachine {
         completion.reason = "no condition holds"
         context.reason = "no condition of \(context.name(of: self.key)) holds"
         context.failedStep = self.key.text
-        context.note(.chose(self.key, branch: "otherwise"))
+        context.note(.chose(self.key, branch: ChooseAction.otherwiseReason))
         return completion
     }
 
@@ -190,7 +190,7 @@ extension StepMachine {
                 completion.reason = context.values(of: branch.when)
             }
             completion.next = action.otherwise
-            context.note(.chose(self.key, branch: "otherwise"))
+            context.note(.chose(self.key, branch: ChooseAction.otherwiseReason))
         case .unknown(let why):
             let reason = context.explanation(ofUnknown: branch.when, because: why)
             completion = StepCompletion(.refused, reason: reason)

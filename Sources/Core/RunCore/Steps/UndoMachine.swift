@@ -7,6 +7,13 @@ import RunVocabulary
 
 /// A completed action whose step has an undo or a cleanup.
 struct UndoEntry: Hashable, Sendable {
+    struct Doubt: Hashable, Sendable {
+        let target: NodeName?
+        let problem: String
+
+        var text: String { "\(self.target?.text ?? "here"): \(self.problem)" }
+    }
+
     /// The step that did it.
     let key: StepKey
     let region: RegionID
@@ -17,7 +24,7 @@ struct UndoEntry: Hashable, Sendable {
     /// Empty for an action without targets.
     var targets: [NodeName]
     /// The targets on which its outcome is in doubt.
-    var doubts: [String]
+    var doubts: [Doubt]
     /// Whether it certainly ran on at least one target.
     var hasHappened: Bool
     /// For a call, the reason that its runbook could not undo everything.
@@ -155,8 +162,8 @@ struct UndoMachine: Hashable, Sendable {
     }
 
     private func doubt(of entry: UndoEntry, _ context: inout RunContext) -> String {
-        let reason =
-            "it is in doubt whether \(context.mention(of: entry.key)) happened: \(entry.doubts.joined(separator: "; "))"
+        let doubts = entry.doubts.map(\.text).joined(separator: "; ")
+        let reason = "it is in doubt whether \(context.mention(of: entry.key)) happened: \(doubts)"
         context.note(.halted(entry.key, reason: reason))
         return reason
     }
@@ -197,7 +204,7 @@ extension RunContext {
 extension UndoEntry {
     /// Applies an operator's finding about a target that was in doubt.
     mutating func settle(on target: NodeName?, happened: Bool) {
-        self.doubts.removeAll { $0.hasPrefix("\(target?.text ?? "here"): ") }
+        self.doubts.removeAll { $0.target == target }
         self.hasHappened = self.hasHappened || happened
         if happened, let target, !self.targets.contains(target) {
             self.targets.append(target)
@@ -211,7 +218,7 @@ extension UndoEntry {
     /// Returns `nil` if the step certainly took no effect.
     init?(_ done: StepCompletion, of key: StepKey, _ region: RegionID, scopes: [Scope]) {
         var targets: [NodeName] = []
-        var doubts: [String] = []
+        var doubts: [Doubt] = []
         var hasHappened = done.runOutcome == .succeeded
         for (index, value) in done.results.enumerated() {
             guard case .record(let result) = value else { continue }
@@ -221,7 +228,7 @@ extension UndoEntry {
                 targets += target.map { [$0] } ?? []
             } else if result["outcome"] == .string(Outcome.inDoubt.rawValue) {
                 let problem = if case .string(let text) = result["problem"] { text } else { "" }
-                doubts.append("\(target?.text ?? "here"): \(problem)")
+                doubts.append(Doubt(target: target, problem: problem))
             }
         }
         guard hasHappened || !doubts.isEmpty else {

@@ -31,6 +31,9 @@ package struct ChooseAction: Hashable, Sendable, Codable {
         case ensure = "ensure"
     }
 
+    /// The reason to record when a run takes none of the branches.
+    package static let otherwiseReason = "otherwise"
+
     /// `nil` for `choose`.
     package var form: Form?
     package var branches: [Branch]

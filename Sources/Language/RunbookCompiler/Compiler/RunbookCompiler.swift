@@ -123,7 +123,7 @@ package struct RunbookCompiler {
 
     /// Whether the key's value was already reported as unreadable, so that it counts as neither present nor missing.
     func isUnreadable(_ key: String, in step: StepSyntax) -> Bool {
-        self.earlier.contains { step.span.contains($0.span) && $0.message.contains("'\(key)'") }
+        self.earlier.contains { step.span.contains($0.span) && $0.unreadableKey == key }
     }
 
     /// Builds the plan, and returns it with this runbook's own regions.

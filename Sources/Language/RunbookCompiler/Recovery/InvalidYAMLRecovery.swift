@@ -21,6 +21,7 @@ struct InvalidYAMLRecovery {
     private(set) var lacksSection = false
     /// The removed text, which may define names that the rest refers to.
     private var lost = ""
+    private var rootSpan: SourceSpan?
 
     init?(_ document: YAMLDocument) {
         guard document.root == nil, document.file.utf8.count <= Self.longest else {
@@ -48,6 +49,7 @@ struct InvalidYAMLRecovery {
                 let parsed = RunbookParser.parse(root)
                 self.add(rest.diagnostics + parsed.diagnostics)
                 self.syntax = parsed.syntax
+                self.rootSpan = root.span
                 return
             }
             let next = rest.diagnostics.first { $0.severity == .error }
@@ -109,19 +111,12 @@ struct InvalidYAMLRecovery {
     func isCertain(_ diagnostic: Diagnostic) -> Bool {
         switch diagnostic.code.number {
         // The removal may have emptied a list.
-        case 101: !diagnostic.message.hasSuffix("this is empty")
-        case 103: !self.lacksSection || !diagnostic.message.hasPrefix("the runbook needs ")
-        case 201, 202, 208, 303: !self.mayName(0, diagnostic)
-        case 304: !self.mayName(1, diagnostic)
+        case 101: if case .wrongShape(_, _, isEmpty: true) = diagnostic.cause { false } else { true }
+        case 103: !self.lacksSection || diagnostic.span != self.rootSpan
+        case 201, 202, 208, 303, 304: diagnostic.unresolvedName.map { !self.lost.contains($0) } ?? false
         // The removal can cause missing or unreachable steps.
         case 111, 203, 204: false
         default: diagnostic.severity == .error
         }
-    }
-
-    /// Whether the removed text contains the nth quoted name of a message.
-    private func mayName(_ index: Int, _ diagnostic: Diagnostic) -> Bool {
-        let parts = diagnostic.message.split(separator: "'", omittingEmptySubsequences: false)
-        return !parts.indices.contains(2 * index + 1) || self.lost.contains(parts[2 * index + 1])
     }
 }

@@ -17,7 +17,7 @@ extension MappingReader {
         }
         guard let text = node.spannedText else {
             let help = "write it with its unit, such as '\(key): 30s'"
-            self.sink.report(.wrongShape("'\(key)'", needed: "a duration", found: node, help: help))
+            self.sink.report(.wrongShape(key, needed: "a duration", found: node, help: help))
             return Spanned(.seconds(1), at: node.span)
         }
         guard let duration = Milliseconds(text: text.value) else {
@@ -72,7 +72,7 @@ extension MappingReader {
     func expression(_ node: YAMLNode, _ key: String) -> ExpressionSyntax? {
         guard let scalar = node.scalar, !scalar.isNull else {
             let help = "in YAML, quote an expression that begins with a bracket, a brace or '!'"
-            self.sink.report(.wrongShape("'\(key)'", needed: "an expression", found: node, help: help))
+            self.sink.report(.wrongShape(key, needed: "an expression", shape: .expression, found: node, help: help))
             return nil
         }
         let (cel, problems) = self.sink.parseExpression(scalar.text)
@@ -138,7 +138,7 @@ extension MappingReader {
 
     func template(_ node: YAMLNode, _ key: String) -> TemplateSyntax? {
         guard let scalar = node.scalar, !scalar.isNull else {
-            self.sink.report(.wrongShape("'\(key)'", needed: "text", found: node, help: nil))
+            self.sink.report(.wrongShape(key, needed: "text", found: node, help: nil))
             return nil
         }
         let (cel, problems) = self.sink.parseTemplate(scalar.text)
@@ -160,7 +160,7 @@ extension MappingReader {
         }
         guard case .sequence(let elements) = node.kind else {
             let help = "write [systemctl, restart, kafka]; each element is passed unchanged, without a shell"
-            self.sink.report(.wrongShape("'\(key)'", needed: "a list of words", found: node, help: help))
+            self.sink.report(.wrongShape(key, needed: "a list of words", shape: .list, found: node, help: help))
             // Still treat it as a command, so that its other errors are reported too.
             return node.isNull ? nil : self.template(node, key).map { [$0] }
         }

@@ -62,7 +62,7 @@ extension RunbookParser {
             return reader.word(node, key).map { [$0] }
         }
         guard !elements.isEmpty else {
-            self.sink.report(.wrongShape("'\(key)'", needed: needed, found: node, help: nil))
+            self.sink.report(.wrongShape(key, needed: needed, found: node, help: nil))
             return nil
         }
         return elements.compactMap { reader.word($0, key) }

@@ -16,7 +16,7 @@ extension RunbookParser {
         guard node.mapping != nil else {
             if case .bool? = node.scalar?.resolved {
                 let help = "name the user: become: root, or become: none for the login user"
-                self.sink.report(.wrongShape("'become'", needed: "a user", found: node, help: help))
+                self.sink.report(.wrongShape("become", needed: "a user", found: node, help: help))
                 return nil
             }
             return reader.text(node, "become").map { text in

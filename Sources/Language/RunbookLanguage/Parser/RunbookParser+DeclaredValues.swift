@@ -16,7 +16,7 @@ extension RunbookParser {
             let help = "write a whole number with the unit KiB or MiB, from 1KiB to 16MiB"
             self.sink.report(
                 node.scalar.map { .badValue("max_output", "'\($0.text.prefix(40))'", at: node.span, help: help) }
-                    ?? .wrongShape("'max_output'", needed: "a size", found: node, help: help)
+                    ?? .wrongShape("max_output", needed: "a size", found: node, help: help)
             )
             return nil
         }

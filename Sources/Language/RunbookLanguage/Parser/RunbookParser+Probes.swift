@@ -56,7 +56,9 @@ extension RunbookParser {
                 return nil
             }
             if words.sequence?.isEmpty ?? false {
-                self.sink.report(.wrongShape("'command'", needed: "a list of words", found: words, help: nil))
+                self.sink.report(
+                    .wrongShape("command", needed: "a list of words", shape: .list, found: words, help: nil)
+                )
             }
             return body.templates("command").map { .ssh(command: $0, become: become) }
         }

@@ -19,7 +19,9 @@ extension RunbookParser {
 
     func blocks(_ node: YAMLNode, of what: String, under key: String) -> [Block] {
         guard case .sequence(let elements) = node.kind else {
-            self.sink.report(.wrongShape("'\(key)'", needed: "a list of steps", found: node, help: Self.stepHelp))
+            self.sink.report(
+                .wrongShape(key, needed: "a list of steps", shape: .list, found: node, help: Self.stepHelp)
+            )
             return []
         }
         if elements.isEmpty {
@@ -40,7 +42,7 @@ extension RunbookParser {
         }
         var step = Block.Step(name: Spanned("", at: node.span), span: node.span)
         if let name = reader.text("id") {
-            self.checkName(name, what: "step")
+            self.checkName(name, what: "step", cause: .badStepName)
             (reader.kind, reader.name, step.name) = ("step", name.value, name)
         } else {
             let name = self.sink.runbook?.names.name(of: node, verb: word?.text ?? "step") ?? ""

@@ -100,7 +100,7 @@ extension RunbookParser {
         defer { reader.finish() }
         let name = reader.requiredText("as", because: "name the variable: as: node")
         if let name {
-            self.checkName(name, what: "variable")
+            self.checkName(name, what: "variable", cause: .badVariableName)
         }
         let nodes = reader.requiredExpression("in", because: "add the list of nodes: in: brokers")
         return name.flatMap { name in nodes.map { TriggerSyntax.ForEach(name: name, nodes: $0) } }

@@ -154,7 +154,7 @@ extension RunbookParser {
         help: String
     ) {
         if let node = reader.take(key), node.sequence?.isEmpty ?? false {
-            self.sink.report(.wrongShape("'\(key)'", needed: needed, found: node, help: help))
+            self.sink.report(.wrongShape(key, needed: needed, found: node, help: help))
         }
     }
 
@@ -282,7 +282,7 @@ extension RunbookParser {
         var choose = ChooseSyntax(branches: [], otherwise: nil, ifUnknown: nil, span: body.span)
         guard case .sequence(let elements) = body.kind else {
             let help = "write a list of '- when: …' with 'next:', and '- otherwise: STEP'"
-            self.sink.report(.wrongShape("'choose'", needed: "a list of branches", found: body, help: help))
+            self.sink.report(.wrongShape("choose", needed: "a list of branches", shape: .list, found: body, help: help))
             return nil
         }
         for element in elements {
@@ -332,7 +332,7 @@ extension RunbookParser {
     private func forEach(_ reader: inout MappingReader, step: inout MappingReader) -> ForEachSyntax {
         let name = reader.requiredText("as", because: "name the loop variable: as: node")
         if let name {
-            self.checkName(name, what: "variable")
+            self.checkName(name, what: "variable", cause: .badVariableName)
         }
         let steps = step.require("steps", because: "list the steps for each element, next to 'for_each:'")
         let (pause, computedPause) = self.span("pause", &reader)
@@ -354,7 +354,9 @@ extension RunbookParser {
         guard case .mapping(let pairs) = body.kind,
             let reader = MappingReader(body, what: "'set'", keys: .userDefined, sink: self.sink)
         else {
-            self.sink.report(.wrongShape("'set'", needed: "a mapping of names to expressions", found: body, help: nil))
+            self.sink.report(
+                .wrongShape("set", needed: "a mapping of names to expressions", shape: .mapping, found: body, help: nil)
+            )
             return nil
         }
         return pairs.map { pair in
@@ -396,7 +398,7 @@ extension RunbookParser {
     private func pause(_ body: YAMLNode, _ reader: MappingReader) -> ExpressionSyntax? {
         guard body.scalar != nil else {
             let help = "write pause: 5s, or an expression that yields a duration, in quotes if it begins with a bracket"
-            self.sink.report(.wrongShape("'pause'", needed: "a duration", found: body, help: help))
+            self.sink.report(.wrongShape("pause", needed: "a duration", found: body, help: help))
             return nil
         }
         guard let scalar = body.scalar, let length = Milliseconds(text: scalar.text) else {

@@ -328,16 +328,16 @@ package struct RunbookParser {
         guard !steps.isEmpty else {
             // Unreadable entries have already been reported.
             if node.sequence?.isEmpty ?? false {
-                self.sink.report(.wrongShape("'\(key)'", needed: "a step, or a list of steps", found: node, help: nil))
+                self.sink.report(.wrongShape(key, needed: "a step, or a list of steps", found: node, help: nil))
             }
             return nil
         }
         return steps
     }
 
-    func checkName(_ name: Spanned<String>, what: String) {
+    func checkName(_ name: Spanned<String>, what: String, cause: Diagnostic.Cause? = nil) {
         if !Naming.isName(name.value) {
-            self.sink.report(.badName(name.value, what: what, at: name.span))
+            self.sink.report(.badName(name.value, what: what, cause: cause, at: name.span))
         }
     }
 }

@@ -104,6 +104,7 @@ struct EnvironmentExpansion {
             covered.message.replace(text, with: reference)
             covered.help?.replace(text, with: reference)
             covered.typo = nil
+            covered.cause = nil
         }
         return covered
     }

@@ -199,7 +199,7 @@ extension ConfigurationReader {
         }
         guard case .sequence(let elements) = node.kind else {
             let help = "write [systemctl, \(verb), kafka]; each word is passed unchanged, without a shell"
-            self.sink.report(.wrongShape("'\(verb)'", needed: "a list of words", found: node, help: help))
+            self.sink.report(.wrongShape(verb, needed: "a list of words", shape: .list, found: node, help: help))
             return nil
         }
         if elements.isEmpty {

@@ -29,7 +29,12 @@ extension Daemon {
         do {
             let server = try await self.listen(settings.address, settings.port, httpRoutes)
             let security = tls == nil ? "" : ", with TLS"
-            self.log(.info, "listening", "listening on \(settings.address), port \(server.port)\(security)")
+            self.log(
+                .info,
+                "listening",
+                "listening on \(settings.address), port \(server.port)\(security)",
+                [JSONMember("port", .int(Int64(server.port)))]
+            )
             return Listener(httpRoutes: httpRoutes, address: settings.address, server: server)
         } catch {
             throw EngineError("the HTTP server cannot start: \(error)")
@@ -104,7 +109,12 @@ extension Daemon {
             listener.server = server
             opened = .now
             self.health.update { $0.listenerProblem = nil }
-            self.log(.warning, "listening", "listening again on \(listener.address), port \(port)")
+            self.log(
+                .warning,
+                "listening",
+                "listening again on \(listener.address), port \(port)",
+                [JSONMember("port", .int(Int64(port)))]
+            )
             self.clear(DaemonProblem.listener, "The daemon receives alerts again.")
         }
         await listener.server.stop()

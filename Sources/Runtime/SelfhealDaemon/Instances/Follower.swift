@@ -161,7 +161,7 @@ package final class Follower: Sendable {
             }
         }
         let text = "listening on \(settings.address), port \(server.port)\(tls == nil ? "" : ", with TLS")"
-        self.logger.log(.info, event: "listening", text, fields: [])
+        self.logger.log(.info, event: "listening", text, fields: [JSONMember("port", .int(Int64(server.port)))])
         return server
     }
 

@@ -24,15 +24,20 @@ struct FilePreview {
         case missing
         case file(mode: String, text: String)
         case unreadable(String)
+        /// The step would fail at this path.
+        case unwritable(String)
     }
+
+    /// The script's exit status for a path that the step cannot write.
+    private static let unwritableStatus: Int64 = 3
 
     /// Prints `missing`, or the mode and then the content.
     private static let script = #"""
-        fail() { printf '%s\n' "$1" >&2; exit 1; }
-        [ -d "${1%/*}/" ] || fail "its directory does not exist or cannot be reached, so the step would fail"
-        [ ! -L "$1" ] || fail "it is a symbolic link, so the step would fail"
+        fail() { printf '%s\n' "$1" >&2; exit \#(FilePreview.unwritableStatus); }
+        [ -d "${1%/*}/" ] || fail "its directory does not exist or cannot be reached"
+        [ ! -L "$1" ] || fail "it is a symbolic link"
         [ -e "$1" ] || { echo missing; exit 0; }
-        [ -f "$1" ] || fail "it is not a regular file, so the step would fail"
+        [ -f "$1" ] || fail "it is not a regular file"
         stat -c %a "$1" && head -c "$2" "$1"
         """#
 
@@ -48,8 +53,9 @@ struct FilePreview {
         let old: (mode: String, text: String)?
         switch act.target == nil ? Self.read(locally: file.path) : await self.read(file.path, for: act) {
         case .unreadable(let reason):
-            let result: Forecast = reason.hasSuffix("so the step would fail") ? .fails : .unknown
-            return (["no diff for \(file.path): \(reason)".printable], result)
+            return (["no diff for \(file.path): \(reason)".printable], .unknown)
+        case .unwritable(let reason):
+            return (["no diff for \(file.path): \(reason), so the step would fail".printable], .fails)
         case .missing: old = nil
         case .file(let mode, let text): old = (String(repeating: "0", count: max(4 - mode.count, 0)) + mode, text)
         }
@@ -91,7 +97,8 @@ struct FilePreview {
         guard facts["exit_status"] == .int(0), case .string(let output)? = facts["stdout"] else {
             let fact = self.secrets.mask(facts["stderr"] ?? facts["problem"] ?? .string(""))
             let reason = if case .string(let text) = fact { text } else { "" }
-            return .unreadable(reason.split(separator: "\n").last.map { String($0) } ?? "it could not be read")
+            let line = reason.split(separator: "\n").last.map { String($0) } ?? "it could not be read"
+            return facts["exit_status"] == .int(Self.unwritableStatus) ? .unwritable(line) : .unreadable(line)
         }
         let head = output.utf8.prefix { $0 != 0x0A }
         let mode = String(decoding: head, as: UTF8.self)
@@ -107,11 +114,11 @@ struct FilePreview {
             }
             let directory = String(path.reversed().drop { $0 != "/" }.reversed())
             return access(directory, F_OK) == 0
-                ? .missing : .unreadable("its directory does not exist, so the step would fail")
+                ? .missing : .unwritable("its directory does not exist")
         }
         guard status.st_mode & S_IFMT == S_IFREG else {
             let kind = status.st_mode & S_IFMT == S_IFLNK ? "a symbolic link" : "not a regular file"
-            return .unreadable("it is \(kind), so the step would fail")
+            return .unwritable("it is \(kind)")
         }
         guard let stream = fopen(path, "re") else {
             return .unreadable(String(cString: strerror(errno)))

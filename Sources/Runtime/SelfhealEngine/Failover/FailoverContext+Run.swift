@@ -3,6 +3,7 @@
 
 package import Failover
 package import LiveProbes
+import RunCore
 package import RunPlan
 package import RunStorage
 import RunVocabulary
@@ -61,8 +62,11 @@ extension StateKeys {
 extension RunBinding {
     /// The run that holds the failover lock for this one, which for a retry is the run that took it.
     var failoverLockHolder: RunID {
-        let lock = (FailoverCommand.prefix + ["lock", ""]).joined(separator: " ")
-        return self.retry?.commands.last { $0.state.isCompleted && $0.summary.hasPrefix(lock) }?.run ?? self.run
+        let lock = FailoverCommand.prefix + ["lock"]
+        let taken = self.retry?.commands.last {
+            $0.state.isCompleted && ActionRendering.isSummary($0.summary, ofCommandStartingWith: lock)
+        }
+        return taken?.run ?? self.run
     }
 }
 

@@ -125,6 +125,7 @@ extension OutboxDispatcher.Channels {
 }
 
 extension Freeze {
+    /// Stored freezes are recognized by these words, so they must not change.
     fileprivate static let takeoverReason = "a standby instance has taken over from the primary site"
 
     /// Whether a takeover is its reason, so that it may end without an operator.

@@ -21,7 +21,7 @@ extension LiveProbeRunner {
         } else {
             // Jolokia comes first, because an RMI port closes at an HTTP request, while an HTTP port waits at RMI's.
             facts = await self.askJolokia(call, of: node, in: inventory, timeout)
-            let isSettled = facts["answered"] != nil && facts["problem"]?.text.hasPrefix("not HTTP") != true
+            let isSettled = facts["answered"] != nil && !ProblemPhrase.notHTTP.begins(facts["problem"]?.text ?? "")
             if !isSettled, call["protocol"] == nil, call.address == nil, deadline > .now {
                 let rmi = await self.askRMI(call, of: node, in: inventory, by: deadline)
                 if rmi.replacesJolokia { facts = rmi.facts }

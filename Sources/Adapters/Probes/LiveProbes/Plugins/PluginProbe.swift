@@ -36,7 +36,7 @@ struct PluginProbe {
             facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
             return facts
         } catch {
-            return ["problem": .string("the plug-in '\(words[0])' \(error.reason)")]
+            return ["problem": .string("\(ProblemPhrase.failedPlugin)\(words[0])' \(error.reason)")]
         }
     }
 

@@ -96,7 +96,7 @@ struct StepLog: Sendable {
         case .note(.targetEnded(let step, let target, _, _)): self.doubts[step]?.remove(target)
         case .note(.chose(let step, let branch)):
             if let index = self.positions[step], self.visits[index].label.state.action.verb == "if" {
-                self.visits[index].answer = branch == "otherwise" ? "no" : "yes"
+                self.visits[index].answer = branch == ChooseAction.otherwiseReason ? "no" : "yes"
             }
         case .note(.reused(let block, nil, _)) where block.text.hasSuffix("]"):
             if let loop = self.owner(of: "\(block.text)/"[...]) {
