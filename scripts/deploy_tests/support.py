@@ -132,6 +132,10 @@ class RunbookCase(Case):
     def selfheal(self, *words: str) -> str:
         return run(SELFHEAL, *words, cwd=self.directory)
 
+    def runs(self) -> list[dict[str, Any]]:
+        """Returns the runs, newest first."""
+        return list(json.loads(self.selfheal("runs", "--format", "json")))
+
     def begin(self, *parameters: str) -> Process:
         text = (ROOT / f"runbooks/{self.runbook}.yaml").read_text()
         self.write("runbook.yaml", text.replace("every: 5s", "every: 50ms"))
@@ -142,7 +146,8 @@ class RunbookCase(Case):
         """Checks the run's outcome, and that its notifications have these texts."""
         process.wait(TIME_LIMIT)
         log = self.read("run.log")
-        self.assertTrue(f"the run ends as {outcome}" in log and "warning[" not in log, log)
+        self.assertEqual([each["outcome"] for each in self.runs()[:1]], [outcome], log)
+        self.assertNotIn("warning[", log)
         notices = "\n".join(json.loads(line)["message"] for line in self.read("notices.jsonl").splitlines())
         for text in texts:
             self.assertIn(text, notices)

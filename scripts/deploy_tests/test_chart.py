@@ -2,6 +2,7 @@
 
 import base64
 import glob
+import json
 import shutil
 import subprocess
 from typing import Any
@@ -153,7 +154,7 @@ class ChartTests(Case):
         sources = {"heal-selfheal": objects["ConfigMap heal-selfheal"]["data"], "selfheal-store": secret}
         pod = Pod(self, "heal-selfheal-1", objects["StatefulSet heal-selfheal"]["spec"]["template"]["spec"], sources)
         pod.start()
-        status = pod.execute("cluster", "status")
-        self.assertIn("heal-selfheal-1 is the leader", status)
+        status = pod.execute("cluster", "status", "--format", "json")
+        self.assertEqual(json.loads(status)["leader"], "heal-selfheal-1")
         self.assertIn("http://heal-selfheal-1.heal-selfheal-peers.ops.svc:9480", status)
         self.assertIn("Service heal-selfheal-peers", objects)

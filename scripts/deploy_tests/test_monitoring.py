@@ -130,6 +130,6 @@ class MonitoringTests(RunbookCase):
                 connection.recv(4096)
         wait_until(
             "the manual runs wait",
-            lambda: "selfheal approve" in self.read("ask.log") and "in doubt" in self.read("doubt.log"),
+            lambda: {"waiting_for_approval", "in_doubt"} <= {each["state"] for each in self.runs()},
         )
         self.selfheal("freeze", "--reason", "a test")

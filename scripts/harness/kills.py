@@ -103,7 +103,7 @@ class Approver:
         self.work = None
 
     def hear(self, line):
-        if not self.work and "waiting for" in line and "allow_rebuild" in line:
+        if not self.work and "selfheal approve" in line and "allow_rebuild" in line:
             self.work = threading.Thread(target=self.approve, daemon=True)
             self.work.start()
 

@@ -1,8 +1,10 @@
 """The program under test as processes: one life of an engine, and short questions to a store."""
 
+import contextlib
 import json
 import os
 import signal
+import sqlite3
 import subprocess
 import threading
 import time
@@ -43,6 +45,14 @@ class Store:
         done = self.engine("runs", "--format", "json")
         return [run["run"] for run in json.loads(done.stdout)] if done.returncode == 0 else []
 
+    def count(self, rows):
+        """Counts rows in the database, because a command would answer too late for a kill."""
+        path = os.path.join(os.path.dirname(self.configuration), "store", "selfheal.db")
+        if not os.path.exists(path):
+            return 0
+        with contextlib.closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as database:
+            return database.execute(f"SELECT count(*) FROM {rows}").fetchone()[0]
+
     def journal(self, run):
         done = self.engine("show", run, "--format", "json")
         if done.returncode != 0:
@@ -59,7 +69,7 @@ class Life:
             environment["SELFHEAL_CRASH_AFTER_RECORD"] = str(crash_after)
         self.store = store
         self.lines = 0
-        self.sent = 0
+        self.began = int(time.time() * 1000)
         self.text = []
         self.on_line = on_line
         self.changed = threading.Condition()
@@ -75,23 +85,25 @@ class Life:
             with self.changed:
                 self.text.append(line.rstrip())
                 self.lines += 1
-                self.sent += ": started" in line
                 self.changed.notify_all()
             if self.on_line:
                 self.on_line(line)
         with self.changed:
-            self.lines = self.sent = 1 << 30
+            self.lines = 1 << 30
             self.changed.notify_all()
 
-    def says(self, *words):
-        """Whether one of its lines has all these words."""
-        return any(all(word in line for word in words) for line in list(self.text))
+    def records(self, kind):
+        # Before its first line the engine may not have opened the store, and must be the one that recovers it.
+        return self.store.count(f"record WHERE kind = '{kind}' AND at >= {self.began}") if self.lines else 0
 
-    def wait_for(self, *words):
-        """Waits until it has said so, or is over; whether it has."""
-        with self.changed:
-            self.changed.wait_for(lambda: self.says(*words) or self.lines >= 1 << 30, PATIENCE_SECONDS)
-        return self.says(*words)
+    def wait_for(self, kind, count):
+        """Waits until it has journaled this many records of the kind, or is over; whether it has."""
+        end = time.monotonic() + PATIENCE_SECONDS
+        while self.records(kind) < count:
+            if self.is_over or time.monotonic() > end:
+                return self.records(kind) >= count
+            time.sleep(0.005)
+        return True
 
     @property
     def is_over(self):
@@ -114,8 +126,11 @@ class Life:
             except subprocess.TimeoutExpired:
                 self.process.kill()
         elif plan:
-            with self.changed:
-                self.changed.wait_for(lambda: (self.sent if plan[0] == "sent" else self.lines) >= plan[1], PATIENCE_SECONDS)
+            if plan[0] == "sent":
+                self.wait_for("effect.began", plan[1])
+            else:
+                with self.changed:
+                    self.changed.wait_for(lambda: self.lines >= plan[1], PATIENCE_SECONDS)
             time.sleep(plan[2])
             self.process.kill()
         self.end()

@@ -171,7 +171,7 @@ class Trial:
                     self.engine.end()
                     return
                 self.resume()
-            elif self.engine.says("is in doubt"):
+            elif self.engine.lines and self.store.count("run WHERE state = 'in_doubt'"):
                 for effect, said in self.said().items():
                     if said == "in doubt" and effect not in settled:
                         settled.add(effect)
@@ -320,12 +320,12 @@ def connection_goes_silent(trial):
 def start_comes_late(trial):
     """The network holds a start back until whoever asks was told that it never began: another engine, or the same one, which lost its connection."""
     trial.begin()
-    if not trial.engine.wait_for("together succeeded"):
-        raise Broken("the first step did not succeed: " + " / ".join(trial.engine.text[-3:]))
+    if not trial.engine.wait_for("effect.ended", 2):
+        raise Broken("the first step did not end: " + " / ".join(trial.engine.text[-3:]))
     connections = list(trial.link.connections)
     for connection in connections:
         connection.hold_after(REQUEST_BYTES)
-    if not trial.engine.wait_for("alone", ": started"):
+    if not trial.engine.wait_for("effect.began", 3):
         raise Broken("the last step was not sent: " + " / ".join(trial.engine.text[-3:]))
     time.sleep(trial.dice.uniform(0.1, 0.4))
     if trial.dice.random() < 0.5:
