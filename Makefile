@@ -13,7 +13,7 @@
 # make test-release    runs the tests of the operators' commands against the release build
 # make test-package    installs, runs, upgrades and removes the packages in a clean Debian container, and runs the program with older libraries; needs root
 # make image           builds the container image in dist/ with buildah, and runs Selfheal in it; BASE= names its base (docs/production/deploy.md)
-# make check           runs the linters and the tests except the integration tests; use it before a commit
+# make check           lints the changed files and runs the pure modules' tests, without the long searches; use it after an edit
 # make generate        rewrites schemas/, docs/reference/ and the lists of diagnostics and embedded files
 # make incidents       compares unguarded automation with Selfheal in simulations of public incidents
 # make bench-jobs      measures whole jobs beside DBOS, Temporal, OpenSSH, pyinfra and Ansible; SELFHEAL=FILE needs no build
@@ -53,7 +53,7 @@ endif
 
 demo: $(if $(PROGRAM),packages-lab,packages-demo)
 ifeq ($(PROGRAM),)
-	QUICK=1 scripts/build --product selfheal
+	scripts/build --product selfheal
 endif
 ifeq ($(CASE),failover)
 	scripts/packages failover
@@ -83,10 +83,13 @@ incidents: packages-demo
 	.build/debug/selfheal incidents
 
 # The linters run beside the build, which leaves a core idle at times.
-test: packages-test
-	nice scripts/check & linters=$$!; scripts/build --build-tests; built=$$?; wait $$linters && exit $$built
-	SELFHEAL_INTEGRATION=1 scripts/test
-	scripts/test-deploy
+test: packages-test .build/optimized
+	scripts/check & linters=$$!; scripts/build --build-tests --explicit-target-dependency-import-check error; built=$$?; wait $$linters && exit $$built
+	scripts/test --no-build
+
+.build/optimized:
+	mkdir --parents .build
+	touch $@
 
 # CASES selects among the cases and FAULTS among the game day's faults. Either one alone skips the other part.
 GAME_MODES = $(filter kraft zookeeper,$(or $(subst $(COMMA), ,$(MODES)),kraft zookeeper))
@@ -101,9 +104,10 @@ ifneq ($(and $(GAME_MODES),$(or $(FAULTS),$(if $(CASES),,all))),)
 	KAFKA_HOME='$(KAFKA_HOME)' MODES='$(GAME_MODES)' SEED='$(SEED)' JOBS='$(JOBS)' scripts/game-day $(FAULTS)
 endif
 
+# It has a build directory of its own, which is never optimized, so that an edit compiles quickly.
 check: packages-check
-	scripts/check
-	scripts/test
+	scripts/check --changed
+	SELFHEAL_BUILD=.build-check scripts/test --quick
 
 build: packages-build
 	scripts/build
@@ -176,14 +180,11 @@ campaign: packages-build
 	seq 0 2500 47500 | xargs -P "$$(nproc)" -I SEED .build-release/release/DaemonCampaign SEED 2500
 	seq 0 2500 7500 | xargs -P "$$(nproc)" -I SEED .build-release/release/DaemonCampaign SEED 2500 --operated
 
-torture: packages-test
+torture: packages-test .build/optimized
 	scripts/build --build-tests
-	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CommandReceiptsTests\.ParameterTests'
-	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^RunVerifierTests\.'
-	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CronCalendarTests\.'
-	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^SchemaTests\.MutationTests'
-	SELFHEAL_SEEDS=500 $(SWIFT) test --skip-build --disable-xctest --filter '^RunCoreTests\.RetrySearchTests'
-	SELFHEAL_CRASHES=all SELFHEAL_SEEDS=200 $(SWIFT) test --skip-build --disable-xctest --filter '^EngineSimulationTests\.'
+	SELFHEAL_TORTURE=1 SELFHEAL_SEEDS=500 scripts/test --no-build CommandReceiptsTests.ParameterTests RunVerifierTests CronCalendarTests \
+		SchemaTests.MutationTests RunCoreTests.RetrySearchTests
+	SELFHEAL_TORTURE=1 SELFHEAL_CRASHES=all SELFHEAL_SEEDS=200 scripts/test --no-build EngineSimulationTests
 	scripts/torture 0 --records both --folder .build/torture-records
 	scripts/torture 200 --hosts 20 --folder .build/torture --binary '$(or $(PROGRAM),$(abspath $(DEBUG)))'
 	scripts/ha-lab story all
@@ -198,13 +199,13 @@ hostile: release
 	scripts/hostile .build-release/release/selfheal .build-release/hostile
 
 generate: packages-build
-	SELFHEAL_GENERATE=1 scripts/test GeneratedFilesTests
+	SELFHEAL_RECORD=1 scripts/test GeneratedFilesTests
 
 format:
 	$(SWIFT) format --in-place --recursive Package.swift Sources Tests Benchmarks Fuzzing
 
 clean:
-	rm -rf .build .build-release .build-fuzz .build-package .build-image dist
+	rm -rf .build .build-check .build-release .build-fuzz .build-package .build-image dist
 
 # The targets are listed explicitly because make does not apply pattern rules to phony targets.
 PACKAGE_LISTS = $(addprefix packages-,build check lab demo kafka mirrormaker test bench-jobs install package test-package image)

@@ -709,9 +709,10 @@ for (repository, version, product) in indirectPackages {
         .append(.product(name: product, package: name(of: repository), condition: .when(platforms: [.wasi])))
 }
 
-// `scripts/build` optimizes the Base layer. It is small and rarely edited, and tests spend much of their time in it.
-if Context.environment["SELFHEAL_OPTIMIZE_BASE"] != nil {
-    for target in package.targets where target.path?.hasPrefix("Sources/Base/") == true {
+// `make test` optimizes the modules in which the tests spend more time than the optimizer does. Assertions stay on.
+if Context.environment["SELFHEAL_OPTIMIZED"] != nil {
+    let names = ["RunPlan", "RunCore", "RunVerifier"]
+    for target in package.targets where names.contains(target.name) || target.path?.hasPrefix("Sources/Base") == true {
         target.swiftSettings?.append(.unsafeFlags(["-O", "-assert-config", "Debug"]))
     }
 }
@@ -719,7 +720,9 @@ if Context.environment["SELFHEAL_OPTIMIZE_BASE"] != nil {
 // SwiftPM recompiles a module only if the interface of a direct dependency has changed. But a struct's size also depends
 // on the modules of its properties' types, so every indirect dependency is declared as a direct one.
 let directImports: [String: [String]] = package.targets.reduce(into: [:]) { imports, target in
-    imports[target.name] = target.dependencies.compactMap { if case .targetItem(let name, _) = $0 { name } else { nil } }
+    imports[target.name] = target.dependencies.compactMap {
+        if case .targetItem(let name, _) = $0 { name } else { nil }
+    }
 }
 for target in package.targets {
     var pending = directImports[target.name, default: []]

@@ -32,9 +32,9 @@ struct RollingRetryTests {
         let state = try await self.output(
             of: "echo 'show servers state web' | socat - UNIX-CONNECT:\(host.directory)/admin"
         )
-        let rows = state.split(separator: "\n").map { $0.split(separator: " ") }.filter {
-            $0.count > 6 && $0[1] == "web"
-        }
+        let lines: [Substring] = state.split(separator: "\n")
+        let table: [[Substring]] = lines.map { $0.split(separator: " ") }
+        let rows = table.filter { $0.count > 6 && $0[1] == "web" }
         try #require(rows.count == 3, "\(state)")
         return rows.filter { $0[6] != "0" }.map { String($0[3]) }
     }

@@ -143,7 +143,11 @@ final class TansuBroker {
     /// Computes CRC-32C bit by bit.
     private static func checksum(_ bytes: [UInt8]) -> UInt32 {
         ~bytes.reduce(UInt32.max) { sum, byte in
-            (0..<8).reduce(sum ^ UInt32(byte)) { sum, _ in sum & 1 == 1 ? (sum >> 1) ^ 0x82F6_3B78 : sum >> 1 }
+            var sum = sum ^ UInt32(byte)
+            for _ in 0..<8 {
+                sum = sum.isMultiple(of: 2) ? sum >> 1 : (sum >> 1) ^ 0x82F6_3B78
+            }
+            return sum
         }
     }
 }

@@ -4,6 +4,7 @@
 import RunCore
 import RunPlan
 import RunVocabulary
+import TestSupport
 import Testing
 
 @Suite struct StepCleanupTests {
@@ -152,15 +153,7 @@ import Testing
         let gate = "{ id: ask, approve: { message: Go?, from: [role:sre], timeout: 5m, on_timeout: refused } }"
         var run = try Self.started(Self.cleaned("mute"), gate, Self.cleaned("drain", on: "ensemble"))
         try run.execute()
-        #expect(
-            run.machine.openGates.first?.gate.message == """
-                Go?
-                Affected hosts:
-                  drain: changes zk1, zk2, zk3
-                  drain (cleanup): changes zk1, zk2, zk3
-                  mute (cleanup): changes b1
-                """
-        )
+        expectTranscript(try #require(run.machine.openGates.first).gate.message, "approval-with-cleanups")
     }
 
     @Test func `the preview counts a cleanup after the run's deadline`() throws {

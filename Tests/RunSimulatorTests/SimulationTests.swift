@@ -5,6 +5,7 @@ import RunPlan
 import RunSimulator
 import RunVocabulary
 import RunbookSource
+import TestSupport
 import Testing
 
 @Suite struct SimulationTests {
@@ -73,18 +74,7 @@ import Testing
               timeout: 2m
               verify: { tcp: { port: broker }, expect: result.open, every: 5s }
             """
-        #expect(
-            try Self.simulateRun(steps, scenario).text == """
-                T+0s     world    zk1, zk2, zk3 up; kafka1, kafka2, kafka3 up
-                T+1m30s  trigger  the scenario starts trial
-                T+1m30s  act      restart  kafka1: restart kafka
-                T+1m45s  world    kafka1 accepts connections: 60 partitions under-replicated, 0 offline
-                T+1m45s  act      restart  kafka1: succeeded
-                T+1m45s  end      succeeded
-
-                succeeded after 15s
-                """
-        )
+        expectTranscript(try Self.simulateRun(steps, scenario).text, "broker-restart")
     }
 
     @Test func `a trigger starts the run once its condition has held long enough`() throws {

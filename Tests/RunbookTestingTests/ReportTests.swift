@@ -5,6 +5,7 @@ import Foundation
 import FoundationXML
 import RunVocabulary
 import RunbookTesting
+import TestSupport
 import Testing
 
 @Suite struct ReportTests {
@@ -28,29 +29,7 @@ import Testing
         let text = report.text().split(separator: "\n", omittingEmptySubsequences: false).prefix(19).joined(
             separator: "\n"
         )
-        #expect(
-            text == """
-                runbook.test.yaml
-                  ✔ all is well: not_needed after 0s
-                  ✘ a member & its "leader": escalated after 1m
-                      runbook.test.yaml:12: expected the outcome succeeded, but it was escalated: denied by ada
-                      runbook.test.yaml:12: path: expected the step 'start_each', but found 'hand_over'
-                      runbook.test.yaml:12: commands: expected the command 'zk3: start zookeeper', but found nothing more
-
-                        expected             │ actual
-                      = look                 │ T+10s        look
-                      = is_any_down          │ T+10s10ms    is_any_down
-                      = may_i                │ T+10s10ms    Start the members that are down? [may_i]
-                      - start_each           │              –
-                        ...                  │ T+1m10s10ms  hand_over
-                                             │ T+1m10s10ms  critical to oncall: No action taken: denied by ada
-                        ...                  │ T+1m10s210ms give_up
-                      - zk3: start zookeeper │              –
-                      + succeeded            │ T+1m10s210ms escalated: denied by ada
-
-                runbook.yaml: transition coverage: 7 of 23, not covered:
-                """
-        )
+        expectTranscript(text, "failed-test")
         #expect(report.text().hasSuffix("1 of 2 cases passed, 1 failed; 16 transitions are not covered"))
     }
 

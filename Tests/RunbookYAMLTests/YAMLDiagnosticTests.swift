@@ -176,17 +176,7 @@ struct Mistake: CustomTestStringConvertible {
     @Test func `a duplicate key points at both places`() throws {
         let source = MarkedSource(path: "drain.yaml", "steps: 1\nid: 2\nsteps: 3\n")
         let diagnostic = try #require(YAMLDocument.parse(source.file).diagnostics.first)
-        #expect(
-            source.render(diagnostic) == """
-                drain.yaml:3:1: error[RB0013]: 'steps' is given twice
-                3 | steps: 3
-                  | ^^^^^
-                drain.yaml:1:1: note: first given here
-                1 | steps: 1
-                  | ^^^^^
-                help: delete one of them
-                """
-        )
+        expectTranscript(source.render(diagnostic), "duplicate-key")
     }
 
     @Test func `tabs on other lines are counted`() throws {

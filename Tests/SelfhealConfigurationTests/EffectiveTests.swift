@@ -7,6 +7,7 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 import SelfhealConfiguration
+import TestSupport
 import Testing
 
 /// Tests the output of `selfheal config show`.
@@ -42,40 +43,7 @@ import Testing
 
     @Test func `every value has its origin beside it, and no secret is shown`() throws {
         let shown = try Self.load(["watch.cooldown=1m"])
-        #expect(
-            shown.yaml == """
-                cluster:
-                  zookeeper_nodes:
-                    - name: zk1                # selfheal.yaml:3
-                      host: zk1.internal       # selfheal.yaml:3, from ${ZK_HOST}
-                notifications:
-                  channels:
-                    oncall:
-                      kind: webhook            # selfheal.yaml:6
-                      url: "***"               # selfheal.yaml:6, from ${KEY}
-                      headers:
-                        X-Key: "***"           # selfheal.yaml:6, from ${KEY}
-                      signing_key: "***"       # selfheal.yaml:6, from ${file:key}
-                    chat:
-                      kind: slack              # selfheal.yaml:7
-                      url: "${CHAT}"           # selfheal.yaml:7, from ${CHAT}, which is not set
-                monitoring:
-                  interval: 20s                # selfheal.yaml:8
-                  up_after: 3                  # selfheal.yaml:12
-                ssh:
-                  user: "007"                  # selfheal.yaml:9
-                  identity_file: "id key"      # selfheal.yaml:9
-                  passphrase: "${PASSPHRASE}"  # selfheal.yaml:9
-                plugins:
-                  own:
-                    api_token: "***"           # selfheal.yaml:10
-                    level: 3                   # selfheal.yaml:10
-                    dsn: "***"                 # selfheal.yaml:10
-                environment: production        # --environment
-                watch:
-                  cooldown: 1m                 # --set
-                """
-        )
+        expectTranscript(shown.yaml, "effective-configuration")
     }
 
     @Test(arguments: ["http://a/?k=${KEY}", "http://a?k=${KEY}", "http://a/${KEY}"])

@@ -15,17 +15,7 @@ import Testing
         let source = loaded.source
         #expect(loaded.diagnostics == [.duplicateNode("zk1", at: source["❷"], first: source["❶"])])
         #expect(loaded.configuration == nil)
-        #expect(
-            source.render(loaded.diagnostics[0]) == """
-                selfheal.yaml:4:15: error[RB0504]: two nodes are named 'zk1'
-                4 |     - { name: zk1, host: b }
-                  |               ^^^
-                selfheal.yaml:3:15: note: the first is here
-                3 |     - { name: zk1, host: a }
-                  |               ^^^
-                help: give each its own 'name'; a host that runs two services is two nodes
-                """
-        )
+        expectTranscript(source.render(loaded.diagnostics[0]), "duplicate-node")
     }
 
     @Test func `a name taken from the host collides as well`() {

@@ -1,1 +1,1 @@
-"""The suites of scripts/test-deploy."""
+"""Tests deploy/, and the runbooks for Ansible, AWX and Cruise Control. SELFHEAL names the program."""

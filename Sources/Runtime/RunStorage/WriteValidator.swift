@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// Rejects work that the store could not return unchanged, before it is queued.
 enum WriteValidator {
     static func check(_ records: [JournalRecord], of run: String) throws(StoreError) {
@@ -93,7 +95,7 @@ enum WriteValidator {
 
     /// Checks that text is UTF-8 without zero bytes, at which SQLite may truncate it and which PostgreSQL refuses.
     private static func checkText(_ name: String, _ bytes: [UInt8]) throws(StoreError) {
-        guard !bytes.contains(0), String(validating: bytes, as: UTF8.self) != nil else {
+        guard let text = String(validating: bytes, as: UTF8.self), !text.containsBytes(of: "\0") else {
             throw .invalid("\(name) is not UTF-8 text, or contains a zero byte")
         }
     }

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// The syntax of references to ``ConfiguredSecrets`` inside a text.
 ///
 /// | Form | Meaning |
@@ -42,7 +44,7 @@ package enum ReferenceText {
 
     /// Whether a text has a reference, or a part of one that an expression could join with the rest.
     package static func occurs(in text: String) -> Bool {
-        text.utf8.contains(UInt8(ascii: "<")) && text.utf8.contains(self.prefix.utf8.dropLast())
+        text.containsBytes(of: "<secret")
     }
 
     /// Returns the references in a text.

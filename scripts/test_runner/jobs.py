@@ -1,0 +1,122 @@
+"""Runs a limited number of test processes at a time, and shows the progress."""
+
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import time
+from abc import ABC, abstractmethod
+from dataclasses import dataclass, field
+from pathlib import Path
+
+# The seconds after which a job counts as hung. The searches of `make torture` take longer.
+TIME_LIMIT = 4 * 3600 if os.environ.get("SELFHEAL_TORTURE") else 1800
+# The seconds of silence after which the running jobs are named.
+PROGRESS_INTERVAL = 60
+
+
+@dataclass
+class Finding:
+    """A test that failed or was skipped."""
+
+    title: str
+    # The argument of scripts/test that selects it.
+    selector: str
+    details: list[str] = field(default_factory=list)
+
+
+@dataclass
+class Result:
+    log: Path
+    passed: int = 0
+    failed: list[Finding] = field(default_factory=list)
+    skipped: list[Finding] = field(default_factory=list)
+    not_run: int = 0
+
+
+class Job(ABC):
+    """One process, which runs its tests one at a time."""
+
+    name: str
+
+    @abstractmethod
+    def command(self, log: Path) -> list[str]: ...
+
+    @abstractmethod
+    def read(self, log: Path) -> Result: ...
+
+
+class RunningJob:
+    def __init__(self, job: Job, logs: Path) -> None:
+        self.job = job
+        self.log = logs / f"{job.name.replace('/', '.')}.log"
+        self.start = time.monotonic()
+        with self.log.open("ab") as output:
+            self.process = subprocess.Popen(
+                job.command(self.log), stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
+            )
+
+    @property
+    def seconds(self) -> float:
+        return time.monotonic() - self.start
+
+    def kill(self) -> None:
+        """Ends the process, and the servers that it has left in its process group."""
+        with contextlib.suppress(ProcessLookupError, PermissionError):
+            os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.wait()
+
+    def finish(self) -> Result:
+        status = self.process.poll()
+        self.kill()
+        if status != 0:
+            ending = f"was killed after {self.seconds:.0f} s" if status is None else f"ended with status {status}"
+            with self.log.open("a") as output:
+                print(f"The process {ending}.", file=output)
+        result = self.job.read(self.log)
+        # A job passes only if its exit status and its report both say so.
+        if not result.failed and (status != 0 or result.not_run or not (result.passed or result.skipped)):
+            result.failed.append(Finding(f"{self.job.name} did not complete", self.job.name, last_lines(self.log)))
+        return result
+
+
+def last_lines(log: Path) -> list[str]:
+    """Returns the end of a log, without the stack frames that follow a crash's message."""
+    return [line for line in log.read_text(errors="replace").splitlines() if not re.match(r"\d+ +\S+ +0x", line)][-6:]
+
+
+def run_all(jobs: list[Job], width: int, logs: Path, time_limit: float = TIME_LIMIT) -> list[Result]:
+    waiting, last_line = list(jobs), time.monotonic()
+    running: list[RunningJob] = []
+    results: list[Result] = []
+    print(f"Running the tests, at most {width} at a time. Their output is in {logs}.", flush=True)
+    try:
+        while waiting or running:
+            while waiting and len(running) < width:
+                running.append(RunningJob(waiting.pop(0), logs))
+            time.sleep(0.1)
+            for ended in [each for each in running if each.process.poll() is not None or each.seconds > time_limit]:
+                running.remove(ended)
+                results.append(ended.finish())
+                mark = "✘" if results[-1].failed else "✔"
+                outcome = f"{ended.job.name}: {counts(results[-1:])} ({ended.seconds:.0f} s)"
+                print(f"[{len(results)}/{len(jobs)}] {mark} {outcome}", flush=True)
+                last_line = time.monotonic()
+            if time.monotonic() - last_line > PROGRESS_INTERVAL:
+                print(f"Still running: {', '.join(each.job.name for each in running)}", flush=True)
+                last_line = time.monotonic()
+    finally:
+        for each in running:
+            each.kill()
+    return results
+
+
+def counts(results: list[Result]) -> str:
+    others = {
+        "failed": sum(len(result.failed) for result in results),
+        "skipped": sum(len(result.skipped) for result in results),
+        "not run": sum(result.not_run for result in results),
+    }
+    passed = sum(result.passed for result in results)
+    return ", ".join([f"{passed} passed"] + [f"{count} {word}" for word, count in others.items() if count])

@@ -1,0 +1,69 @@
+"""Divides the tests into jobs, and orders the jobs."""
+
+import os
+
+BUILD = os.environ.get("SELFHEAL_BUILD", ".build")
+
+# The targets of `make check`. They need no server, no root and no BoringSSL.
+QUICK_TARGETS = """
+    CELExpressionsTests CronCalendarTests DoctorTests InventoryImportTests JMXWireTests LanguageServerTests
+    MonitoringTests OutboxTests RunCoreTests RunExecutorTests RunPlanTests RunReplayTests RunSimulatorTests
+    RunVerifierTests RunVocabularyTests RunbookCompilerTests RunbookEditorTests RunbookLanguageTests RunbookSourceTests
+    RunbookTestingTests RunbookYAMLTests SchemaTests SelfhealConfigurationTests TestSupportTests TidyTests
+""".split()
+
+# The long targets and suites. Each is a job of its own, they start in this order, and `make check` omits them.
+# A job that takes minutes belongs near the top, or the run ends with idle cores.
+LONG_JOBS = """
+    RunVerifierTests.MutantTests
+    IntegrationTests.IntegrationTests/KafkaLabTests
+    IntegrationTests
+    RunVerifierTests
+    IntegrationTests.IntegrationTests
+    KubernetesTests
+    WebTests
+    RunbookTestingTests
+    IntegrationTests.IntegrationTests/DemoTests
+    StoreTests
+    FailoverTests
+    RunVerifierTests.ReductionTests
+    IntegrationTests.IntegrationTests/AutomaticRecoveryTests
+    AdapterTests
+    LabClusterTests
+    CommandReceiptsTests
+    RunVerifierTests.GeneratedMutantTests
+    IntegrationTests.IntegrationTests/HostsLostTests
+    RunSimulatorTests
+    CompatibilityTests
+    SSHClientTests
+    IntegrationTests.IntegrationTests/TortureTests
+    ExternalSourcesTests
+    DiagnosisTests
+    BackupTests
+    EngineSimulationTests
+    DaemonSimulationTests
+    RunCoreTests.RetrySearchTests
+    SchemaTests
+""".split()
+
+
+class UnknownName(Exception):
+    """A name on the command line selects no test."""
+
+
+def default_jobs() -> int:
+    """Returns the number of jobs at a time. Tests with servers wait about two thirds of their time."""
+    return min(3 * len(os.sched_getaffinity(0)), 12)
+
+
+def is_within(name: str, group: str) -> bool:
+    return name == group or name.startswith((f"{group}.", f"{group}/"))
+
+
+def job_of(test: str) -> str:
+    """Returns the innermost long job that contains a test, or else its target."""
+    return max((job for job in LONG_JOBS if is_within(test, job)), key=len, default=test.split(".")[0])
+
+
+def rank(job: str) -> int:
+    return LONG_JOBS.index(job) if job in LONG_JOBS else len(LONG_JOBS)

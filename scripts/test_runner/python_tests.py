@@ -1,0 +1,77 @@
+"""Runs the suites that are written in Python. As a program, it runs one and writes the result as JSON."""
+
+import json
+import os
+import sys
+import unittest
+from dataclasses import dataclass
+from pathlib import Path
+
+from . import plan
+from .jobs import Finding, Job, Result
+
+PACKAGES = ["deploy_tests", "test_runner"]
+
+
+@dataclass
+class PythonJob(Job):
+    name: str
+
+    def command(self, log: Path) -> list[str]:
+        # Each suite has its own network, in which it can use the shipped ports and reaches no other machine.
+        isolate = ["unshare", "--net"] + ([] if os.getuid() == 0 else ["--map-current-user", "--keep-caps"])
+        # Debian's Python has the YAML module.
+        script = 'ip link set lo up && cd scripts && exec /usr/bin/python3 -B -m test_runner.python_tests "$@"'
+        return [*isolate, "sh", "-c", script, "sh", self.name, str(log.with_suffix(".json").resolve())]
+
+    def read(self, log: Path) -> Result:
+        if not log.with_suffix(".json").exists():
+            return Result(log)
+        report = json.loads(log.with_suffix(".json").read_text())
+        return Result(log, report["passed"], self.findings(report["failed"]), self.findings(report["skipped"]))
+
+    def findings(self, texts: dict[str, str]) -> list[Finding]:
+        # A subtest's id ends with its parameters, and a failure outside a test has an id of another form.
+        return [
+            Finding(test, test.split()[0] if owns(test) else self.name, text.splitlines()[-8:])
+            for test, text in texts.items()
+        ]
+
+
+def owns(name: str) -> bool:
+    return name.split(".")[0] in PACKAGES
+
+
+def jobs(names: list[str]) -> list[Job]:
+    suites = sorted(f"{each}.{path.stem}" for each in PACKAGES for path in Path("scripts", each).glob("test_*.py"))
+    found: list[str] = []
+    for name in names or PACKAGES:
+        if name in PACKAGES:
+            found += [suite for suite in suites if plan.is_within(suite, name)]
+        elif any(plan.is_within(name, suite) for suite in suites):
+            found.append(name)
+        else:
+            raise plan.UnknownName(f"there is no suite '{name}'; the Python suites are {', '.join(suites)}")
+    return [PythonJob(name) for name in dict.fromkeys(found)]
+
+
+class CountingResult(unittest.TextTestResult):
+    passed = 0
+
+    def addSuccess(self, test: unittest.TestCase) -> None:
+        super().addSuccess(test)
+        self.passed += 1
+
+
+def main(name: str, path: str) -> int:
+    runner = unittest.TextTestRunner(verbosity=2, resultclass=CountingResult)
+    result = runner.run(unittest.defaultTestLoader.loadTestsFromName(name))
+    assert isinstance(result, CountingResult)
+    failed = {test.id(): text for test, text in result.failures + result.errors}
+    skipped = {test.id(): reason for test, reason in result.skipped}
+    Path(path).write_text(json.dumps({"passed": result.passed, "failed": failed, "skipped": skipped}))
+    return 0 if result.wasSuccessful() else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
