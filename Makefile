@@ -27,7 +27,7 @@
 # make bench-prover    measures `selfheal verify` against spin and C, and the proofs of the shipped runbooks
 # make torture         kills the engine 200 times during recovery, injects host faults, sends 100,000 generated parameters through each
 #                      shell, and crashes a simulated engine at every relevant point of 14 runbooks; resumes where it was stopped.
-#                      It also runs the verifier's tests with full-size clusters and all mutants, and 300 fault histories of three daemons.
+#                      It also runs the verifier's tests with full-size clusters and all mutants, more seeds of the searches, and 300 fault histories of three daemons.
 #                      SELFHEAL=FILE injects the faults into that binary, except the crashes after each record, which need the debug build
 # make fuzz            fuzzes the JMX decoder, and then the parser, the checker and CEL, with libFuzzer for ten minutes each; SECONDS=60 sets another duration
 # make hostile         measures a release build on pathological input files
@@ -183,7 +183,7 @@ campaign: packages-build
 torture: packages-test .build/optimized
 	scripts/build --build-tests
 	SELFHEAL_TORTURE=1 SELFHEAL_SEEDS=500 scripts/test --no-build CommandReceiptsTests.ParameterTests RunVerifierTests CronCalendarTests \
-		SchemaTests.MutationTests RunCoreTests.RetrySearchTests
+		SchemaTests.MutationTests RunCoreTests.RetrySearchTests DaemonSimulationTests
 	SELFHEAL_TORTURE=1 SELFHEAL_CRASHES=all SELFHEAL_SEEDS=200 scripts/test --no-build EngineSimulationTests
 	scripts/torture 0 --records both --folder .build/torture-records
 	scripts/torture 200 --hosts 20 --folder .build/torture --binary '$(or $(PROGRAM),$(abspath $(DEBUG)))'

@@ -2,10 +2,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import DaemonSimulation
+import Glibc
 import Testing
 
 /// Checks the invariants of problems in seeded histories; `DaemonCampaign SEED` prints the trace of one.
 @Suite struct DaemonSimulationTests {
+    /// Whether `make torture` is running, which tries more seeds.
+    private static let isExhaustive = getenv("SELFHEAL_TORTURE") != nil
+
     private static func violations(
         _ seeds: Range<UInt64>,
         _ site: Site,
@@ -19,12 +23,12 @@ import Testing
         }
     }
 
-    @Test(arguments: 0..<10 as Range<UInt64>)
+    @Test(arguments: 0..<UInt64(isExhaustive ? 10 : 2))
     func `problems are reported, and their pages last as long as they do`(part: UInt64) throws {
         #expect(Array(Self.violations(part * 50..<part * 50 + 50, try Site())) == [])
     }
 
-    @Test(arguments: 0..<4 as Range<UInt64>)
+    @Test(arguments: 0..<UInt64(isExhaustive ? 4 : 1))
     func `holds, pauses, cancellations and retries keep all four invariants`(part: UInt64) throws {
         #expect(Array(Self.violations(part * 50..<part * 50 + 50, try Site(), isOperated: true)) == [])
     }

@@ -140,6 +140,8 @@ struct Strimzi: Sendable {
             ("9093", "\(port)"), ("/run/secrets/selfheal/", ""), ("ca.crt", "user.crt"),
             (#"kind: slack, url: "${SLACK_URL}""#, "kind: file, path: notices"),
             ("monitoring: {", "monitoring: { interval: 2m, timeout: 1m,"),
+            // A run uses only a monitor's own timeout.
+            ("monitors: [kafka,", "monitors: [{ kafka: { ask: [metadata] }, timeout: 1m },"),
         ]
         return changes.reduce(example) { $0.replacing($1.0, with: $1.1) } + "  kubernetes: { kubeconfig: kubeconfig }"
     }

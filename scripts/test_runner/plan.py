@@ -15,35 +15,52 @@ QUICK_TARGETS = """
 # The long targets and suites. Each is a job of its own, they start in this order, and `make check` omits them.
 # A job that takes minutes belongs near the top, or the run ends with idle cores.
 LONG_JOBS = """
-    RunVerifierTests.MutantTests
-    IntegrationTests.IntegrationTests/KafkaLabTests
-    IntegrationTests
-    RunVerifierTests
     IntegrationTests.IntegrationTests
-    KubernetesTests
+    IntegrationTests
     WebTests
-    RunbookTestingTests
-    IntegrationTests.IntegrationTests/DemoTests
-    StoreTests
     FailoverTests
+    RunVerifierTests.FailoverProofTests
+    RunVerifierTests.MutantTests
+    KubernetesTests
+    StoreTests
+    IntegrationTests.IntegrationTests/KafkaLabTests
+    CompatibilityTests
+    LabClusterTests
+    RunbookTestingTests.ShippedTests
+    AdapterTests
+    IntegrationTests.IntegrationTests/DemoTests
+    CommandReceiptsTests
     RunVerifierTests.ReductionTests
     IntegrationTests.IntegrationTests/AutomaticRecoveryTests
-    AdapterTests
-    LabClusterTests
-    CommandReceiptsTests
-    RunVerifierTests.GeneratedMutantTests
-    IntegrationTests.IntegrationTests/HostsLostTests
-    RunSimulatorTests
-    CompatibilityTests
-    SSHClientTests
-    IntegrationTests.IntegrationTests/TortureTests
     ExternalSourcesTests
+    IntegrationTests.IntegrationTests/HostsLostTests
+    SSHClientTests
+    RunVerifierTests.GeneratedMutantTests
+    IntegrationTests.IntegrationTests/TortureTests
+    deploy_tests.test_cruise_control
+    deploy_tests.test_awx
+    EngineSimulationTests
     DiagnosisTests
     BackupTests
-    EngineSimulationTests
+    ProbeZooKeeperTests
+    ObservabilityTests
+    SelfhealDaemonTests
     DaemonSimulationTests
+    RunSimulatorTests.SimulationTests
+    RunSimulatorTests.IdleFastForwardTests
+    RunSimulatorTests.DataLossTests
+    RunbookTestingTests.IncidentTests
     RunCoreTests.RetrySearchTests
-    SchemaTests
+    RunCoreTests.ReplayTests
+    RunExecutorTests.OutputTests
+    SchemaTests.MutationTests
+    SchemaTests.ConfigurationMutationTests
+    RunVerifierTests.KafkaOutageProofTests
+    RunVerifierTests.KafkaRecoveryProofTests
+    RunVerifierTests.ParallelSearchTests
+    RunVerifierTests.SimulatorAgreementTests
+    RunVerifierTests.SpinAgreementTests
+    RunVerifierTests.PackedStepTests
 """.split()
 
 
@@ -52,8 +69,8 @@ class UnknownName(Exception):
 
 
 def default_jobs() -> int:
-    """Returns the number of jobs at a time. Tests with servers wait about two thirds of their time."""
-    return min(3 * len(os.sched_getaffinity(0)), 12)
+    """Returns the number of jobs at a time. Tests with servers wait more than half of their time."""
+    return min(2 * len(os.sched_getaffinity(0)) + 1, 12)
 
 
 def is_within(name: str, group: str) -> bool:
