@@ -27,8 +27,7 @@ package struct LoadedLibraries: Sendable {
         guard let file = self.files.first(where: { Self.name($0).hasPrefix(library.fileName) }) else {
             return .unknown(because: "\(library.fileName)* is not loaded")
         }
-        // A file may be registered under its path from before /lib became a link to /usr/lib.
-        guard let owner = await Self.ask(["--search", "*/\(Self.name(file))"]) else {
+        guard let owner = await Self.ask(["--search"] + Self.paths(of: file)) else {
             return .unknown(because: "dpkg-query is missing or did not respond")
         }
         guard let package = Self.owner(of: file, in: owner) else {
@@ -42,7 +41,7 @@ package struct LoadedLibraries: Sendable {
 
     /// Finds a file's package in output lines such as `libssh-4:amd64: /usr/lib/x86_64-linux-gnu/libssh.so.4.9.6`.
     static func owner(of file: String, in answer: String) -> String? {
-        let names = Set([file, file.hasPrefix("/usr/") ? String(file.dropFirst(4)) : "/usr\(file)"])
+        let names = self.paths(of: file)
         for line in answer.split(separator: "\n") {
             guard let colon = line.firstRange(of: ": ") else {
                 continue
@@ -52,6 +51,11 @@ package struct LoadedLibraries: Sendable {
             }
         }
         return nil
+    }
+
+    /// A file may be registered under its path from before /lib became a link to /usr/lib.
+    private static func paths(of file: String) -> [String] {
+        [file, file.hasPrefix("/usr/") ? String(file.dropFirst(4)) : "/usr\(file)"]
     }
 
     private static func name(_ path: String) -> String {
