@@ -9,10 +9,13 @@ enum Repository {
         /// The path relative to the repository root.
         let path: String
         let text: String
-
         /// The lines, numbered from one.
-        var lines: [(number: Int, text: Substring)] {
-            self.text.split(separator: "\n", omittingEmptySubsequences: false).enumerated().map {
+        let lines: [(number: Int, text: Substring)]
+
+        init(path: String, text: String) {
+            self.path = path
+            self.text = text
+            self.lines = text.split(separator: "\n", omittingEmptySubsequences: false).enumerated().map {
                 ($0.offset + 1, $0.element)
             }
         }
@@ -28,18 +31,25 @@ enum Repository {
     /// The directories with third-party or binary files.
     private static let passedOver: Set<String> = [".build", ".git", ".swiftpm", "build", "dist", "node_modules"]
 
+    /// Most tests read these files, so they are loaded once.
+    private static let allSwiftFiles = Result {
+        try Repository.paths(under: "").filter { $0.hasSuffix(".swift") }.map { try Repository.file($0) }
+    }
+
     /// Returns the Swift files below a directory, sorted by path.
     static func swiftFiles(under directory: String) throws -> [File] {
-        try self.paths(under: directory).filter { $0.hasSuffix(".swift") }.map { try self.file($0) }
+        // A mistyped directory must not pass as an empty one.
+        _ = try self.names(in: directory)
+        return try self.allSwiftFiles.get().filter { $0.path.hasPrefix("\(directory)/") }
     }
 
     /// The Swift files of a module, in whichever layer it is.
     static func swiftFiles(ofModule module: String) throws -> [File] {
-        let paths = try self.paths(under: "Sources").filter { $0.contains("/\(module)/") && $0.hasSuffix(".swift") }
-        guard !paths.isEmpty else {
+        let files = try self.swiftFiles(under: "Sources").filter { $0.path.contains("/\(module)/") }
+        guard !files.isEmpty else {
             throw CocoaError(.fileNoSuchFile, userInfo: [NSFilePathErrorKey: module])
         }
-        return try paths.map { try self.file($0) }
+        return files
     }
 
     /// Returns all text files.

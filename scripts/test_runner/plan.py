@@ -32,6 +32,8 @@ LONG_JOBS = """
     CommandReceiptsTests
     RunVerifierTests.ReductionTests
     IntegrationTests.IntegrationTests/AutomaticRecoveryTests
+    SchemaTests.MutationTests
+    DaemonSimulationTests
     ExternalSourcesTests
     IntegrationTests.IntegrationTests/HostsLostTests
     SSHClientTests
@@ -45,7 +47,6 @@ LONG_JOBS = """
     ProbeZooKeeperTests
     ObservabilityTests
     SelfhealDaemonTests
-    DaemonSimulationTests
     RunSimulatorTests.SimulationTests
     RunSimulatorTests.IdleFastForwardTests
     RunSimulatorTests.DataLossTests
@@ -53,7 +54,6 @@ LONG_JOBS = """
     RunCoreTests.RetrySearchTests
     RunCoreTests.ReplayTests
     RunExecutorTests.OutputTests
-    SchemaTests.MutationTests
     SchemaTests.ConfigurationMutationTests
     RunVerifierTests.KafkaOutageProofTests
     RunVerifierTests.KafkaRecoveryProofTests
