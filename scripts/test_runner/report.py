@@ -35,6 +35,8 @@ def summary(results: list[Result], allowed: list[str], is_ci: bool) -> tuple[str
         lines.append(f"Failed: {failure.title}")
         if index < DETAILED_FAILURES:
             lines += [f"    {line[:DETAIL_WIDTH]}" for line in failure.details[:DETAIL_LINES]]
+            if len(failure.details) > DETAIL_LINES:
+                lines.append(f"    … and {len(failure.details) - DETAIL_LINES} more lines")
             lines.append(f"  Output: {log}")
         lines.append(f"  Repeat: {setting}scripts/test {shlex.quote(failure.selector)}")
 

@@ -99,14 +99,19 @@ def target_of(name: str) -> str:
     return re.split(r"[./]", name.removeprefix("Tests/"))[0]
 
 
-def build(names: list[str]) -> None:
-    """Builds the named tests' targets, or without names everything."""
+def targets_of(names: list[str]) -> list[str]:
     known = [path.name for path in Path("Tests").glob("*Tests")]
     targets = sorted({target_of(name) for name in names})
     for target in targets:
         if target not in known:
             similar = difflib.get_close_matches(target, known, n=1, cutoff=0)[0]
             raise plan.UnknownName(f"Tests has no target '{target}'; the most similar one is '{similar}'")
+    return targets
+
+
+def build(names: list[str]) -> None:
+    """Builds the named tests' targets, or without names everything."""
+    targets = targets_of(names)
     environment = os.environ | ({"SELFHEAL_TESTS": " ".join(targets)} if targets else {})
     options = ["--product", "selfhealPackageTests"] if targets else ["--build-tests"]
     subprocess.run(["scripts/build", *options], env=environment, check=True)
@@ -121,14 +126,27 @@ def listed() -> list[Test]:
     return [Test(test["id"], test.get("displayName", test["name"]), place_of(test)) for test in tests]
 
 
+def enclosing(name: str, tests: list[Test]) -> str:
+    """Turns PATH:LINE into the place of the last test that begins at or before that line."""
+    path, _, line = name.partition(":")
+    if not line.isdecimal():
+        return name
+    starts = [int(test.place.split(":")[1]) for test in tests if test.place.startswith(f"{path}:")]
+    return f"{path}:{max((start for start in starts if start <= int(line)), default=line)}"
+
+
 def jobs(names: list[str], is_quick: bool) -> list[Job]:
+    built = listed()
+    if missing := set(targets_of(names)) - {target_of(test.id) for test in built}:
+        raise plan.UnknownName(f"the last build lacks {', '.join(sorted(missing))}; leave out --no-build")
+    names = [enclosing(name, built) for name in names]
     groups: dict[str, list[Test]] = defaultdict(list)
-    for test in listed():
+    for test in built:
         if not (is_quick and plan.job_of(test.id) in plan.LONG_JOBS):
             groups[plan.job_of(test.id)].append(test)
     for name in names:
         if not any(test.is_selected_by(name) for tests in groups.values() for test in tests):
-            raise plan.UnknownName(f"'{name}' selects no test; name a suite, a file, or the line of a @Test")
+            raise plan.UnknownName(f"'{name}' selects no test; name a suite, a file, or a line of a test")
     found: list[Job] = []
     for job, tests in sorted(groups.items()):
         selected = [test for test in tests if not names or any(map(test.is_selected_by, names))]

@@ -69,6 +69,9 @@ class ScriptTests(unittest.TestCase):
         self.assertIn("0 passed, 1 failed", self.script(1, "--no-build", selector))
         self.assertNotIn("size", (self.root / ".build/tests/SampleTests.log").read_text())
 
+    def test_a_later_line_selects_the_test_above_it(self) -> None:
+        self.assertIn("✔ 1 passed", self.script(0, "--no-build", "./Tests/SampleTests/Sample.swift:5"))
+
     def test_a_crash_names_its_test_and_counts_the_rest(self) -> None:
         output = self.script(1, "--no-build", "SampleTests.Crashing")
         for text in ["Sample.swift:7", "planted", "1 failed, 1 not run"]:
