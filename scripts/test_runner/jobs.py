@@ -10,6 +10,8 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from . import plan
+
 # The seconds after which a job counts as hung. The searches of `make torture` take longer.
 TIME_LIMIT = 4 * 3600 if os.environ.get("SELFHEAL_TORTURE") else 1800
 # The seconds of silence after which the running jobs are named.
@@ -86,6 +88,10 @@ def last_lines(log: Path) -> list[str]:
     return [line for line in log.read_text(errors="replace").splitlines() if not re.match(r"\d+ +\S+ +0x", line)][-6:]
 
 
+def fit_together(jobs: list[Job], width: int) -> bool:
+    return len(jobs) <= (1 if any(job.name in plan.EXCLUSIVE_JOBS for job in jobs) else width)
+
+
 def run_all(jobs: list[Job], width: int, logs: Path, time_limit: float = TIME_LIMIT) -> list[Result]:
     waiting, last_line = list(jobs), time.monotonic()
     running: list[RunningJob] = []
@@ -93,7 +99,7 @@ def run_all(jobs: list[Job], width: int, logs: Path, time_limit: float = TIME_LI
     print(f"Running the tests, at most {width} at a time. Their output is in {logs}.", flush=True)
     try:
         while waiting or running:
-            while waiting and len(running) < width:
+            while waiting and fit_together([waiting[0], *(each.job for each in running)], width):
                 running.append(RunningJob(waiting.pop(0), logs))
             time.sleep(0.1)
             for ended in [each for each in running if each.process.poll() is not None or each.seconds > time_limit]:

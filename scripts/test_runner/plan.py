@@ -15,6 +15,7 @@ QUICK_TARGETS = """
 # The long targets and suites. Each is a job of its own, they start in this order, and `make check` omits them.
 # A job that takes minutes belongs near the top, or the run ends with idle cores.
 LONG_JOBS = """
+    StoreTests.AppendTests
     IntegrationTests.IntegrationTests
     IntegrationTests
     WebTests
@@ -62,6 +63,9 @@ LONG_JOBS = """
     RunVerifierTests.SpinAgreementTests
     RunVerifierTests.PackedStepTests
 """.split()
+
+# No other job runs beside these. PostgreSQL needs much of a core to store the largest record within a write's limit.
+EXCLUSIVE_JOBS = {"StoreTests.AppendTests"}
 
 
 class UnknownName(Exception):
