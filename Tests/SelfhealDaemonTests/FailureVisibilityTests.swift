@@ -131,7 +131,12 @@ import Testing
         )
         let run = try #require(try await service.engine.unfinished().first).id
         let store = try SQLiteStore.open(directory: "\(directory)/store", mode: .readOnly)
-        #expect(try await store.records(of: run, from: 1).map(\.kind) == ["run.started", "notice.told"])
+        // The report can arrive before the run has journaled the result.
+        let kinds: [String] = try await Service.wait("the second record") {
+            let records = try await store.records(of: run, from: 1)
+            return records.count > 1 ? records.map(\.kind) : nil
+        }
+        #expect(kinds == ["run.started", "notice.told"])
         await store.close()
         _ = try await Self.post(Self.alert("a", "resolved"), to: service)
         #expect(try await service.logs("run_ended") == "run \(run) ended as cancelled")
