@@ -30,6 +30,8 @@ package struct Handover: Hashable, Sendable, Codable {
     /// The applications' topics, which must accept writes.
     package var topics: [String]
     package var groups: [String: Group]
+    /// The share groups of the other cluster, which were not moved.
+    package var shareGroups: [String]?
     /// Whether producers were writing to the other cluster, so that they are expected here.
     package var expectsWrites: Bool
     /// The records of the other cluster that never arrived.
@@ -63,6 +65,7 @@ package struct Handover: Hashable, Sendable, Codable {
         case ends = "ends"
         case topics = "topics"
         case groups = "groups"
+        case shareGroups = "share_groups"
         case expectsWrites = "expects_writes"
         case uncopied = "uncopied"
     }

@@ -95,6 +95,8 @@ package struct Measurement: Hashable, Sendable, Codable {
     package var watchedUntil: Instant
     package var topics: [String: Topic] = [:]
     package var groups: [String: Group] = [:]
+    /// The share groups, whose positions no mirror copies.
+    package var shareGroups: [String]?
     /// The reason that ``groups`` may be incomplete.
     package var groupProblem: String?
     /// The records per second since the previous measurement.
@@ -152,6 +154,7 @@ package struct Measurement: Hashable, Sendable, Codable {
         case watchedUntil = "watched_until"
         case topics = "topics"
         case groups = "groups"
+        case shareGroups = "share_groups"
         case groupProblem = "group_problem"
         case latestRate = "latest_rate"
         case averageRate = "average_rate"

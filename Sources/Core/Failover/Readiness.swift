@@ -18,6 +18,7 @@ package struct Risk: Hashable, Sendable {
         case lag = "lag"
         case unmirroredTopics = "unmirrored-topics"
         case missingCheckpoints = "checkpoints"
+        case shareGroups = "share-groups"
 
         /// Whether it is expected of a mirror that has not been started yet.
         package var concernsCopying: Bool {
@@ -94,7 +95,7 @@ package struct Readiness {
     package var risks: [Risk] {
         [
             self.failedTasks, self.stoppedMirror, self.lag, self.unmirroredTopics, self.missingCheckpoints,
-            self.weakTarget, self.missingTopics, self.activeGroups, self.unknown,
+            self.shareGroups, self.weakTarget, self.missingTopics, self.activeGroups, self.unknown,
         ].compactMap { $0 }
     }
 
@@ -167,6 +168,15 @@ package struct Readiness {
             "Groups without a checkpoint: \(names.shortList). They would read their topics again from the start. "
             + "Check MirrorMaker's 'groups', or list them in settings.ignored_groups."
         return names.isEmpty ? nil : Risk(.missingCheckpoints, names, text)
+    }
+
+    private var shareGroups: Risk? {
+        let names = self.measurement?.shareGroups ?? []
+        let text =
+            "Share groups, whose positions MirrorMaker does not copy: \(names.shortList). By default they would skip "
+            + "their backlog. Set their share.auto.offset.reset in \(self.direction.target), and then list them in "
+            + "settings.ignored_groups."
+        return names.isEmpty ? nil : Risk(.shareGroups, names, text)
     }
 
     // MARK: The target

@@ -42,6 +42,7 @@ package struct Takeover: Hashable, Sendable {
             ("Topics that accept no writes", unwritable), ("Topics with new records", written),
             ("Topics that are ready but have no new records", quiet), ("Groups that have resumed", Array(resumed.keys)),
             ("Groups that have not resumed", Array(late)), ("Groups that were idle and have not resumed", Array(idle)),
+            ("Share groups, which were neither moved nor checked", handover.shareGroups ?? []),
         ]
         let lines = lists.filter { !$0.1.isEmpty }.map { "\($0): \($1.shortList)." }
         self.text = lines.isEmpty ? "No topic or consumer group was found." : lines.joined(separator: "\n")

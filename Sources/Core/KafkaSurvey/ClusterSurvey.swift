@@ -50,6 +50,10 @@ package struct ClusterSurvey: Sendable {
 
     package var clusterID: String?
     package var isKRaft: Bool
+    /// The distribution and release, such as `Kafka 3.9`.
+    package var product: String?
+    /// The reason for each query of the `kafka` probe that the brokers cannot answer fully.
+    package var unsupported: [String: String] = [:]
     /// The brokers that are alive, by id.
     package var brokers: [Server]
     /// The ids of brokers that hold replicas and are not alive, so that their addresses are unknown.

@@ -92,4 +92,8 @@ package enum KafkaProbeSpec: String, Hashable, Sendable, Codable, CaseIterable {
     case drain = "drain"
     /// A plan for an unclean election, and its losses.
     case election = "election"
+    /// The broker's release and features.
+    case version = "version"
+    /// The broker's part in the KRaft quorum.
+    case membership = "membership"
 }

@@ -54,6 +54,13 @@ extension ProbeDescriptor {
             ProbeField("move_backlogs", .list(.string), "'PARTITION BYTES' for each partition that is being moved."),
             ProbeField("last_copies", .list(.string), "The location of each offline partition's last in-sync copy."),
             ProbeField("last_copy_brokers", .list(.string), "The configured names of the brokers with these copies."),
+            ProbeField("distribution", .string, "redpanda, or kafka for any other server."),
+            ProbeField("version", .string, "The Kafka release that the broker has at least, such as 3.9."),
+            ProbeField("features", .list(.string), "The cluster's enabled features, such as metadata.version=29."),
+            ProbeField("unsupported", .list(.string), "'QUERY: REASON' for each query that it cannot answer fully."),
+            ProbeField("dynamic_quorum", .bool, "Whether the KRaft quorum identifies voters by their directories."),
+            ProbeField("quorum_role", .string, "voter or observer if the node follows the KRaft leader, else none."),
+            ProbeField("stale_directory", .string, "The id of a lost directory that still has this node's vote."),
             .latency, .problem,
         ],
         health: ProbeHealthRule("the server is serving") { $0["serving"] }

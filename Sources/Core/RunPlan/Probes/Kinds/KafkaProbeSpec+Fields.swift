@@ -22,6 +22,8 @@ extension KafkaProbeSpec {
         case .drain: ["drain_plan", "drain_partitions", "drain_obstacles"]
         case .election:
             ["election_plan", "election_losses", "unrecoverable_partitions", "last_copies", "last_copy_brokers"]
+        case .version: ["distribution", "version", "features", "unsupported"]
+        case .membership: ["dynamic_quorum", "quorum_role", "stale_directory"]
         }
     }
 
@@ -35,6 +37,13 @@ extension KafkaProbeSpec {
                 "displaced_leaders": .int(0), "moves": .strings([]), "stalled_moves": .int(0),
                 "stalled_partitions": .strings([]),
             ]
+        case .version:
+            [
+                "distribution": .string("kafka"), "version": .string("3.9"), "features": .strings([]),
+                "unsupported": .strings([]),
+            ]
+        case .membership:
+            ["dynamic_quorum": .bool(false), "quorum_role": .string("observer"), "stale_directory": .string("")]
         case .throttles: ["throttled": .bool(false)]
         case .transactions: ["hanging_transactions": .strings([])]
         case .moves: ["move_backlog": .int(0), "move_backlogs": .strings([])]
