@@ -42,6 +42,8 @@ package struct PlanPreview: Sendable {
     private let unsettled: Set<StepName>
     /// `nil` if only parameters, settings and selections count as known.
     var known: KnownValues?
+    /// The outcomes of conditions that are the same in every run; `nil` unless the preview covers all runs.
+    var decisions: [StateID: Decision]?
 
     /// The nodes that a selection names and the inventory does not have.
     package func unknownNodes(of selection: Selection) -> [NodeName] {
@@ -79,7 +81,8 @@ package struct PlanPreview: Sendable {
         self.init(of: binding, unsettled: [], known: KnownValues(in: binding.plan))
     }
 
-    init(of binding: RunBinding, unsettled: Set<StepName>, known: KnownValues?) {
+    init(of binding: RunBinding, unsettled: Set<StepName>, known: KnownValues?, coversAllRuns: Bool = false) {
+        self.decisions = coversAllRuns ? [:] : nil
         self.known = known
         self.unsettled = unsettled
         var context = RunContext(binding: binding)
@@ -111,7 +114,9 @@ package struct PlanPreview: Sendable {
             if isKnown {
                 self.selections.insert(selection.name)
             }
-            if isKnown || self.context.frame == nil {
+            if !isKnown, self.decisions != nil {
+                self.bounds.names[selection.name] = arguments[selection.name] ?? self.widestExtent(of: selection)
+            } else if isKnown || self.context.frame == nil {
                 let nodes = self.context.nodes(selectedBy: selection.name)
                 self.bounds.names[selection.name] = ListBound.Extent(most: nodes.count, nodes: Set(nodes))
             } else {
@@ -189,6 +194,7 @@ package struct PlanPreview: Sendable {
         for (place, state) in states.enumerated() {
             let elements = self.elements(of: state.action)
             let targets = elements?.targets ?? self.targets(of: state.action)
+            self.decide(state, StateID(region: region, index: place))
             self.remember(state, targets)
             self.rememberValues(of: state)
             let index = self.steps.count
