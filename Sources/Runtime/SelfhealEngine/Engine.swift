@@ -389,8 +389,10 @@ package final class Engine: Sendable {
             memory: memory,
             objection: objection
         )
+        let probes = self.probeRunner(for: binding)
+        let withServices = ServiceCommands(base: commands, inventory: binding.inventory, probes: probes)
         let withPods = PodCommands(
-            base: KafkaCommands(base: commands, inventory: binding.inventory),
+            base: KafkaCommands(base: withServices, inventory: binding.inventory),
             client: binding.inventory.kubernetes.map {
                 KubernetesClient($0, transfer: self.transfer, secrets: self.configuration.secrets)
             },
@@ -416,7 +418,6 @@ package final class Engine: Sendable {
         #else
         let log = log.notifying(notices).holding(in: self.holds, for: binding)
         #endif
-        let probes = self.probeRunner(for: binding)
         let lock = FailoverLock(of: binding, runner: probes, store: self.store)
         let runners = Self.runners(
             GuardedCommands(base: FailoverCommands(base: withPods, lock: lock), guardRails: guardRails),

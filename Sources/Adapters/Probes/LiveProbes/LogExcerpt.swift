@@ -9,24 +9,55 @@ enum LogExcerpt {
     private static let lastLines = 2
     /// In Unicode scalars, because one character can have any number of them.
     private static let lineLength = 240
-    private static let errorWords = ["ERROR", "FATAL", "Exception", "Error:"]
+    private static let errorWords = ["ERROR", "FATAL", "Exception", "Error:", "[emerg]"]
+    private static let jobWords = ["Starting ", "Started ", "Stopping ", "Stopped ", "Failed to start "]
 
     /// Returns the last errors and the very end as one line, without stack frames and control characters.
     ///
     /// A server prints many lines while it shuts down, so the end alone seldom has the cause.
     static func text(of log: String) -> String {
-        let lines = log.split(whereSeparator: \.isNewline).filter { line in
+        let lines = self.lines(of: log)
+        let errors = lines.indices.filter { self.isError(lines[$0]) }
+        return Set(errors.suffix(self.errorLines)).union(lines.indices.suffix(self.lastLines)).sorted()
+            .map { self.shortened(lines[$0]) }.joined(separator: " | ")
+    }
+
+    /// Returns the last error, or else the last line.
+    static func cause(in log: String) -> String? {
+        let lines = self.lines(of: log)
+        return (lines.last(where: self.isError) ?? lines.last).map(self.shortened)
+    }
+
+    /// Returns the lines of the last process, without stack frames, and without systemd's own unless there are no others.
+    private static func lines(of log: String) -> [Substring] {
+        let all = log.split(whereSeparator: \.isNewline).filter { line in
             let words = line.drop(while: \.isWhitespace)
             let isFrame = line.first?.isWhitespace == true && (words.hasPrefix("at ") || words.hasPrefix("... "))
             return !words.isEmpty && !isFrame
         }
-        let errors = lines.indices.filter { index in self.errorWords.contains { lines[index].contains($0) } }
-        return Set(errors.suffix(self.errorLines)).union(lines.indices.suffix(self.lastLines)).sorted()
-            .map { index in
-                let scalars = String(lines[index].map { $0 == "\t" ? " " : $0 }).printable.unicodeScalars
-                let kept = String(String.UnicodeScalarView(scalars.prefix(self.lineLength)))
-                return scalars.count > self.lineLength ? kept + "…" : kept
-            }
-            .joined(separator: " | ")
+        guard let last = all.lastIndex(where: { !self.isOfSystemd($0) }) else {
+            return all
+        }
+        let previousEnd = all[..<last].lastIndex {
+            self.isOfSystemd($0) && !$0.hasPrefix("Start") && !$0.hasPrefix("Stopping")
+        }
+        return all[(previousEnd ?? 0)...last].filter { !self.isOfSystemd($0) }
+    }
+
+    /// Whether systemd reports a change of a unit's state, as opposed to the reason that a program did not start.
+    private static func isOfSystemd(_ line: Substring) -> Bool {
+        let words = line.split(separator: " ", maxSplits: 4)
+        return words[0].hasSuffix(".service:") && !line.contains("Failed to ") && !line.contains("Failed at step")
+            || self.jobWords.contains { line.hasPrefix($0) } && line.hasSuffix(".")
+    }
+
+    private static func isError(_ line: Substring) -> Bool {
+        self.errorWords.contains { line.contains($0) }
+    }
+
+    private static func shortened(_ line: Substring) -> String {
+        let scalars = String(line.map { $0 == "\t" ? " " : $0 }).printable.unicodeScalars
+        let kept = String(String.UnicodeScalarView(scalars.prefix(self.lineLength)))
+        return scalars.count > self.lineLength ? kept + "…" : kept
     }
 }

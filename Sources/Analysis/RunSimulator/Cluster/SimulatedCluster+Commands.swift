@@ -134,7 +134,7 @@ extension SimulatedCluster {
             length = length + self.stopLength(of: place, isBeside: act.controlsOtherService(in: self.inventory))
             self.record([], self.writesStopped(by: act).map { [$0] } ?? [])
         case .status: status = self.process(at: place).phase == .down ? 3 : 0
-        case .start, nil: break
+        case .start, .reload, nil: break
         }
         return CommandBehavior(length: length, report: CommandReport(.exited(status: status)), happens: true)
     }
@@ -180,7 +180,7 @@ extension SimulatedCluster {
         case .restart:
             self.stop(place)
             self.start(place)
-        case .status, nil:
+        case .status, .reload, nil:
             if act.effectClass == .wipes {
                 let (hadZnodes, lost) = (self.ensemble.hasOriginalData, self.group.lost)
                 let hadLog = !self.controllers.hasLostLog

@@ -48,6 +48,9 @@ extension SimulatedCluster {
         case (.generic(let call), .broker(let index))
         where call.descriptor == .kafkaStorage && !process.isCut && self.answer(of: node, to: question) == nil:
             return self.storageFacts(of: index)
+        case (.generic(let call), _)
+        where call.descriptor == .service && !process.isCut && self.answer(of: node, to: question) == nil:
+            return self.serviceFacts(of: node, asking: call, process)
         case (.http, _), (.ssh, _), (.generic, _):
             return self.isSilent(node, to: question)
                 ? SimulatedProcess.silence : self.scriptedFacts(of: node, asking: question)

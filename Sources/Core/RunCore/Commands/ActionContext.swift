@@ -93,11 +93,15 @@ extension ActionRendering {
 
     /// Returns the user to switch to.
     ///
-    /// A node's default applies only to commands and scripts, because the configuration fully defines service commands.
+    /// A node's default applies only to commands and scripts, because a service defines its own rights.
     static func become(_ action: RunAction, on target: NodeName?, _ context: RunContext) -> Become? {
         switch (action.become, action.command) {
         case (.user(let become), _): become
-        case (.some(.none), _), (nil, .service): nil
+        case (.some(.none), _): nil
+        case (nil, .service(let name, let verb)):
+            target.flatMap { context.binding.inventory[$0] }.flatMap { node in
+                context.binding.inventory.service(name, on: node)?.become(for: verb, on: node)
+            }
         case (nil, .command), (nil, .script): target.flatMap { context.binding.inventory[$0]?.ssh?.become }
         }
     }

@@ -221,10 +221,12 @@ extension Action {
     }
 
     /// Describes a status that means failure.
-    package func words(for status: Int, _ report: CommandReport) -> String {
-        switch self.command {
-        case .arguments, .script: "exit status \(status)\(report.lastOutputLine)"
-        case .request: status == 0 ? "no answer\(report.lastOutputLine)" : "answered \(status)\(report.lastOutputLine)"
+    func words(for status: Int, _ report: CommandReport, _ context: RunContext) -> String {
+        let line = context.binding.followsThirdRules ? report.causeLine : report.outputLines.last?.prefix(200)
+        let quote = line.map { ": \($0)" } ?? ""
+        return switch self.command {
+        case .arguments, .script: "exit status \(status)\(quote)"
+        case .request: status == 0 ? "no answer\(quote)" : "answered \(status)\(quote)"
         }
     }
 
@@ -234,17 +236,6 @@ extension Action {
             return false
         }
         return !self.isDone(with: status) && (status == 502 || status == 504)
-    }
-}
-
-extension CommandReport {
-    /// The last line of the error output, or of the standard output if there is none, for use in a reason.
-    var lastOutputLine: String {
-        let text = self.standardError.isEmpty ? self.standardOutput : self.standardError
-        guard let line = text.split(whereSeparator: \.isNewline).last else {
-            return ""
-        }
-        return ": \(line.prefix(200))"
     }
 }
 

@@ -369,7 +369,7 @@ struct TargetCommandMachine: Hashable, Sendable {
                     attempt: attempt,
                     command: command,
                     summary: summary,
-                    effectClass: action.effect,
+                    effectClass: step.planned.effect(on: self.target, context) ?? action.effect,
                     repeating: action.repeating,
                     timeout: step.timeout ?? action.timeout,
                     setting: setting,
@@ -400,9 +400,9 @@ struct TargetCommandMachine: Hashable, Sendable {
             self.wasDone = true
             self.proveOrFinish(held, doubt: nil, step, &context)
         case .exited(let status) where act.isLeftInDoubt(by: status):
-            let doubt = Doubt(reason: act.words(for: status, report), mayStillRun: true)
+            let doubt = Doubt(reason: act.words(for: status, report, context), mayStillRun: true)
             self.doubt(held, doubt, step, &context)
-        case .exited(let status): self.fail(.failed, reason: act.words(for: status, report), step, &context)
+        case .exited(let status): self.fail(.failed, reason: act.words(for: status, report, context), step, &context)
         case .signalled(let name): self.fail(.failed, reason: "ended by signal \(name)", step, &context)
         case .timedOut: self.fail(.timedOut, reason: "not done within \(act.timeout); it was stopped", step, &context)
         case .stopped: self.finish(.cancelled, reason: "stopped", step, &context)

@@ -24,6 +24,8 @@ final class PlannedStep: Hashable, Sendable {
     let choices: [String]
     /// Whether its record has ``DeclaredFields``.
     let hasDeclaredFields: Bool
+    /// The units from which a takedown is inferred, and the step's effect where they serve no role.
+    private let otherUnits: (names: [String], effect: EffectClass)?
     private let lazyReach = AtomicLazyReference<Reach>()
 
     private final class Reach: Sendable {
@@ -43,6 +45,11 @@ final class PlannedStep: Hashable, Sendable {
         self.isMutating = state.action.effect?.isMutating ?? false
         self.readsAtEntry = state.preparedExpressions.filter { !$0.reads.isEmpty }
         if case .run(let action) = state.action { self.batch = action.batch } else { self.batch = .oneByOne }
+        if case .run(let action) = state.action, let units = action.knownUnits {
+            self.otherUnits = (units, action.effect)
+        } else {
+            self.otherUnits = nil
+        }
         self.hasDeclaredFields = state.action.gate != nil || state.outputs != nil || state.action.callOutputs != nil
         if case .choose(let action) = state.action {
             self.choices = action.branches.map(\.reason)
@@ -64,6 +71,18 @@ final class PlannedStep: Hashable, Sendable {
     var mayBeResent: Bool {
         if case .run(let action) = self.state.action, case .service = action.command { return true }
         return self.acting?.repeating == .safe
+    }
+
+    /// Returns its action's effect on a target.
+    ///
+    /// No takedown is inferred from a unit that is known to be another.
+    func effect(on target: NodeName?, _ context: RunContext) -> EffectClass? {
+        guard let other = self.otherUnits, let node = target.flatMap({ context.inventory[$0] }),
+            context.inventory.areOtherUnits(other.names, on: node)
+        else {
+            return self.acting?.effect
+        }
+        return other.effect
     }
 
     var isRequest: Bool {

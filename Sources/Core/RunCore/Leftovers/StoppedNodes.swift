@@ -80,7 +80,7 @@ extension StoppedNode {
 extension RunContext {
     /// Records that a step is about to take a node down.
     mutating func takeDown(_ node: NodeName?, by step: StepMachine) {
-        guard let node, let effect = step.planned.acting?.effect, effect.takesDown else {
+        guard let node, let effect = step.planned.effect(on: node, self), effect.takesDown else {
             return
         }
         let (known, service) = (self.stopped.entries[node] ?? [], step.planned.service)
@@ -101,7 +101,7 @@ extension RunContext {
 
     /// Records how a step's command on a node has ended; `wasDone` means that it completed, even if it was not verified.
     mutating func settle(_ node: NodeName?, after step: StepMachine, _ outcome: Outcome, wasDone: Bool) {
-        guard let effect = step.planned.acting?.effect, effect.takesDown || effect == .starts else {
+        guard let effect = step.planned.effect(on: node, self), effect.takesDown || effect == .starts else {
             return
         }
         let service = step.planned.service

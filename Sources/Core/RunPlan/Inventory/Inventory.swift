@@ -71,23 +71,6 @@ package struct Inventory: Hashable, Sendable, Codable {
         return low < self.nodes.count && self.nodes[low].name == name ? low : nil
     }
 
-    /// Returns the command for a service verb on a node: its pod's, its own, or else the inventory's default.
-    package func command(of service: String, _ verb: ServiceVerb, on node: Node) -> [String]? {
-        if let pod = self.pod(running: service, on: node) {
-            return pod.command(verb)
-        }
-        let candidates = node.services + self.services
-        if let found = candidates.first(where: { $0.name == service }) {
-            return found.commands[verb.rawValue]
-        }
-        // The controller of a combined node is part of the broker's process.
-        let isCombined = node.has(.kafkaBroker) && node.has(.kraftController)
-        guard isCombined, service == RoleTraits.kraftController.service else {
-            return nil
-        }
-        return RoleTraits.kafkaBroker.service.flatMap { self.command(of: $0, verb, on: node) }
-    }
-
     /// Returns the majority of a number of voters.
     ///
     /// Observers do not count.
@@ -255,22 +238,5 @@ package struct JumpAccess: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case name = "name"
         case access = "access"
-    }
-}
-
-/// The commands that start, stop and query a service, such as those of `systemctl`.
-package struct Service: Hashable, Sendable, Codable {
-    package var name: String
-    /// By verb: `start`, `stop`, `restart`, `status`; and ``logsKey``.
-    package var commands: [String: [String]]
-
-    package init(name: String, commands: [String: [String]]) {
-        self.name = name
-        self.commands = commands
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case name = "name"
-        case commands = "commands"
     }
 }

@@ -45,9 +45,10 @@ package struct PodName: Hashable, Sendable, Codable, CustomStringConvertible {
 
     /// The words that stand for a service verb in plans and journals; the engine executes them through the API.
     ///
-    /// There are none for `stop`, because a controller replaces a pod that has stopped.
+    /// There are none for `stop`, because a controller replaces a pod that has stopped, or for `reload`.
     package func command(_ verb: ServiceVerb) -> [String]? {
-        verb == .stop ? nil : ["kubernetes", verb == .restart ? "evict" : verb.rawValue, self.description]
+        verb == .stop || verb == .reload
+            ? nil : ["kubernetes", verb == .restart ? "evict" : verb.rawValue, self.description]
     }
 
     private enum CodingKeys: String, CodingKey {

@@ -6,7 +6,8 @@ import CELExpressions
 extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
-        guard !self.regions.contains(where: { $0.states.contains(where: \.action.spreadsList) }) else {
+        guard !self.regions.contains(where: { $0.states.contains { $0.action.spreadsList || $0.action.reloads } })
+        else {
             return 3
         }
         let isSecond =
@@ -32,6 +33,10 @@ extension Plan {
 
 extension PlanAction {
     /// Whether its command or its probe has an argument `${{ ...list }}`.
+    fileprivate var reloads: Bool {
+        if case .run(let action) = self, case .service(_, .reload) = action.command { true } else { false }
+    }
+
     fileprivate var spreadsList: Bool {
         var words: [Template] = if case .ssh(let command, _)? = self.probe { command } else { [] }
         if case .run(let action) = self, case .command(let command) = action.command {

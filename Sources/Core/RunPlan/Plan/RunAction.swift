@@ -15,6 +15,8 @@ package struct RunAction: Hashable, Sendable, Codable {
     package var effect: EffectClass
     /// The effect that the command is known to have, if it is stronger than the declared one.
     package var knownEffect: EffectClass?
+    /// The systemd units that the command stops or restarts, if they are the only reason for ``knownEffect``.
+    package var knownUnits: [String]?
     package var repeating: RepeatPolicy
     /// Per target and attempt.
     package var timeout: Milliseconds
@@ -55,6 +57,7 @@ package struct RunAction: Hashable, Sendable, Codable {
         case command = "command"
         case effect = "effect"
         case knownEffect = "knownEffect"
+        case knownUnits = "knownUnits"
         case repeating = "repeating"
         case timeout = "timeout"
         case batch = "batch"
@@ -121,6 +124,7 @@ package enum ServiceVerb: String, Hashable, Sendable, Codable, CaseIterable {
     case stop = "stop"
     case restart = "restart"
     case status = "status"
+    case reload = "reload"
 
     package var effect: EffectClass {
         switch self {
@@ -128,6 +132,7 @@ package enum ServiceVerb: String, Hashable, Sendable, Codable, CaseIterable {
         case .stop: .stops
         case .restart: .restarts
         case .status: .reads
+        case .reload: .changes
         }
     }
 }

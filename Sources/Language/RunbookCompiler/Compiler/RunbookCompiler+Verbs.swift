@@ -209,6 +209,7 @@ extension RunbookCompiler {
         action.file = syntax.file == nil ? nil : .write
         scope.commands = syntax.knownCommands
         action.knownEffect = syntax.knownEffect(of: scope.commands)
+        action.knownUnits = syntax.knownUnits(of: scope.commands)
         action.become = self.become(syntax.become, isLocal: isLocal)
         action.expected = syntax.expected.isEmpty ? nil : syntax.expected
         action.directory = syntax.directory.flatMap { self.template($0, in: types) }

@@ -291,6 +291,16 @@ extension RunSyntax {
         }
         return effect == declared ? nil : effect
     }
+
+    /// Returns the systemd units of a step that declares a plain change, if only they make it a takedown.
+    func knownUnits(of commands: [RuleRegion.Command]) -> [String]? {
+        guard self.effect?.value == .changes else {
+            return nil
+        }
+        let stronger = commands.compactMap(\.known).filter { !EffectClass.changes.covers($0.effect) }
+        let units = stronger.compactMap(\.units)
+        return !units.isEmpty && units.count == stronger.count ? units.flatMap { $0 } : nil
+    }
 }
 
 extension RequestSyntax {

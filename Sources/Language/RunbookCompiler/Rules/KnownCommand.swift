@@ -10,6 +10,8 @@ struct KnownCommand: Hashable, Sendable {
     var effect: EffectClass
     /// The service that a service manager controls, without `.service`, if the command waits for completion.
     let service: String?
+    /// The systemd services that it controls, without `.service`; `nil` if it may affect anything else.
+    let units: [String]?
 
     /// The name for messages, such as `systemctl stop`.
     var name: String {
@@ -33,6 +35,7 @@ struct KnownCommand: Hashable, Sendable {
         self.argument = found.argument
         self.effect = found.effect
         self.service = Self.service(of: program, rest)
+        self.units = program == "systemctl" ? Self.units(in: rest) : nil
     }
 
     /// The last part of a path, without `.sh`.
@@ -62,7 +65,7 @@ struct KnownCommand: Hashable, Sendable {
     private static let prefixes: Set<String> = [
         "sudo", "doas", "env", "exec", "nohup", "nice", "ionice", "command", "then", "do", "else", "if", "while",
         "until", "!",
-        "{", "time", "setsid",
+        "{", "time", "setsid", "run_tool",
     ]
 
     /// Strips prefixes such as `sudo -u kafka FOO=bar timeout 30`.
@@ -135,6 +138,9 @@ struct KnownCommand: Hashable, Sendable {
     /// Programs that shut down on SIGQUIT, unlike Java.
     private static let programsStoppedByQuit = ["nginx", "php-fpm", "gunicorn", "unicorn", "postgres", "uwsgi"]
 
+    /// Parts of the names of Java servers, which exit on the signals that make other servers reload.
+    private static let javaNames = ["java", "kafka", "zookeeper", "quorumpeer"]
+
     /// Returns the effect of a signal, or `nil` if it is harmless.
     private static func effect(ofSignalIn words: [String]) -> EffectClass? {
         switch self.signal(in: words) {
@@ -143,6 +149,8 @@ struct KnownCommand: Hashable, Sendable {
         // Java prints a thread dump and continues.
         case "3", "QUIT":
             words.contains { word in self.programsStoppedByQuit.contains { word.contains($0) } } ? .stops : nil
+        case "1", "HUP", "10", "USR1", "12", "USR2":
+            words.contains { word in self.javaNames.contains { word.lowercased().contains($0) } } ? .stops : .changes
         case "18", "CONT": .starts
         default: .stops
         }
@@ -179,6 +187,16 @@ struct KnownCommand: Hashable, Sendable {
             default: nil
             }
         return name.map { $0.hasSuffix(".service") ? String($0.dropLast(".service".count)) : $0 }
+    }
+
+    private static func units(in rest: [String]) -> [String]? {
+        let words = rest.filter { !["--now", "--quiet", "-q", "--no-block"].contains($0) }
+        let units = words.dropFirst().map { $0.hasSuffix(".service") ? String($0.dropLast(".service".count)) : $0 }
+        let areLiteral = units.allSatisfy { unit in
+            unit.first?.isLetter == true && unit.allSatisfy { $0.isLetter || $0.isNumber || "-_@".contains($0) }
+        }
+        let verbs = ["stop", "restart", "try-restart", "reload-or-restart", "disable", "mask", "kill"]
+        return areLiteral && !units.isEmpty && verbs.contains(words[0]) ? units : nil
     }
 
     /// Returns the nested commands that a program passes to a shell, to another host, or to `xargs`.

@@ -81,6 +81,7 @@ extension ProbeArgument {
         let type: KeyTables.ValueType =
             switch self.type {
             case .port: .probePort
+            case .choice(["true", "false"]): .bool
             case .choice(let choices): .word(choices)
             case .secret: .string(matching: #"^\$\{([A-Za-z0-9_]+|file:/.*)\}$"#, label: "secret reference")
             case .text, .url, .host, .hostAndPort, .objectName, .kubernetesName, .commandLine: .text

@@ -83,9 +83,37 @@ extension KeyTable {
 
     static let service = KeyTable(
         "service",
-        [Key("systemctl", .identifier, "A systemd unit. Commands that are not given run 'systemctl VERB UNIT'.")]
+        [
+            Key("systemctl", .identifier, "A systemd unit. Commands that are not given run 'systemctl VERB UNIT'."),
+            Key("docker", .identifier, "A Docker container. Commands that are not given run 'docker VERB NAME'."),
+            Key("podman", .identifier, "A Podman container. Commands that are not given run 'podman VERB NAME'."),
+            Key(
+                "sudo",
+                .flag,
+                "Whether the commands run as root through sudo, with 'ssh.become.password' if it is set."
+            ),
+        ]
             + ServiceVerb.allCases.map { Key($0.rawValue, .command, "The command for 'do: \($0.rawValue)'.") }
-            + [Key(Service.logsKey, .command, "Prints the end of the log. Defaults to journalctl for a systemd unit.")]
+            + [
+                Key(
+                    Service.logsKey,
+                    .command,
+                    "Prints the end of the log. Defaults to the log of the unit or container."
+                )
+            ],
+        rules: [
+            .custom(
+                [
+                    "not": [
+                        "anyOf": [
+                            ["required": ["systemctl", "docker"]], ["required": ["systemctl", "podman"]],
+                            ["required": ["docker", "podman"]],
+                        ]
+                    ]
+                ],
+                "At most one of `systemctl`, `docker` and `podman`."
+            )
+        ]
     )
 
     static let person = KeyTable(

@@ -316,7 +316,7 @@ package struct Preflight {
                 where: { self.binding.inventory.command(of: name, verb, on: $0) == nil },
                 { "there is no command to \(verb.rawValue) '\(name)' on \($0)" },
                 nodes.contains(where: isPod)
-                    ? "a pod can be started and restarted, but not stopped"
+                    ? "a pod can be started and restarted, but not stopped or reloaded"
                     : "define the service in the configuration; \(known)",
                 word: name
             )

@@ -35,6 +35,6 @@ extension ProbeDescriptor {
 
     /// Whether the probe runs a command on each target, and so works while the target's service is down.
     package var runsOverSSH: Bool {
-        self == .ssh || self == .kafkaStorage
+        self == .ssh || self == .kafkaStorage || self == .service
     }
 }

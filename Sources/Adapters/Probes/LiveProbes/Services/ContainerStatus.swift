@@ -1,0 +1,80 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Derives a service's state from the output of `docker inspect` or `podman inspect`.
+struct ContainerStatus {
+    /// Leaves out the container's configuration, whose variables often hold secrets.
+    static func command(inspecting name: String, with engine: ContainerEngine) -> [String] {
+        [engine.rawValue, "container", "inspect", "--format=[{{json .State}},{{.RestartCount}}]", name]
+    }
+
+    private let state: JSON
+    private let restarts: Int64?
+
+    init?(line: Substring) {
+        guard let json = try? JSON(parsing: Array(line.utf8)), let state = json[0] else {
+            return nil
+        }
+        self.state = state
+        self.restarts = json[1]?.intValue
+    }
+
+    private var status: String { self.state["Status"]?.stringValue ?? "" }
+    private var exitCode: Int64 { self.state["ExitCode"]?.intValue ?? 0 }
+    private var start: String? { self.state["StartedAt"]?.stringValue }
+    private var hasEnded: Bool { ["exited", "stopped", "dead"].contains(self.status) }
+    private var exit: String {
+        self.state["OOMKilled"] == .bool(true) ? "out of memory" : "exit status \(self.exitCode)"
+    }
+
+    /// Returns the command that lists the events of the last process, or `nil` if the state is known without them.
+    ///
+    /// A stop that times out leaves the same exit status as a kill.
+    func eventsCommand(of name: String, with engine: ContainerEngine) -> [String]? {
+        guard self.hasEnded, !ServiceReading.stopStatuses.contains(self.exitCode), let start = self.start else {
+            return nil
+        }
+        return [engine.rawValue, "events", "--since=\(start)", "--filter=container=\(name)"]
+            + (engine == .docker
+                ? ["--until=0s", "--format={{.Action}}"] : ["--stream=false", "--format={{.Status}}"])
+    }
+
+    /// Returns `nil` for an unknown status.
+    ///
+    /// `now` is the host's time.
+    func reading(at now: String, events: [Substring]) -> ServiceReading? {
+        var reading = self.hasEnded ? self.ending(events) : self.current(at: now)
+        reading?.restarts = self.restarts
+        return reading
+    }
+
+    private func current(at now: String) -> ServiceReading? {
+        switch self.status {
+        case "running":
+            return ServiceReading(uptime: ServiceReading.time(from: self.start, to: now), restarts: self.restarts)
+        case "restarting":
+            let life = ServiceReading.time(from: self.start, to: self.state["FinishedAt"]?.stringValue)
+            return ServiceReading(awaitingRestartAfter: self.exit, life: life, restarts: self.restarts)
+        case "stopping", "removing": return ServiceReading(.stopping, "is stopping")
+        case "paused": return ServiceReading(.stopped, "is paused")
+        case "created", "configured", "initialized": return ServiceReading(.stopped, "has not been started")
+        default: return nil
+        }
+    }
+
+    private func ending(_ events: [Substring]) -> ServiceReading {
+        if ServiceReading.stopStatuses.contains(self.exitCode) || events.contains("stop") {
+            return ServiceReading(.stopped, "is stopped (\(self.exit))")
+        }
+        guard events.contains("die") || events.contains("died") else {
+            return ServiceReading(
+                isRunning: false,
+                "has exited (\(self.exit)), and no event shows whether it was stopped"
+            )
+        }
+        return ServiceReading(.crashed, "crashed (\(self.exit))")
+    }
+}

@@ -1,0 +1,76 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+package import RunPlan
+import RunVocabulary
+
+/// One observation of a service.
+package struct ServiceReading: Sendable {
+    /// A service is in a crash loop after this many exits, until a process lives for ``stableAge``.
+    static let loopExits: Int64 = 3
+    static let stableAge = Milliseconds.minutes(1)
+    /// The exit statuses of a process that ends without an error, or on SIGINT or SIGTERM.
+    static let stopStatuses: [Int64] = [0, 130, 143]
+
+    package var state: ServiceState?
+    /// `nil` if nothing could be read.
+    package var isRunning: Bool?
+    /// A clause that follows the service's name, such as "crashed (exit status 1)".
+    package var summary: String
+    /// Whether the manager is still starting, stopping or reloading it; `nil` if that is unknown.
+    package var hasJob: Bool?
+    var uptime: Milliseconds?
+    var restarts: Int64?
+    /// Whether the host ran a command.
+    var isAnswered = true
+
+    init(_ state: ServiceState, _ summary: String) {
+        self.state = state
+        self.isRunning = state == .running
+        self.summary = summary
+    }
+
+    init(isRunning: Bool?, _ summary: String) {
+        self.isRunning = isRunning
+        self.summary = summary
+    }
+
+    /// Creates the reading of a live process.
+    init(uptime: Milliseconds?, restarts: Int64?) {
+        if let uptime, let restarts, restarts >= Self.loopExits, uptime < Self.stableAge {
+            self.init(.crashLoop, "is restarting in a loop (\(restarts) restarts, the last one \(uptime) ago)")
+        } else {
+            self.init(.running, "is running")
+        }
+        self.uptime = uptime
+    }
+
+    /// Creates the reading of a service that its manager will restart, after a process that lived for `life`.
+    init(awaitingRestartAfter exit: String, life: Milliseconds?, restarts: Int64?) {
+        if let restarts, restarts + 1 >= Self.loopExits, life ?? .zero < Self.stableAge {
+            self.init(.crashLoop, "is restarting in a loop (\(restarts) restarts, \(exit))")
+        } else {
+            self.init(.starting, "exited (\(exit)), and is about to be restarted")
+        }
+    }
+
+    /// Whether it has no process that can be expected to serve; `nil` while it is stopping, or if it is missing.
+    var hasExited: Bool? {
+        switch self.state {
+        case .running, .starting: false
+        case .stopped, .crashed, .crashLoop, .startLimit: true
+        case .stopping, .missing: nil
+        case nil: self.isRunning.map { !$0 }
+        }
+    }
+
+    /// Returns the time between two RFC 3339 timestamps, in whole seconds.
+    static func time(from start: String?, to end: String?) -> Milliseconds? {
+        guard let start = start.flatMap(CELTimestamp.init(parsing:)), let end = end.flatMap(CELTimestamp.init(parsing:))
+        else {
+            return nil
+        }
+        return .seconds(max(end.seconds - start.seconds, 0))
+    }
+}

@@ -1,0 +1,64 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// Finds a node's services and their commands.
+extension Inventory {
+    /// Returns the node's own definition of a service, or else the inventory's.
+    package func service(_ name: String, on node: Node) -> Service? {
+        if let found = node.services.first(where: { $0.name == name })
+            ?? self.services.first(where: { $0.name == name })
+        {
+            return found
+        }
+        // The controller of a combined node is part of the broker's process.
+        guard node.has(.kafkaBroker), node.has(.kraftController), name == RoleTraits.kraftController.service else {
+            return nil
+        }
+        return RoleTraits.kafkaBroker.service.flatMap { self.service($0, on: node) }
+    }
+
+    /// Returns the names of the services that the node's roles declare, and of those that are named after a role.
+    package func ownServices(of node: Node) -> [String] {
+        let declared = self.traits(of: node).compactMap(\.service)
+        return declared + node.roles.filter { !declared.contains($0) && self.service($0, on: node) != nil }
+    }
+
+    /// Returns the command for a service verb on a node: its pod's, its own, or else the inventory's default.
+    package func command(of name: String, _ verb: ServiceVerb, on node: Node) -> [String]? {
+        if let pod = self.pod(running: name, on: node) {
+            return pod.command(verb)
+        }
+        guard let service = self.service(name, on: node), let words = service.commands[verb.rawValue] else {
+            return nil
+        }
+        return service.usesSudo == true ? service.prefix(for: verb, on: node) + words : words
+    }
+
+    /// Returns the command that prints the end of a service's log: the configured one, or its manager's.
+    package func logsCommand(of name: String, on node: Node) -> [String]? {
+        guard let service = self.service(name, on: node) else {
+            return nil
+        }
+        let recognized = ServiceVerb.allCases.lazy.compactMap { verb in
+            service.commands[verb.rawValue].flatMap { ServiceDriver(command: $0) }
+        }
+        return service.commands[Service.logsKey] ?? (service.driver ?? recognized.first)?.logsCommand
+    }
+
+    /// Whether these systemd units are known to differ from every unit that serves a role on the node's host.
+    ///
+    /// The service's name, or a part of its unit's name, may be an alias.
+    package func areOtherUnits(_ units: [String], on node: Node) -> Bool {
+        guard node.pod == nil, !self.ownServices(of: node).isEmpty else {
+            return false
+        }
+        return self.nodes.lazy.filter { $0.host == node.host }.allSatisfy { neighbor in
+            self.ownServices(of: neighbor).allSatisfy { name in
+                guard let own = self.service(name, on: neighbor)?.driver(for: .stop)?.unit else {
+                    return false
+                }
+                return !units.contains { $0 == name || own.contains($0) }
+            }
+        }
+    }
+}

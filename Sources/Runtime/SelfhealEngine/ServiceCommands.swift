@@ -1,0 +1,151 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import LiveProbes
+import RunCore
+import RunPlan
+import RunPorts
+import RunVocabulary
+
+/// Completes the commands of systemd and container engines with what the manager knows, and passes all others on.
+struct ServiceCommands: CommandRunner {
+    /// The time for reading the state and the log after a command that did not succeed.
+    private static let readingTime = Duration.seconds(10)
+    /// systemd's refusals without and with polkit.
+    private static let denials = ["Access denied", "nteractive authentication"]
+
+    /// Runs its arguments with the verb `$1` and the unit `$2`, after clearing the start limit of a failed unit.
+    ///
+    /// Resetting a transient unit would remove it.
+    private static let send = #"""
+        verb=$1 unit=$2
+        shift 2
+        case $verb in start | restart)
+            if [ "$(systemctl is-failed "$unit" 2>/dev/null)" = failed ] &&
+                [ "$(systemctl show "$unit" --property=Transient)" != Transient=yes ]; then
+                "$@" reset-failed "$unit" 2>/dev/null
+            fi ;;
+        esac
+        exec "$@" "$verb" "$unit"
+        """#
+
+    /// Runs its arguments, and again as root if systemd has denied them, which changes nothing.
+    private static let repeatAsRoot = #"""
+        { errors=$(LC_ALL=C "$@" 2>&1 >&3 3>&-); status=$?; } 3>&1
+        case $status:$errors in [1-9]*'\#(denials[0])'* | [1-9]*'\#(denials[1])'*) exec sudo -n "$@" ;; esac
+        [ -z "$errors" ] || printf '%s\n' "$errors" >&2
+        exit "$status"
+        """#
+
+    let base: any CommandRunner
+    let inventory: Inventory
+    let probes: LiveProbeRunner
+
+    func run(
+        _ act: Action,
+        on node: Node?,
+        onOutput: @escaping @Sendable (CommandOutput) -> Void
+    ) async -> CommandReport {
+        await self.explaining(self.base.run(self.complete(act), on: node, onOutput: onOutput), of: act)
+    }
+
+    func inquire(_ act: Action, on node: Node?) async -> CommandReport {
+        await self.explaining(self.base.inquire(act, on: node), of: act)
+    }
+
+    func stop(_ effect: EffectID) async {
+        await self.base.stop(effect)
+    }
+
+    /// Returns the configured service that the action changes through its driver.
+    private func subject(of act: Action) -> (service: Service, verb: ServiceVerb, node: Node)? {
+        guard Self.manager(of: act) != nil, let node = act.target.flatMap({ self.inventory[$0] }),
+            let (name, verb) = act.services(in: self.inventory).first, verb != .status,
+            let service = self.inventory.service(name, on: node), service.driver(for: verb) != nil
+        else {
+            return nil
+        }
+        return (service, verb, node)
+    }
+
+    private static func manager(of act: Action) -> ServiceDriver? {
+        if case .arguments(let words) = act.command, act.effectClass.isMutating {
+            ServiceDriver(command: words)
+        } else {
+            nil
+        }
+    }
+
+    private func complete(_ act: Action) -> Action {
+        guard let (service, verb, node) = self.subject(of: act), let unit = service.driver?.unit else {
+            return act
+        }
+        var words =
+            ["sh", "-c", Self.send, "service", verb.rawValue, unit] + service.prefix(for: verb, on: node) + [
+                "systemctl"
+            ]
+        if service.privilege(for: verb, on: node) == .sudoIfDenied, act.setting.become == nil {
+            words = ["sh", "-c", Self.repeatAsRoot, "service"] + words
+        }
+        var act = act
+        act.command = .arguments(words)
+        return act
+    }
+
+    private func explaining(_ report: CommandReport, of act: Action) async -> CommandReport {
+        var report = report
+        switch report.ending {
+        case .timedOut, .stopped:
+            guard let manager = Self.manager(of: act) else {
+                break
+            }
+            // Killing the client does not cancel the manager's job, which may also have succeeded since.
+            let hasJob = await self.host(of: act)?.reading().hasJob
+            let end = report.ending == .timedOut ? "not done within \(act.timeout)" : "stopped"
+            let name = manager.unit == nil ? "the container engine" : "systemd"
+            let job =
+                hasJob.map { $0 ? "is still running the job" : "has ended the job since" }
+                ?? "may still be running the job"
+            report.ending = .inDoubt(reason: "\(end), and \(name) \(job)", mayStillRun: hasJob != false)
+        case .exited(let status) where !act.isDone(with: status):
+            if let cause = await self.cause(of: report, act) {
+                report.standardError += (report.standardError.last?.isNewline == false ? "\n" : "") + cause + "\n"
+            }
+        case .exited, .signalled, .notSent, .inDoubt: break
+        }
+        return report
+    }
+
+    /// Returns a line that says more about a failure than the command did.
+    private func cause(of report: CommandReport, _ act: Action) async -> String? {
+        guard let host = self.host(of: act), let line = report.causeLine else {
+            return nil
+        }
+        if Self.denials.contains(where: { line.contains($0) }) {
+            return "\(line.prefix(140)); set 'sudo: true' on the service"
+        }
+        if line.hasPrefix("sudo:") || line.contains("is not allowed to execute") {
+            return "\(line.prefix(140)); 'selfheal doctor' prints the missing sudoers line"
+        }
+        // systemd says only that the job failed.
+        guard line.hasPrefix("Job for ") else {
+            return nil
+        }
+        let reading = await host.reading()
+        let log = await host.causeInLog()
+        return reading.state == nil
+            ? nil : "the service \(reading.summary)" + (log.map { "; its log says: \($0)" } ?? "")
+    }
+
+    private func host(of act: Action) -> ServiceHost? {
+        self.subject(of: act).map {
+            ServiceHost(
+                $0.service,
+                on: $0.node,
+                in: self.inventory,
+                runner: self.probes,
+                deadline: .now + Self.readingTime
+            )
+        }
+    }
+}
