@@ -26,6 +26,10 @@ cases:
       - { row: start is in doubt, parameters: { action: start }, commands: [{ on: mirror1, doubtful: always }] }
     expect: { outcome: failed, path: [..., not_done] }
 
+  - case: the login may not control the service
+    answers: [{ service: mirror_maker, controllable: false }]
+    expect: { outcome: failed, reason: cannot be controlled, commands: [] }
+
   - case: a connector is controlled through Kafka Connect
     cluster: { nodes: { mirror1: { roles: mirror, labels: { connect_url: "http://connect:8083", connectors: source } } } }
     parameters: { action: stop }

@@ -96,6 +96,18 @@ steps:
     wait: { targets: hosts, ssh: { command: ["true"] }, until: result.exit_status == 0, every: 10s }
     timeout: 20s
     if_failed: not_done
+  - id: read_rights
+    when: parameters.action == 'ready' && size(hosts) > 0
+    probe: { targets: hosts, service: { name: mirror_maker, rights: true } }
+    timeout: 20s
+    if_failed: not_done
+  - title: Is the service known to be out of reach?
+    if: steps.read_rights.succeeded && steps.read_rights.results.exists(r, !r.controllable)
+    then:
+      - finish:
+          outcome: failed
+          message: "the mirror into ${{ parameters.datacenter }} cannot be controlled: ${{ problems(steps.read_rights.results) }}"
+    if_unknown: continue                   # polkit's rules and a service's own commands cannot be checked
   - id: stop_service
     when: parameters.action == 'stop' && size(hosts) > 0
     run: { targets: hosts, service: mirror_maker, do: stop, batch: { size: 100% } }

@@ -1,0 +1,1 @@
+"""Tests on hosts with a real systemd, sudo and Podman."""
