@@ -19,6 +19,11 @@ SHARED_SETTINGS = ("alternatives", "java-*", "ld.so.cache", "os-release", "proto
 TARGETS = ("sysinit", "sockets", "timers", "local-fs", "multi-user")
 BOOT_UNITS = ("systemd-journald.service", "systemd-journal-flush.service", "dbus.socket", "dbus.service")
 
+PAM_SETTINGS = """auth required pam_unix.so
+account required pam_unix.so
+password required pam_unix.so
+session required pam_env.so
+"""
 SSH_UNIT = """[Service]
 Type=notify
 ExecStart=/usr/sbin/sshd -D
@@ -78,7 +83,9 @@ def create(root: Path, name: str, login_key: str) -> None:
         "machine-id": f"{uuid.uuid4().hex}\n",
         "nsswitch.conf": "passwd: files\ngroup: files\nshadow: files\nhosts: files\n",
         "login.defs": "",
-        "pam.d/other": "".join(f"{kind} required pam_unix.so\n" for kind in ("auth", "account", "password", "session")),
+        "pam.d/other": PAM_SETTINGS,
+        "security/pam_env.conf": "",
+        "environment": "",
         "ssh/sshd_config": SSH_SETTINGS,
         "systemd/system/ssh.service": SSH_UNIT,
         "systemd/system/multi-user.target.d/lab.conf": "[Unit]\nWants=ssh.service\nAfter=ssh.service dbus.service\n",

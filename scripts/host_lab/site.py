@@ -73,6 +73,8 @@ class Site:
             directory.mkdir(mode=0o700, parents=True)
             stack.callback(run, "rm", "--recursive", "--one-file-system", directory)
             stack.enter_context(_private_namespaces())
+            # The hosts' users must be able to read their files. This mask too belongs only to the thread.
+            stack.callback(os.umask, os.umask(0o022))
             self._login_key = make_key(self.identity)
             self._write_names()
             self._mount()
@@ -97,7 +99,11 @@ class Site:
     def _write_names(self) -> None:
         hosts = self.hosts.values()
         names = f"127.0.0.1 localhost\n{OPERATOR_ADDRESS} operator {os.uname().nodename}\n"
-        (self.directory / "names").write_text(names + "".join(f"{host.address} {host.name}\n" for host in hosts))
+        (self.directory / "names").touch()
+        # Running hosts read this file, so it must never be empty.
+        with (self.directory / "names").open("r+") as file:
+            file.write(names + "".join(f"{host.address} {host.name}\n" for host in hosts))
+            file.truncate()
         self.known_hosts.write_text("".join(f"{host.name},{host.address} {host.key}\n" for host in hosts))
 
     def ssh_settings(self) -> dict[str, object]:

@@ -1,5 +1,7 @@
 """Runs programs and waits for conditions. Every wait ends when the script is interrupted."""
 
+import os
+import signal
 import subprocess
 import threading
 import time
@@ -70,9 +72,14 @@ def complete_lines(path: Path, last_bytes: int | None = None) -> list[str]:
         return file.read().decode(errors="replace").split("\n")[1 if start else 0 : -1]
 
 
-def write_script(path: Path, body: str) -> None:
-    path.write_text(f"#!/bin/sh\n{body}\n")
-    path.chmod(0o755)
+def prepare_process() -> None:
+    """Makes signals end the waits, and hides the caller's proxies and settings from the lab's programs."""
+    for name in list(os.environ):
+        if name.lower().endswith("_proxy") or name.startswith(("SELFHEAL_", "KAFKA_")):
+            del os.environ[name]
+    os.environ["NO_COLOR"] = "1"
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda *_: interrupted.set())
 
 
 def properties(values: dict[str, object]) -> str:
