@@ -57,8 +57,15 @@ extension Action.Setting {
         [
             self.become.map { "as user \($0.user)" }, self.directory.map { "in \(ShellWords.quote($0))" },
             self.environment.isEmpty ? nil : "with \(self.environment.map(\.assignment).joined(separator: " "))",
-            self.input.map { "stdin \(ShellWords.quote($0.value))" },
+            self.input.map { "stdin \(ShellWords.quote($0.value))" }, self.toolSite?.summary,
         ].compactMap { $0 }
+    }
+}
+
+extension ToolSite? {
+    /// Names the machine that runs a command for these targets.
+    func machine(for targets: String?) -> String {
+        targets.map { self?.isLocal == true ? "this machine for \($0)" : $0 } ?? "this machine"
     }
 }
 

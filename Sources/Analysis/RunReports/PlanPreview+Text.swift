@@ -55,7 +55,7 @@ extension PlanPreview.Step {
             let words = nodes?.text == expression ? nodes?.listWords : nil
             lines.append("on      \((words ?? expression).shortened(to: room)), at most \(most.counted("node"))")
             for command in self.possible {
-                let who = command.targets.map(\.text).joined(separator: ", ")
+                let who = command.setting.toolSite.machine(for: command.targets.map(\.text).joined(separator: ", "))
                 lines.append("send    \(who), if selected: \(command.command.line(with: command.setting))")
             }
         case nil:
@@ -66,7 +66,7 @@ extension PlanPreview.Step {
         }
         for command in self.commands {
             lines.append(
-                "send    \(command.target?.text ?? "this machine"): \(command.command.line(with: command.setting))"
+                "send    \(command.setting.toolSite.machine(for: command.target?.text)): \(command.command.line(with: command.setting))"
             )
         }
         if case .run(let action) = self.state.action, case .script(let text, _) = action.command,
@@ -81,6 +81,7 @@ extension PlanPreview.Step {
                 if case .user(let become)? = self.state.action.probe?.become { " (as user \(become.user))" } else { "" }
             lines.append("\(verb)  ssh: \(ShellWords.join(words))\(user)")
         }
+        lines += self.probeSites.map { "runs on \($0)" }
         lines += self.refusal.map { ["refused \($0)"] } ?? []
         if case .run(let action) = self.state.action, let expected = action.expected {
             let statuses = expected.map { $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound) to \($0.upperBound)" }
@@ -115,6 +116,16 @@ extension PlanPreview.Step {
             lines.append("notify  \(action.channels.joined(separator: ", "))")
         }
         return lines
+    }
+
+    /// The places where a probe with `uses` runs, each with its targets.
+    package var probeSites: [String] {
+        let sites = self.state.action.acting == nil ? self.toolSites : [:]
+        return Dictionary(grouping: sites.keys.sorted()) { sites[$0] }.map { site, targets in
+            let become = self.state.action.probe?.become == nil ? site?.become : nil
+            let details = [become.map { "as user \($0.user)" }, site?.summary].compactMap { $0 }
+            return "\(site.machine(for: targets.abbreviatedList)): \(details.joined(separator: ", "))"
+        }.sorted()
     }
 
     /// The content of a file, if it is the same on all targets.

@@ -48,6 +48,8 @@ package struct ProbeRequest: Hashable, Sendable {
     package var become: BecomeChoice?
     /// The number of bytes kept of each text, or `nil` for the default.
     package var outputLimit: Int?
+    /// The `uses` of an `ssh` probe's step.
+    package var tools: KafkaTools?
 
     package init(question: Question, targets: [NodeName], timeout: Milliseconds) {
         self.question = question

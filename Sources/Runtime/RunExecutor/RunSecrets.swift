@@ -58,7 +58,7 @@ package struct RunSecrets: Sendable {
         act.setting.input = try act.setting.input.map(self.reveal(variable:))
         act.setting.environment += act.fileVariables
         act.setting.directory = try act.setting.directory.map(self.reveal(text:))
-        switch act.command {
+        switch act.commandWithTools {
         case .arguments(let words): act.command = .arguments(try words.map(self.reveal(text:)))
         case .script(let text, let environment):
             act.command = .script(text: text, environment: try environment.map(self.reveal(variable:)))

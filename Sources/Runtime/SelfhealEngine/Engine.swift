@@ -180,13 +180,15 @@ package final class Engine: Sendable {
     }
 
     var probeRunner: LiveProbeRunner {
-        LiveProbeRunner(
+        var runner = LiveProbeRunner(
             prober: self.prober,
             client: self.client,
             transfer: self.transfer,
             requests: self.requests,
             secrets: self.configuration.secrets
         )
+        runner.hiddenVariables = self.configuration.variables.union(self.traceExport.secretVariables)
+        return runner
     }
 
     /// A probe runner with the configured monitoring timeout.

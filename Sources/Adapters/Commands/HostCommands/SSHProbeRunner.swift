@@ -49,18 +49,16 @@ package final class SSHProbeRunner: Sendable {
     }
 
     /// Runs `words` as the node's `become` user, and keeps the first `outputLimit` bytes of each stream.
+    ///
+    /// With a `local` environment, they run on this machine instead.
     package func run(
         _ words: [ShellWord],
         on node: Node,
+        local: LocalEnvironment? = nil,
         timeout: Milliseconds,
         outputLimit: Int
     ) async throws(Problem) -> Output {
-        let place: ReceiptCommandRunner.Place
-        do {
-            place = try ReceiptCommandRunner.Place(of: node, family: nil, through: self.client)
-        } catch {
-            throw Problem(message: error.message)
-        }
+        let place = try self.place(of: node, local: local)
         let key = Key(place: place.name, words: words)
         var program = PlainProgram(words, timeout: timeout.duration)
         program.killsLeftovers = true
@@ -69,7 +67,7 @@ package final class SSHProbeRunner: Sendable {
         }
         let deadline = ContinuousClock.now + timeout.duration
         let result = await place.run(program, slack: .zero, outputLimit: outputLimit)
-        let timedOut = "the command on \(node.name) did not end within \(timeout)"
+        let timedOut = "the command on \(local == nil ? node.name.text : place.name) did not end within \(timeout)"
         switch result.ending {
         case .exited(let status):
             self.remember(nil, for: key)
@@ -90,6 +88,21 @@ package final class SSHProbeRunner: Sendable {
                 message: isLate ? "\(timedOut); the host kills it" : reason,
                 outputCount: result.standardOutput.head.count
             )
+        }
+    }
+
+    private func place(of node: Node, local: LocalEnvironment?) throws(Problem) -> ReceiptCommandRunner.Place {
+        do {
+            guard let local else {
+                return try ReceiptCommandRunner.Place(of: node, family: nil, through: self.client)
+            }
+            return ReceiptCommandRunner.Place(
+                name: ReceiptCommandRunner.Place.thisMachine,
+                transport: LocalTransport(environment: local),
+                store: try ReceiptStore(directory: ReceiptStore.defaultDirectory)
+            )
+        } catch {
+            throw Problem(message: (error as? ReceiptCommandRunner.PlaceError)?.message ?? "\(error)")
         }
     }
 

@@ -25,6 +25,7 @@ extension LiveProbeRunner {
             let output = try await self.ssh.run(
                 command,
                 on: node,
+                local: self.localEnvironment,
                 timeout: timeout,
                 outputLimit: self.outputLimit
             )

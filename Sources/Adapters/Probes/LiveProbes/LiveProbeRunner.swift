@@ -39,6 +39,10 @@ package struct LiveProbeRunner: ProbeRunner {
     let secrets: ConfiguredSecrets
     /// The inputs of the `failover` and `takeover` probes, which only runs have.
     package var failover: FailoverContext?
+    /// The variables that hold the configuration's secrets, which Kafka's tools on this machine do not inherit.
+    package var hiddenVariables: Set<String> = []
+    /// Set while the command of an `ssh` probe is to run on this machine.
+    var localEnvironment: LocalEnvironment?
     /// The number of bytes kept of a command's stream or a response's body.
     private(set) var outputLimit = OutputLimit.standard
 
@@ -87,6 +91,13 @@ package struct LiveProbeRunner: ProbeRunner {
                 return await self.askKafka(questions, of: node, in: inventory, order.timeout)
             }
             let question = order.question(for: target)
+            if case .ssh(let words) = question, let site = order.tools?.site(on: node, in: inventory) {
+                var runner = runner
+                runner.localEnvironment = site.isLocal ? LocalEnvironment(without: self.hiddenVariables) : nil
+                let command = site.command(words, timeout: order.timeout)
+                let node = node.becoming(order.become ?? site.become.map { .user($0) })
+                return await runner.ask(revealing: .ssh(command), of: node, in: inventory, order.timeout)
+            }
             return await runner.ask(revealing: question, of: node, in: inventory, order.timeout)
         }
     }

@@ -46,7 +46,7 @@ extension DryRunReport {
         let (admitted, plan) = (self.admitted, self.binding.plan)
         let places = [
             self.hosts.isEmpty ? nil : self.hosts.abbreviatedList,
-            admitted.contains { $0.action?.target == nil } ? "this machine" : nil,
+            admitted.contains { $0.action?.isLocal != false } ? "this machine" : nil,
             admitted.contains { $0.action?.target?.isPlaceholder == true }
                 ? "nodes that are chosen during the run" : nil,
         ].compactMap { $0 }

@@ -165,7 +165,7 @@ package struct DryRunReport: Sendable {
         let parts =
             act.setting.file.map { [$0.line(with: act.setting)] }
             ?? [self.withoutRepeatedScripts(act.command).text] + act.setting.details
-        let command = "on \(act.target?.text ?? "this machine"): \(parts.joined(separator: ", "))"
+        let command = "on \(act.setting.toolSite.machine(for: act.target?.text)): \(parts.joined(separator: ", "))"
         var notes = [act.effectClass.rawValue, self.note(naming: act.step)]
         var (verb, details) = ("would run", details)
         switch fate {
@@ -222,11 +222,11 @@ package struct DryRunReport: Sendable {
         }
         switch assumption.kind {
         case .ending(.succeeded, _) where self.isInCall(step): break
-        case .probe(let order): add(.probe, "would probe \(order.text)")
+        case .probe(let order): add(.probe, "would probe \(order.text(in: self.binding.inventory))")
         case .wait(let order, let until, let present):
             let details = present.map { ["  not true now: \($0.shortened(to: self.room))"] }
-            add(.wait, "would wait \(order.text), until \(until)", details: details ?? [])
-        case .verification(let order): add(.probe, "would verify \(order.text)")
+            add(.wait, "would wait \(order.text(in: self.binding.inventory)), until \(until)", details: details ?? [])
+        case .verification(let order): add(.probe, "would verify \(order.text(in: self.binding.inventory))")
         case .check(let condition):
             // A `require` is checked for each target.
             if !self.described.contains(step) {
@@ -253,7 +253,7 @@ package struct DryRunReport: Sendable {
     package mutating func probed(_ order: ProbeRequest, _ reports: [ProbeReport], under conditions: [String]) {
         self.seen = reports
         if case .ssh = order.question {
-            self.add(.probe, at: nil, under: conditions, "probed \(order.text)")
+            self.add(.probe, at: nil, under: conditions, "probed \(order.text(in: self.binding.inventory))")
         }
     }
 

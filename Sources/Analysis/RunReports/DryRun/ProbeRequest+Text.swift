@@ -7,16 +7,20 @@ import RunVocabulary
 
 extension ProbeRequest {
     /// The place and the question, as in `on web1: du -sk logs`.
-    var text: String {
-        var groups: [(question: Question, targets: [NodeName])] = []
+    func text(in inventory: Inventory) -> String {
+        var groups: [(question: Question, site: ToolSite?, targets: [NodeName])] = []
         for target in self.targets {
-            if let index = groups.firstIndex(where: { $0.question == self.question(for: target) }) {
+            let site = inventory[target].flatMap { self.tools?.site(on: $0, in: inventory) }
+            if let index = groups.firstIndex(where: { $0.question == self.question(for: target) && $0.site == site }) {
                 groups[index].targets.append(target)
             } else {
-                groups.append((self.question(for: target), [target]))
+                groups.append((self.question(for: target), site, [target]))
             }
         }
-        let parts = groups.map { "on \($0.targets.abbreviatedList): \($0.question.text)" }
+        let parts = groups.map { question, site, targets in
+            "on \(site.machine(for: targets.abbreviatedList)): \(question.text)"
+                + (site.map { ", \($0.summary)" } ?? "")
+        }
         return parts.isEmpty ? "on this machine: \(self.question.text)" : parts.joined(separator: "; ")
     }
 }

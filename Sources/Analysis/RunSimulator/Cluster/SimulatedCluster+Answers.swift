@@ -61,7 +61,7 @@ extension Scenario.Answer.Question {
         case (.http(let place), .http(let url, _, let path)): Self.isPlace(place, of: url ?? path)
         case (.kafka, .kafka): true
         case (.ssh(let words), .generic(let call)):
-            call.descriptor == .kafkaStorage && words.first == ReleasedAnswers.storageScript
+            ReleasedAnswers.isReplaced(words, by: call)
         case (.generic(let descriptor, let subject), .generic(let call)):
             descriptor == call.descriptor && subject == call.subject
         default: false

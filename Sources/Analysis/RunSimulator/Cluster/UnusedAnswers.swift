@@ -36,7 +36,7 @@ extension Scenario.Answer.Question {
             (question.url ?? question.path).map { Self.mayBePlace(place, of: $0) } ?? (place == "/")
         case (.kafka, .kafka): true
         case (.ssh(let words), .generic(let call)):
-            call.descriptor == .kafkaStorage && words.first == ReleasedAnswers.storageScript
+            ReleasedAnswers.isReplaced(words, by: call)
         case (.generic(let descriptor, let subject), .generic(let call)):
             descriptor == call.descriptor && (call.knownSubject ?? subject) == subject
         default: false

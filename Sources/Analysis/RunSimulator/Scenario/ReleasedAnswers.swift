@@ -10,6 +10,13 @@ enum ReleasedAnswers {
     /// The script that the `kafka_storage` probe replaced, which exited with 0 for an empty directory, and with 1 for none.
     static let storageScript = "has-empty-directory"
 
+    /// Whether a probe has taken the place of the command that begins with these words.
+    static func isReplaced<Text>(_ words: [String], by call: ProbeCall<Text>) -> Bool {
+        call.descriptor == .kafkaStorage && words.first == self.storageScript
+            || call.descriptor == .service && call.texts["unit"] != nil
+                && ["systemctl", "is-active"].starts(with: words.prefix(2))
+    }
+
     /// Adds the fields that these runbooks read now, derived from those that such a scenario gives.
     static func completing(_ given: [String: Fact], for question: ProbeRequest.Question) -> [String: Fact] {
         var facts = given
@@ -19,6 +26,9 @@ enum ReleasedAnswers {
             facts["has_data"] = status > 1 ? nil : .bool(status == 1)
             facts["details"] = given["stdout"]
             facts["problem"] = .string(status > 1 ? "a log directory cannot be read" : "")
+        case .generic(let call) where call.descriptor == .service:
+            guard case .int(let status) = given["exit_status"] else { break }
+            facts["running"] = [0, 3].contains(status) ? .bool(status == 0) : nil
         case .kafka:
             if case .int(let count) = given["stalled_moves"], case .strings(let moves) = given["moves"],
                 given["stalled_partitions", default: .strings([])] == .strings([])

@@ -211,6 +211,8 @@ extension Action.Command {
         return [
             JSONMember("command", .string(setting.file?.summary ?? self.text)),
             setting.become.map { JSONMember("become", .string($0.user)) },
+            setting.toolSite.map { JSONMember("uses", .string($0.summary)) },
+            setting.toolSite.map { JSONMember("local", .bool($0.isLocal)) },
             setting.file?.mode.map { JSONMember("mode", .string($0)) },
             setting.directory.map { JSONMember("cwd", .string($0)) },
             environment.isEmpty ? nil : JSONMember("env", .object(environment)),
@@ -242,6 +244,9 @@ extension PlanPreview {
             }
             if let words = step.probeCommand {
                 members.append(JSONMember("probe_command", .string(ShellWords.join(words))))
+                if !step.probeSites.isEmpty {
+                    members.append(JSONMember("probe_runs_on", .array(step.probeSites.map { .string($0) })))
+                }
                 if case .user(let become)? = step.state.action.probe?.become {
                     members.append(JSONMember("probe_become", .string(become.user)))
                 }

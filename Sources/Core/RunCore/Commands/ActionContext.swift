@@ -18,6 +18,8 @@ extension Action {
         package var input: Variable?
         /// Set if the command belongs to a `file` step.
         package var file: File?
+        /// Set if the step has `uses`.
+        package var toolSite: ToolSite?
 
         package init(
             become: Become? = nil,
@@ -32,9 +34,9 @@ extension Action {
         }
     }
 
-    /// Returns the target node with this action's `become` applied.
+    /// Returns the target node with this action's `become` applied, or `nil` if the action runs locally.
     package func node(in inventory: Inventory) -> Node? {
-        guard var node = self.target.flatMap({ inventory[$0] }) else {
+        guard !self.isLocal, var node = self.target.flatMap({ inventory[$0] }) else {
             return nil
         }
         node.ssh?.become = self.setting.become

@@ -74,7 +74,8 @@ extension Action {
             }
         let setting = [self.setting.become?.user, self.setting.directory, self.setting.input?.value]
         let parts = setting.map { JSON.string($0 ?? "") } + [texts(self.setting.environment), .array(command)]
-        return ContentDigest(ofCanonical: .array(parts)).description
+        let site = self.setting.toolSite.map { [JSON.string($0.summary)] } ?? []
+        return ContentDigest(ofCanonical: .array(parts + site)).description
     }
 
     /// The command as an operator must see it to decide about it; the summary of a script omits its text.

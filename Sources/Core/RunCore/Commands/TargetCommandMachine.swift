@@ -372,7 +372,7 @@ struct TargetCommandMachine: Hashable, Sendable {
                     effectClass: step.planned.effect(on: self.target, context) ?? action.effect,
                     repeating: action.repeating,
                     timeout: step.timeout ?? action.timeout,
-                    setting: setting,
+                    setting: setting.withTools(of: step.planned.state, on: self.target, context),
                     outputLimit: self.outputLimit,
                     expected: action.expected,
                     requestedAt: context.now

@@ -65,6 +65,7 @@ extension ProbeRequest {
         targets: [NodeName],
         timeout: Milliseconds,
         maxOutput: Int? = nil,
+        tools: KafkaTools? = nil,
         _ context: RunContext
     ) {
         func resolve(_ names: NamedValues) -> Question? {
@@ -85,6 +86,7 @@ extension ProbeRequest {
         }
         self.init(question: question, targets: targets, timeout: timeout)
         self.questionsByTarget = byTarget
+        self.tools = tools
         self.become = specification.become
         let share = CommandReport.raisedProbeLimit / (2 * max(targets.count, 1))
         self.outputLimit = maxOutput.map { min($0, max(share, OutputLimit.standard)) }

@@ -50,10 +50,11 @@ struct InventoryNeeds {
                 return []
             }
         }
+        let remote = nodes.filter { self.context.toolSite(of: state, on: $0.name)?.isLocal != true }
         let all = state.decidingExpressions.map(\.cel) + state.commandExpressions
         return state.decidingExpressions.flatMap { self.monitors(for: $0, at: state.place) }
             + all.flatMap { self.clusterIDs(in: $0, at: state.place) }
-            + (state.action.probe.map { self.access(for: $0, on: nodes, at: state.place) } ?? [])
+            + (state.action.probe.map { self.access(for: $0, on: remote, at: state.place) } ?? [])
             + state.commandExpressions.filter { !$0.root.handlesAbsence }.flatMap {
                 self.settings(in: $0, of: nodes, at: state.place)
             }

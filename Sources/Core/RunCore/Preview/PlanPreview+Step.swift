@@ -23,6 +23,10 @@ extension PlanPreview {
         package var possible: [PossibleCommand]
         /// The command of its `ssh` probe, or of the `ssh` probe of its `verify`.
         package var probeCommand: [String]?
+        /// The step's `uses`, with the settings of its runbook.
+        package var tools: KafkaTools?
+        /// The place of those tools for each candidate target.
+        package var toolSites: [NodeName: ToolSite] = [:]
         package var needs: [UnmetNeed]
         /// The batching of a command, with the values that are known before the run.
         package var batch: Batch?

@@ -207,9 +207,13 @@ package struct PlanPreview: Sendable {
                     isCleanup: self.plan[region].role == .cleanup,
                     targets: targets,
                     elements: elements?.most,
-                    commands: self.renderer.commands(of: state.action, targets),
-                    possible: self.renderer.possibleCommands(of: state.action, targets),
+                    commands: self.renderer.commands(of: state, targets),
+                    possible: self.renderer.possibleCommands(of: state, targets),
                     probeCommand: self.renderer.probeCommand(of: state.action),
+                    tools: self.context.tools(of: state),
+                    toolSites: (targets?.candidates ?? []).reduce(into: [:]) {
+                        $0[$1] = self.context.toolSite(of: state, on: $1)
+                    },
                     needs: InventoryNeeds(context: self.context, bounds: self.bounds).unmet(by: state, targets).map {
                         UnmetNeed(place: self.caller?.place ?? $0.place, message: $0.message, help: $0.help)
                     },

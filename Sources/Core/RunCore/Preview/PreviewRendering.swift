@@ -41,30 +41,31 @@ struct PreviewRendering {
     }
 
     /// The command for each target, if the targets are known.
-    func commands(of action: PlanAction, _ targets: PlanPreview.TargetPreview?) -> [PlanPreview.CommandPreview] {
+    func commands(of state: PlanState, _ targets: PlanPreview.TargetPreview?) -> [PlanPreview.CommandPreview] {
         var seen: Set<[PlanPreview.CommandPreview]> = []
         return self.iterations.flatMap { inside -> [PlanPreview.CommandPreview] in
             let commands: [PlanPreview.CommandPreview] =
                 switch targets {
-                case .nodes(let nodes): nodes.compactMap { inside.command(of: action, on: $0) }
+                case .nodes(let nodes): nodes.compactMap { inside.command(of: state, on: $0) }
                 case .computed: []
-                case nil: inside.command(of: action, on: nil).map { [$0] } ?? []
+                case nil: inside.command(of: state, on: nil).map { [$0] } ?? []
                 }
             return seen.insert(commands).inserted ? commands : []
         }
     }
 
     /// The commands for targets that are computed at run time, grouped by the nodes that would get the same one.
-    func possibleCommands(of action: PlanAction, _ targets: PlanPreview.TargetPreview?) -> [PlanPreview.PossibleCommand]
-    {
+    func possibleCommands(of state: PlanState, _ targets: PlanPreview.TargetPreview?) -> [PlanPreview.PossibleCommand] {
         guard case .computed(_, _, let candidates) = targets else {
             return []
         }
         var found: [PlanPreview.PossibleCommand] = []
         var seen: Set<PlanPreview.CommandPreview> = []
-        let places = self.iterations.flatMap { inside in (inside.nodes(of: action) ?? candidates).map { (inside, $0) } }
+        let places = self.iterations.flatMap { inside in
+            (inside.nodes(of: state.action) ?? candidates).map { (inside, $0) }
+        }
         for (inside, node) in places {
-            guard let preview = inside.command(of: action, on: node), seen.insert(preview).inserted else {
+            guard let preview = inside.command(of: state, on: node), seen.insert(preview).inserted else {
                 continue
             }
             if let index = found.firstIndex(where: { $0.command == preview.command && $0.setting == preview.setting }) {
@@ -83,11 +84,11 @@ struct PreviewRendering {
         return words.flatMap { self.arguments(of: $0, on: nil) }
     }
 
-    private func command(of action: PlanAction, on target: NodeName?) -> PlanPreview.CommandPreview? {
+    private func command(of state: PlanState, on target: NodeName?) -> PlanPreview.CommandPreview? {
         func variable(_ named: NamedTemplate) -> Action.Variable {
             Action.Variable(name: named.name, value: self.text(of: named.value, on: target))
         }
-        if case .request(let request) = action {
+        if case .request(let request) = state.action {
             let shown = Action.Request(
                 method: request.method,
                 url: self.url(of: request.url),
@@ -97,7 +98,7 @@ struct PreviewRendering {
             )
             return PlanPreview.CommandPreview(target: nil, command: .request(shown), setting: Action.Setting())
         }
-        guard case .run(let run) = action else {
+        guard case .run(let run) = state.action else {
             return nil
         }
         let command: Action.Command
@@ -117,6 +118,7 @@ struct PreviewRendering {
             input: run.input.map { variable(NamedTemplate(name: "stdin", value: $0)) }
         )
         setting.file = Action.File(run.file, command)
+        setting = setting.withTools(of: state, on: target, self.context)
         return PlanPreview.CommandPreview(target: target, command: command, setting: setting)
     }
 

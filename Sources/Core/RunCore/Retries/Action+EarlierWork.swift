@@ -37,7 +37,8 @@ extension Action {
             case .script: []
             case .request(let request): [request.url]
             }
-        return own + self.variables.map(\.value) + [self.setting.directory].compactMap { $0 }
+        return own + self.variables.map(\.value)
+            + [self.setting.directory, self.setting.toolSite?.summary].compactMap { $0 }
     }
 
     /// The summary on one line, with the start of a script and its variables.
@@ -59,7 +60,10 @@ extension Action {
         let variables = self.variables.map { variable in
             "\(self.setting.file != nil && variable == self.setting.input ? "content" : variable.name)=\(variable.value)"
         }
-        let setting = [self.setting.become.map { "as \($0.user)" }, self.setting.directory.map { "in \($0)" }]
+        let setting = [
+            self.setting.become.map { "as \($0.user)" }, self.setting.directory.map { "in \($0)" },
+            self.setting.toolSite?.summary,
+        ]
         return ([command] + variables + setting.compactMap { $0 }).map(\.abridged)
     }
 }

@@ -118,6 +118,9 @@ struct BlockInputs {
                 continue
             }
             self.keep(ActionRendering.become(action, on: target, context)?.user ?? "", as: "'become' on \(target)")
+            if let site = context.toolSite(of: state, on: target) {
+                self.keep(site.summary, as: "'uses' of '\(state.step)' on \(target)")
+            }
             if case .service(let name, let verb) = action.command {
                 let words = context.inventory.command(of: name, verb, on: node) ?? []
                 self.keep(words.joined(separator: " "), as: "the command to \(verb.rawValue) \(name)")

@@ -20,6 +20,7 @@ extension StepMachine {
                     targets: nodes,
                     timeout: self.timeout ?? action.timeout,
                     maxOutput: self.planned.state.maxOutput,
+                    tools: context.tools(of: self.planned.state),
                     context
                 )
             else {
@@ -66,6 +67,7 @@ extension StepMachine {
                     targets: nodes,
                     timeout: action.probeTimeout,
                     maxOutput: self.planned.state.maxOutput,
+                    tools: context.tools(of: self.planned.state),
                     context
                 )
             else {

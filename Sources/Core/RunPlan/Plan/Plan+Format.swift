@@ -10,6 +10,9 @@ extension Plan {
         else {
             return 3
         }
+        guard !self.regions.contains(where: { $0.states.contains { $0.uses != nil } }) else {
+            return 3
+        }
         let isSecond =
             self.reportTo != nil || self.headerNeedsSecondFormat || self.alertsNeedSecondFormat
             || self.regions.contains { $0.states.contains(where: \.needsSecondFormat) }

@@ -43,6 +43,8 @@ package struct PlanState: Hashable, Sendable, Codable {
     package var outputs: [StepOutput]?
     /// The number of bytes kept of each text of each target, or `nil` for the default.
     package var maxOutput: Int?
+    /// The entries of `uses`, which ``KafkaTools`` interprets, or `nil` if there are none.
+    package var uses: [String]?
     /// The titles of the groups around it in its own region, outermost first, or `nil` if there are none.
     package var phases: [String]?
     /// `nil` for a step with an `id`.
@@ -75,6 +77,7 @@ package struct PlanState: Hashable, Sendable, Codable {
         case routes = "routes"
         case outputs = "outputs"
         case maxOutput = "maxOutput"
+        case uses = "uses"
         case phases = "phases"
         case origin = "origin"
         case severity = "severity"

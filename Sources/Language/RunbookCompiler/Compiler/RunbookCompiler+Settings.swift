@@ -47,9 +47,10 @@ extension RunbookCompiler {
 
     /// Warns about settings that no expression reads, because users expect them to have an effect.
     mutating func warnOfUnusedSettings(_ plan: Plan) {
-        let readByProbes = plan.assessesFailover ? ProbeDescriptor.failoverSettings : []
+        var implied = self.usesKafkaTools ? KafkaTools.settings.map(\.name) : []
+        implied += plan.assessesFailover ? ProbeDescriptor.failoverSettings : []
         for setting in self.syntax.settings
-        where !self.settingUse.isRead(setting.name.value) && !readByProbes.contains(setting.name.value) {
+        where !self.settingUse.isRead(setting.name.value) && !implied.contains(setting.name.value) {
             self.report(.unread("setting", setting.name, Diagnostic.Code(130)))
         }
     }

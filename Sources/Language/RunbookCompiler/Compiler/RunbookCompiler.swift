@@ -20,6 +20,8 @@ package struct RunbookCompiler {
     var stepUse = NameUse("steps")
     /// Whether ``ProbeFieldRules`` has anything to check.
     var readsAskedField = false
+    /// Whether a step of this runbook names a tool under `uses`.
+    var usesKafkaTools = false
     /// The other clusters that expressions name, in the order of their first mention.
     var clusterNames: [PlanClusterName] = []
     /// The diagnostics from earlier phases.
@@ -167,6 +169,7 @@ package struct RunbookCompiler {
         plan.properties = syntax.properties.flatMap { self.properties($0) }
         plan.assumptions = syntax.assumptions.map { self.assumptions($0) }
         plan.regions = self.regions
+        self.addToolSettings(to: &plan)
         plan.clusters = self.clusterNames.isEmpty ? nil : self.clusterNames
         for lock in self.calledLocks
         where !plan.locks.contains(where: { $0.name == lock.name && $0.region == lock.region }) {

@@ -135,6 +135,11 @@ extension KeyTable {
             "Typed values in the command's output or the response. Expressions read them as 'steps.ID.outputs.NAME'."
         ),
         Key(
+            "uses",
+            .list(.text),
+            "The Kafka tools that the command calls, such as kafka-topics, and 'files' if it works on Kafka's files. Selfheal finds them on the host, in the container or on its own machine."
+        ),
+        Key(
             "max_output",
             .outputSize,
             "The size limit of each stream, or of a response's body, for each target. A longer text is unknown. Defaults to 64KiB."

@@ -79,6 +79,7 @@ extension RunbookParser {
         }
         step.own.outputs = self.outputs(&reader)
         step.own.maxOutput = self.maxOutput(&reader)
+        step.own.uses = reader.texts("uses") ?? []
         step.own.next = reader.text("next")
         step.own.isTimeoutMisspelt = step.verb != nil && !step.keys.hasTimeout && reader.hasMisspelling(of: ["timeout"])
         self.readRoutes(of: &step, &reader)

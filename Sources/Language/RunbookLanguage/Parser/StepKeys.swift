@@ -15,19 +15,23 @@ package enum StepKeys {
 
     private static func inapplicable(to verb: String) -> [String] {
         switch verb {
-        case "run", "request": ["steps"]
-        case "file": ["steps", "outputs", "max_output"]
+        case "run": ["steps"]
+        case "request": ["steps", "uses"]
+        case "file": ["steps", "outputs", "max_output", "uses"]
         case "probe", "wait": ["steps", "require", "retry", "verify", "undo", "cleanup"]
-        case "call": ["steps", "require", "retry", "verify", "timeout", "outputs", "max_output"]
-        case "for_each": ["require", "retry", "verify", "timeout", "undo", "cleanup", "outputs", "max_output"]
+        case "call": ["steps", "require", "retry", "verify", "timeout", "outputs", "max_output", "uses"]
+        case "for_each": ["require", "retry", "verify", "timeout", "undo", "cleanup", "outputs", "max_output", "uses"]
         case "if", "ensure":
             [
                 "steps", "when", "require", "retry", "verify", "timeout", "deadline", "undo", "cleanup", "next",
-                "outputs", "max_output", "if_failed", "if_timed_out", "if_refused", "if_in_doubt",
+                "outputs", "max_output", "uses", "if_failed", "if_timed_out", "if_refused", "if_in_doubt",
             ] + (verb == "ensure" ? ["then"] : [])
         case "choose", "finish":
-            ["steps", "require", "retry", "verify", "timeout", "undo", "cleanup", "next", "outputs", "max_output"]
-        default: ["steps", "require", "retry", "verify", "timeout", "undo", "cleanup", "outputs", "max_output"]
+            [
+                "steps", "require", "retry", "verify", "timeout", "undo", "cleanup", "next", "outputs", "max_output",
+                "uses",
+            ]
+        default: ["steps", "require", "retry", "verify", "timeout", "undo", "cleanup", "outputs", "max_output", "uses"]
         }
     }
 }

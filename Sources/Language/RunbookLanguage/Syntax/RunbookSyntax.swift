@@ -239,6 +239,7 @@ package final class StepSyntax: Sendable {
     package let asks: [AskSyntax]
     package let outputs: [DeclaredValueSyntax]
     package let maxOutput: Spanned<Int>?
+    package let uses: [Spanned<String>]
     /// The values of unknown keys, which may have been meant as jump targets.
     package let unknownKeyValues: [String]
     package let verb: VerbSyntax
@@ -272,6 +273,7 @@ package final class StepSyntax: Sendable {
         self.asks = own.asks
         self.outputs = own.outputs
         self.maxOutput = own.maxOutput
+        self.uses = own.uses
         self.unknownKeyValues = own.unknownKeyValues
     }
 
@@ -305,6 +307,7 @@ package final class StepSyntax: Sendable {
         var asks: [AskSyntax] = []
         var outputs: [DeclaredValueSyntax] = []
         var maxOutput: Spanned<Int>?
+        var uses: [Spanned<String>] = []
         var unknownKeyValues: [String] = []
     }
 }

@@ -45,6 +45,7 @@ package struct DryRun {
             requests: RequestLedger(storeDirectory: self.configuration.storeDirectory),
             secrets: configured
         )
+        probeRunner.hiddenVariables = self.configuration.variables.union(TraceSettings.secretVariables)
         let read = StoreState(configuration: self.configuration).settingReader
         probeRunner.failover = FailoverContext(of: self.binding, self.configuration, reading: read)
         let clock = SystemWallClock()

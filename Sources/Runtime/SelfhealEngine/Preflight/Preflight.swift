@@ -302,7 +302,7 @@ package struct Preflight {
         }
         var problems = self.problems(
             on: step,
-            where: { $0.ssh == nil && !isPod($0) },
+            where: { $0.ssh == nil && !isPod($0) && step.toolSites[$0.name]?.isLocal != true },
             { "commands cannot be sent to \($0): SSH access is not configured" },
             "add 'ssh:' with a user, a key and a pinned host key"
         )

@@ -27,8 +27,13 @@ extension LiveProbeRunner {
         guard !paths.isEmpty else {
             return ["problem": .string("its log directories are not configured (set the label 'log_dirs')")]
         }
-        let words = ["sh", "-c", LogDirectory.script, "kafka-storage"] + paths
-        let reply = await self.keeping(Self.storageOutputLimit).askSSH(words, of: node, timeout)
+        let site = KafkaTools.files.site(on: node, in: inventory)
+        let words = site.command(
+            ["sh", "-c", LogDirectory.script, "kafka-storage", paths.joined(separator: ",")],
+            timeout: timeout
+        )
+        let reader = node.becoming(site.become.map { .user($0) })
+        let reply = await self.keeping(Self.storageOutputLimit).askSSH(words, of: reader, timeout)
         guard case .string(let output) = reply["stdout"] else {
             return reply
         }

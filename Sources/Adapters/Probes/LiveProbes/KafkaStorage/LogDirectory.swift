@@ -12,14 +12,17 @@ struct LogDirectory {
         case unknown(String)
     }
 
-    /// Prints a line for each argument with these fields, separated by tabs: state, node id, cluster id, usage, mount point.
+    /// Prints a line for each path in `$1` with these fields, separated by tabs: state, node id, cluster id, usage, mount point.
     static let script = #"""
         LC_ALL=C
         export LC_ALL
         value() {
             printf '%s\n' "$meta" | sed -n "s/^ *$1\.id *[=:] *//p" | tail -n 1 | tr -d '\r\t '
         }
-        for directory; do
+        directories=$(host_paths "$1") || exit
+        set -f
+        IFS=,
+        for directory in $directories; do
             meta=
             if ! names=$(ls -A -- "$directory/." 2>&1); then
                 case $names in *'No such file'*) state=missing ;; *) state=unreadable ;; esac
