@@ -12,11 +12,6 @@ description: |
 parameters:
   hanging_for: { type: duration, default: 5m, description: How long the trigger waits }
 
-settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
-  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
-  command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
-
 targets:
   ensemble: { role: zookeeper }
   controllers: { role: kraft_controller }
@@ -79,16 +74,16 @@ steps:
       - finish: *none
   - id: abort
     title: Abort each transaction
+    uses: [kafka-transactions]
     run:
       targets: brokers.slice(0, 1)
       script: |
         while read -r topic partition offset; do
-          "$BIN/kafka-transactions.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
-            abort --topic="$topic" --partition "$partition" --start-offset "$offset" </dev/null || exit
+          run_tool kafka-transactions abort --topic="$topic" --partition "$partition" --start-offset "$offset" || exit
         done <<END
         $TRANSACTIONS
         END
-      env: { TRANSACTIONS: "${{ still_hanging.join('\\n') }}", BIN: "${{ settings.kafka_bin }}", SERVER: "${{ settings.bootstrap }}", CONFIG: "${{ settings.command_config }}" }
+      env: { TRANSACTIONS: "${{ still_hanging.join('\\n') }}" }
       effect: moves_data
     require: quorum_is_up
     timeout: 15m

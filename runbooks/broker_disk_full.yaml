@@ -25,9 +25,6 @@ parameters:
 
 # Site-wide values. The configuration sets them once for all runbooks.
 settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
-  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
-  command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
 
 targets:
@@ -47,7 +44,7 @@ define:
     ? target.labels.log_dirs.split(',').map(d, d + '/selfheal-reserve') : [parameters.reserve]
   usage: r.target.name + ' ' + r.stdout.trim()
   keep_ms: string(parameters.keep.getMilliseconds() + parameters.keep.getSeconds() * 1000)
-  estimate: "r.target.name + ': ' + r.stdout.trim()"
+  estimate: "r.target.name + ': ' + (r.exit_status > 1 ? r.stdout + r.stderr : r.stdout).trim()"
   is_tiered: steps.which_topic.results[0].stdout.startsWith('tiered storage')
   largest: "steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout)"
 
@@ -79,6 +76,7 @@ steps:
     steps:
       - id: look
         title: Check disk usage
+        uses: [files]
         probe:
           targets: brokers
           ssh:
@@ -86,9 +84,10 @@ steps:
               - sh
               - -c
               - &room |
-                # shellcheck disable=SC2086 # $1 is split at its commas.
+                # shellcheck disable=SC2086 # $folders is split at its commas.
                 set -f; IFS=,; most=-1
-                for folder in $1; do
+                folders=$(host_paths "$1") || exit 2
+                for folder in $folders; do
                   used=$(df -P -- "$folder" | awk 'NR == 2 { sub(/%/, "", $5); print $5 }') || exit 2
                   case $used in '' | *[!0-9]*) exit 2 ;; esac
                   [ "$used" -le "$most" ] || { most=$used; fullest=$folder; }
@@ -114,6 +113,7 @@ steps:
         set: { full: "steps.look.results.filter(r, r.exit_status == 1).sortBy(r, r.target.name).map(r, r.target)" }
       - id: what_takes_room
         title: List the largest directories
+        uses: [files]
         probe:
           targets: full
           ssh:
@@ -121,13 +121,14 @@ steps:
               - sh
               - -c
               - |
-                # shellcheck disable=SC2086 # $1 is split at its commas.
+                # shellcheck disable=SC2086 # $folders is split at its commas.
                 set -f; IFS=,
-                df -P -- $1
+                folders=$(host_paths "$1") || exit 2
+                df -P -- $folders
                 # The largest entries in MiB. These are usually partitions, but may be heap dumps or system logs.
-                du -xam --max-depth=1 -- $1 2>/dev/null | sort -rn | head -n 12
+                du -xam --max-depth=1 -- $folders 2>/dev/null | sort -rn | head -n 12
                 # Files beside a log directory can fill its disk too. The root file system is too large to search.
-                for folder in $1; do
+                for folder in $folders; do
                   top=$(stat -c %m -- "$folder/.") || continue
                   [ "$top" != / ] || top=$(dirname -- "$folder")
                   timeout 20 du -xam --max-depth=1 --exclude="${folder%/}" -- "$top" 2>/dev/null
@@ -152,12 +153,14 @@ steps:
         steps:
           - id: give_up_reserve
             title: Delete the broker's reserve file
+            uses: [files]
             run:
               targets: node
               script: |
                 set -euf; IFS=,
                 # Delete only regular files with the configured names.
                 for file in $RESERVE; do
+                  file=$(host_paths "$file") || continue
                   if [ -f "$file" ] && [ ! -L "$file" ]; then
                     rm -- "$file"
                     echo "removed the reserve file $file"
@@ -171,6 +174,7 @@ steps:
             timeout: 1m
       - id: look_for_room
         title: Check disk usage again
+        uses: [files]
         probe:
           targets: full
           ssh: &has_room
@@ -197,6 +201,7 @@ steps:
           directories: ${{ largest }}
       - id: which_topic
         title: Estimate the space that a lower retention frees
+        uses: [kafka-topics, kafka-configs, files]
         probe: &estimate
           targets: still_short
           ssh:
@@ -204,18 +209,18 @@ steps:
               - sh
               - -c
               - |
-                [ -n "$4" ] || { echo "the topic parameter is not set"; exit 1; }
-                topics=$("$1/kafka-topics.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} --list) || exit 2
-                printf '%s\n' "$topics" | grep -Fqx -- "$4" || { echo "there is no topic '$4'"; exit 1; }
-                config=$("$1/kafka-configs.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} \
-                  --entity-type topics --entity-name "$4" --describe --all) || exit 2
+                [ -n "$1" ] || { echo "the topic parameter is not set"; exit 1; }
+                topics=$(run_tool kafka-topics --list) || exit 2
+                printf '%s\n' "$topics" | grep -Fqx -- "$1" || { echo "there is no topic '$1'"; exit 1; }
+                config=$(run_tool kafka-configs --entity-type topics --entity-name "$1" --describe --all) || exit 2
                 has() { printf '%s\n' "$config" | grep -Eq "^ *$1( |\$)"; }
-                ! has cleanup.policy=compact || { echo "topic '$4' is compacted, so no retention applies to it"; exit 1; }
+                ! has cleanup.policy=compact || { echo "topic '$1' is compacted, so no retention applies to it"; exit 1; }
                 if has remote.storage.enable=true; then
-                  ! has remote.log.copy.disable=true || { echo "topic '$4' is tiered, but its uploads are disabled"; exit 1; }
+                  ! has remote.log.copy.disable=true || { echo "topic '$1' is tiered, but its uploads are disabled"; exit 1; }
                   echo "tiered storage, if the segments are uploaded:"
                 fi
-                topic=$4 limit=$6 cutoff=$(($(date +%s) * 1000 + 999 - $7))
+                topic=$1 limit=$3 cutoff=$(($(date +%s) * 1000 + 999 - $4))
+                folders=$(host_paths "$2") || exit 2
                 # Kafka deletes a partition's segments in order, up to the first with a record that is to be kept. The time
                 # index of a closed segment ends with its highest timestamp.
                 expired() {
@@ -227,7 +232,7 @@ steps:
                     echo "blocks ${file#* }"
                   done
                 }
-                printf '%s\n' "$5" | tr , '\n' | while read -r folder; do
+                printf '%s\n' "$folders" | tr , '\n' | while read -r folder; do
                   { ls -- "$folder" >/dev/null && table=$(df -Pk -- "$folder"); } || { echo "unreadable $folder"; continue; }
                   printf '%s\n' "$table" | sed -n '2s/^/disk /p'
                   for partition in "$folder/$topic"-*; do
@@ -252,9 +257,6 @@ steps:
                     exit status
                   }'
               - topic-is-there                 # exit 0: it frees enough on every full disk; 1: it does not; other: unknown
-              - ${{ settings.kafka_bin }}
-              - ${{ settings.bootstrap }}
-              - ${{ settings.command_config }}
               - ${{ parameters.topic }}
               - ${{ log_dirs }}
               - ${{ string(parameters.room_at) }}
@@ -286,6 +288,7 @@ steps:
       # The approval can take 30 minutes, and a full broker may have stopped in that time.
       - id: who_serves
         title: Check disk usage after the approval
+        uses: [files]
         probe: { targets: still_short, ssh: *has_room }
         timeout: 20s
       - title: Must records still be deleted?
@@ -293,6 +296,7 @@ steps:
         then:
           - id: estimate_again
             title: Estimate the space again
+            uses: [kafka-topics, kafka-configs, files]
             probe: *estimate
             timeout: 5m
           - title: The deletion still frees enough
@@ -309,6 +313,7 @@ steps:
             else: *retention_cannot_help
           - id: let_records_go
             title: Lower the topic's retention
+            uses: [kafka-configs, files]
             require: still_short.all(b, b.serving) && quorum_is_up
             run:
               # The script writes a file, so prefer a host with free space.
@@ -321,8 +326,7 @@ steps:
                 case $APPROVED in 'tiered storage'*) setting=local.retention.ms ;; *) setting=retention.ms ;; esac
                 # Save the topic's own retention, if it has one, so that it can be restored.
                 if [ ! -e "$folder/before" ]; then
-                  "$BIN/kafka-configs.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
-                    --entity-type topics --entity-name "$TOPIC" --describe >"$folder/all"
+                  run_tool kafka-configs --entity-type topics --entity-name "$TOPIC" --describe >"$folder/all"
                   if [ "$setting" = retention.ms ] && grep -q '^ *remote\.storage\.enable=true' "$folder/all"; then
                     echo "the topic has tiered storage now; run this runbook again" >&2
                     exit 1
@@ -331,13 +335,9 @@ steps:
                   echo "$setting" >"$folder/setting"
                   mv "$folder/part" "$folder/before"
                 fi
-                "$BIN/kafka-configs.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
-                  --entity-type topics --entity-name "$TOPIC" --alter --add-config "$setting=$KEEP"
+                run_tool kafka-configs --entity-type topics --entity-name "$TOPIC" --alter --add-config "$setting=$KEEP"
               env:
                 RUN: ${{ run.id }}
-                BIN: ${{ settings.kafka_bin }}
-                SERVER: ${{ settings.bootstrap }}
-                CONFIG: ${{ settings.command_config }}
                 TOPIC: ${{ parameters.topic }}
                 APPROVED: ${{ proposal }}
                 KEEP: ${{ keep_ms }}
@@ -346,6 +346,7 @@ steps:
           # Brokers check retention every five minutes (log.retention.check.interval.ms), and delete files a minute later.
           - id: room_comes
             title: Wait for free space
+            uses: [files]
             wait:
               targets: still_short
               ssh: *has_room
@@ -458,6 +459,7 @@ finally:
             timeout: 15m
           - id: set_retention_back
             title: Set the topic's retention back
+            uses: [kafka-configs, files]
             run:
               targets: steps.let_records_go.results.map(r, r.target)
               script: |
@@ -472,14 +474,10 @@ finally:
                 else
                   set -- --delete-config "$setting"
                 fi
-                "$BIN/kafka-configs.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
-                  --entity-type topics --entity-name "$TOPIC" --alter "$@"
+                run_tool kafka-configs --entity-type topics --entity-name "$TOPIC" --alter "$@"
                 rm -rf "$HOME/.selfheal/retention-$RUN" || true
               env:
                 RUN: ${{ run.id }}
-                BIN: ${{ settings.kafka_bin }}
-                SERVER: ${{ settings.bootstrap }}
-                CONFIG: ${{ settings.command_config }}
                 TOPIC: ${{ parameters.topic }}
               effect: changes
               repeat: safe                         # restoring twice is harmless

@@ -16,11 +16,6 @@ parameters:
   throttled_for: { type: duration, default: 30m, description: The trigger's wait for a throttle without a move }
   window: { type: duration, default: 2m, description: The time between two measurements of the progress }
 
-settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
-  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
-  command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
-
 targets:
   ensemble: { role: zookeeper }
   controllers: { role: kraft_controller }
@@ -121,14 +116,14 @@ steps:
           channels: [oncall]
       - id: cancel
         title: Cancel the moves
+        uses: [kafka-reassign-partitions]
         run:
           targets: live.slice(0, 1)
           script: |
             echo "$MOVES" | sed 's/\(.*\)-\([0-9]*\)$/{"topic":"\1","partition":\2,"replicas":[]}/' | paste -s -d , - |
               sed 's/.*/{"version":1,"partitions":[&]}/' |
-              "$BIN/kafka-reassign-partitions.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
-                --reassignment-json-file /dev/stdin --cancel --preserve-throttles
-          env: { MOVES: "${{ stuck.join('\\n') }}", BIN: "${{ settings.kafka_bin }}", SERVER: "${{ settings.bootstrap }}", CONFIG: "${{ settings.command_config }}" }
+              run_tool kafka-reassign-partitions --reassignment-json-file /dev/stdin --cancel --preserve-throttles
+          env: { MOVES: "${{ stuck.join('\\n') }}" }
           effect: moves_data
         require: quorum_is_up
         timeout: 5m
@@ -162,16 +157,15 @@ steps:
       # With --verify, the tool removes the brokers' rates and the listed topics' replicas, unless a move has begun.
       - id: remove_throttles
         title: Remove the throttles
+        uses: [kafka-topics, kafka-reassign-partitions]
         run:
           targets: live.slice(0, 1)
           script: |
-            set -- --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"}
-            topics=$("$BIN/kafka-topics.sh" "$@" --describe --topics-with-overrides) || exit
+            topics=$(run_tool kafka-topics --describe --topics-with-overrides) || exit
             partitions=$(echo "$topics" | awk '/replication\.throttled\.replicas=/ {
               printf "%s{\"topic\":\"%s\",\"partition\":0,\"replicas\":[]}", comma, $2; comma = "," }')
             echo "{\"version\":1,\"partitions\":[$partitions]}" |
-              "$BIN/kafka-reassign-partitions.sh" "$@" --reassignment-json-file /dev/stdin --verify
-          env: { BIN: "${{ settings.kafka_bin }}", SERVER: "${{ settings.bootstrap }}", CONFIG: "${{ settings.command_config }}" }
+              run_tool kafka-reassign-partitions --reassignment-json-file /dev/stdin --verify
           effect: changes
           repeat: safe
         require: quorum_is_up

@@ -11,7 +11,7 @@ description: |
 
 parameters:
   group: { type: string, description: The consumer group }
-  unit: { type: string, default: consumer.service, description: The systemd unit of the service 'consumer' }
+  unit: { type: string, default: consumer.service, description: The systemd unit to ask if the service 'consumer' has no status command }
   most: { type: int, default: 100000, description: "The highest acceptable total lag, in records" }
   remaining_percent:
     type: int
@@ -20,12 +20,6 @@ parameters:
   lagging_for: { type: duration, default: 5m, description: How long the trigger waits }
   window: { type: duration, default: 2m, description: The time between two measurements of the lag }
   catch_up: { type: duration, default: 2h, description: How long the group may take to catch up }
-
-# Site-wide values. The configuration sets them once for all runbooks.
-settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
-  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
-  command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
 
 targets:
   brokers: { role: kafka_broker }
@@ -87,11 +81,12 @@ steps:
       escalate: >-
         No action taken on group ${{ parameters.group }}: brokers of ${{ cluster.name }} are down, or partitions are
         under-replicated. Run the runbook under_replicated_partitions first.
-  - title: Select the broker on which Kafka's tools run
+  - title: Select the broker for Kafka's tools
     set: { asked: "brokers.slice(0, 1)" }
 
   - id: lag
     title: Measure the lag
+    uses: [kafka-consumer-groups]
     probe:
       targets: asked
       ssh:
@@ -99,17 +94,13 @@ steps:
           - sh
           - -c
           - &lag |
-            # Sums the lag of all partitions with a committed offset ('-' means none). The sum plus $6 must not exceed
-            # $5.
-            table=$("$1/kafka-consumer-groups.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} --describe --group "$4") || exit 2
-            printf '%s\n' "$table" | awk -v most="$5" -v less="${6:-0}" '
+            # Sums the lag of all partitions with a committed offset ('-' means none). The sum plus $3 must not exceed $2.
+            table=$(run_tool kafka-consumer-groups --describe --group "$1") || exit 2
+            printf '%s\n' "$table" | awk -v most="$2" -v less="${3:-0}" '
               $1 == "GROUP" { for (i = 1; i <= NF; i++) if ($i == "LAG") column = i; next }
               column && $column ~ /^[0-9]+$/ { rows++; sum += $column }
               END { if (rows == 0) exit 3; printf "%.0f\n", sum; exit sum + less > most }'
           - lag-within                     # exit 0: within the limit; 1: above it, and stdout has the lag; other: unknown
-          - ${{ settings.kafka_bin }}
-          - ${{ settings.bootstrap }}
-          - ${{ settings.command_config }}
           - ${{ parameters.group }}
           - ${{ string(parameters.most) }}
     timeout: 1m
@@ -119,9 +110,14 @@ steps:
       - finish: { outcome: not_needed, message: the group is not lagging }
   - title: The lag was measured
     ensure: steps.lag.results.all(r, is_no)
-    else: *unclear
+    else:
+      severity: warning
+      escalate: >-
+        No action taken on group ${{ parameters.group }}, because a check gave no clear result: ${{ run.reason }}
+        ${{ steps.lag.results[0].stderr.trim() }}
   - id: who_is_in_it
     title: Check that the group has members and is stable
+    uses: [kafka-consumer-groups]
     probe:
       targets: asked
       ssh:
@@ -129,7 +125,7 @@ steps:
           - sh
           - -c
           - |
-            table=$("$1/kafka-consumer-groups.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} --describe --state --group "$4") || exit 2
+            table=$(run_tool kafka-consumer-groups --describe --state --group "$1") || exit 2
             printf '%s\n' "$table"
             case $table in
               *" Stable "*) exit 0 ;;
@@ -138,9 +134,6 @@ steps:
               *) exit 2 ;;
             esac
           - group-state                    # exit 0: stable; 1: empty; 4: rebalancing; other: unknown
-          - ${{ settings.kafka_bin }}
-          - ${{ settings.bootstrap }}
-          - ${{ settings.command_config }}
           - ${{ parameters.group }}
     timeout: 1m
 
@@ -150,7 +143,7 @@ steps:
       - id: do_they_run
         title: Check whether the consumer service is running
         when: size(hosts) > 0
-        probe: { targets: hosts, ssh: &is_active { command: [systemctl, is-active, "${{ parameters.unit }}"] } }
+        probe: { targets: hosts, service: &consumer { name: consumer, unit: "${{ parameters.unit }}" } }
         timeout: 10s
       - &has_hosts
         title: The configuration lists the group's hosts
@@ -161,20 +154,17 @@ steps:
             Group ${{ parameters.group }} is ${{ first_lag }} records behind, but the configuration has no host with the
             role 'consumer' for it. Ask the group's owner to investigate. ${{ steps.who_is_in_it.results.map(r, r.stdout) }}
       - title: The service is not running everywhere
-        ensure: "!steps.do_they_run.results.all(r, is_yes)"
+        ensure: steps.do_they_run.results.exists(r, !r.running)
         else:
           severity: warning
           escalate: >-
             Group ${{ parameters.group }} has no members, although its service is running on ${{ hosts }}. Check the
             service's log for expired credentials, a missing group permission or a wrong group name.
-      - title: The service is down on a host
-        ensure: steps.do_they_run.results.exists(r, r.answered && r.exit_status == 3)
-        else: *unclear
       - id: start_consumers
         title: Start the consumers that are down
         for_each:
           as: idle
-          in: steps.do_they_run.results.filter(r, r.exit_status == 3).map(r, r.target)
+          in: steps.do_they_run.results.filter(r, !r.running).map(r, r.target)
           pause: 30s                       # each consumer that joins causes a rebalance
         steps:
           - id: start_consumer
@@ -185,7 +175,7 @@ steps:
             retry: { attempts: 3, backoff: exponential, initial: 10s, max: 1m, jitter: true }
           - id: it_runs
             title: Wait until it runs
-            wait: { targets: idle, ssh: *is_active, until: result.exit_status == 0, consecutive: 3 }
+            wait: { targets: idle, service: *consumer, until: result.running, consecutive: 3 }
             timeout: 2m
         next: catches_up
 
@@ -197,17 +187,15 @@ steps:
         else: *unclear
       - id: settles
         title: Wait until the group is stable
+        uses: [kafka-consumer-groups]
         wait:
           targets: asked
           ssh:
             command:
               - sh
               - -c
-              - '"$1/kafka-consumer-groups.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} --describe --state --group "$4" | grep -q " Stable "'
+              - 'run_tool kafka-consumer-groups --describe --state --group "$1" | grep -q " Stable "'
               - group-is-stable
-              - ${{ settings.kafka_bin }}
-              - ${{ settings.bootstrap }}
-              - ${{ settings.command_config }}
               - ${{ parameters.group }}
           until: result.exit_status == 0
           every: 30s
@@ -225,6 +213,7 @@ steps:
     pause: parameters.window
   - id: lag_again
     title: Check whether the lag is shrinking
+    uses: [kafka-consumer-groups]
     probe:
       targets: asked
       ssh:
@@ -233,9 +222,6 @@ steps:
           - -c
           - *lag
           - lag-shrinks                    # exit 0: less than before; 1: the same or more; other: unknown
-          - ${{ settings.kafka_bin }}
-          - ${{ settings.bootstrap }}
-          - ${{ settings.command_config }}
           - ${{ parameters.group }}
           - "${{ steps.lag.results[0].stdout.trim() }}"
           - "1"
@@ -256,6 +242,7 @@ steps:
         else: *unclear
       - id: does_it_read
         title: Check whether the group commits offsets
+        uses: [kafka-consumer-groups]
         probe:
           targets: asked
           ssh:
@@ -265,7 +252,7 @@ steps:
               - |
                 # Compare the sum of the committed offsets at two points in time.
                 committed() {
-                  "$1/kafka-consumer-groups.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} --describe --group "$4" | awk '
+                  run_tool kafka-consumer-groups --describe --group "$1" | awk '
                     $1 == "GROUP" { for (i = 1; i <= NF; i++) if ($i == "CURRENT-OFFSET") column = i; next }
                     column && $column ~ /^[0-9]+$/ { rows++; sum += $column }
                     END { if (rows == 0) exit 3; printf "%.0f\n", sum }'
@@ -276,9 +263,6 @@ steps:
                 echo "$before records committed, and $after after 30 seconds"
                 [ "$before" != "$after" ]
               - commits-move                   # exit 0: the offsets move; 1: they do not; other: unknown
-              - ${{ settings.kafka_bin }}
-              - ${{ settings.bootstrap }}
-              - ${{ settings.command_config }}
               - ${{ parameters.group }}
         timeout: 2m
       - title: The group is not just slow
@@ -316,25 +300,17 @@ steps:
             timeout: 5m
           - id: it_runs_again
             title: Wait until it runs again
-            wait: { targets: host, ssh: *is_active, until: result.exit_status == 0 }
+            wait: { targets: host, service: *consumer, until: result.running }
             timeout: 2m
 
   # Success means that the lag is gone, not only that a process is running.
   - id: catches_up
     title: Wait until the group has caught up
+    uses: [kafka-consumer-groups]
     wait:
       targets: asked
       ssh:
-        command:
-          - sh
-          - -c
-          - *lag
-          - lag-within
-          - ${{ settings.kafka_bin }}
-          - ${{ settings.bootstrap }}
-          - ${{ settings.command_config }}
-          - ${{ parameters.group }}
-          - ${{ string(acceptable_lag) }}
+        command: [sh, -c, *lag, lag-within, "${{ parameters.group }}", "${{ string(acceptable_lag) }}"]
       until: result.exit_status == 0
       every: 1m
       consecutive: 3

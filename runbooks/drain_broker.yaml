@@ -14,11 +14,6 @@ parameters:
   throttle: { type: int, default: 50000000, description: The bytes per second that each broker may send or receive for the moves }
   copy_time: { type: duration, default: 12h, description: How long the moves may take }
 
-settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
-  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
-  command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
-
 targets:
   ensemble: { role: zookeeper }
   controllers: { role: kraft_controller }
@@ -82,20 +77,10 @@ steps:
     ensure: steps.plan_again.results.all(r, is_settled && r.drain_plan == planned.drain_plan)
   - id: move
     title: Start the moves
+    uses: [kafka-reassign-partitions]
     run:
       targets: broker
-      command:
-        - sh
-        - -c
-        - &reassign >-
-          tool=$1/kafka-reassign-partitions.sh server=$2 config=$3; shift 3;
-          cat | "$tool" --bootstrap-server "$server" ${config:+--command-config "$config"} --reassignment-json-file /dev/stdin "$@"
-        - reassign
-        - ${{ settings.kafka_bin }}
-        - ${{ settings.bootstrap }}
-        - ${{ settings.command_config }}
-        - --execute
-        - --throttle=${{ parameters.throttle }}
+      command: [kafka-reassign-partitions, --reassignment-json-file, /dev/stdin, --execute, "--throttle=${{ parameters.throttle }}"]
       stdin: ${{ planned.drain_plan }}
       effect: moves_data
     require: quorum_is_up
@@ -115,9 +100,10 @@ steps:
         removes it after the moves, or cancels them. ${{ run.reason }}
   - id: remove_throttle
     title: Remove the throttle
+    uses: [kafka-reassign-partitions]
     run:
       targets: broker
-      command: [sh, -c, *reassign, reassign, "${{ settings.kafka_bin }}", "${{ settings.bootstrap }}", "${{ settings.command_config }}", --verify]
+      command: [kafka-reassign-partitions, --reassignment-json-file, /dev/stdin, --verify]
       stdin: ${{ planned.drain_plan }}
       effect: changes
       repeat: safe

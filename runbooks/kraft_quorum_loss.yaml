@@ -83,6 +83,7 @@ steps:
       # A stopped controller cannot be queried, so its disk is read over SSH.
       - id: look_at_disks
         title: Check which controllers have their metadata log
+        uses: [files]
         probe:
           targets: controllers
           ssh:
@@ -90,7 +91,7 @@ steps:
               - sh
               - -c
               - |
-                cd -- "$1" || exit 2
+                data=$(host_paths "$1") && cd -- "$data" || exit 2
                 [ -f meta.properties ] || { echo "it was never formatted"; exit 1; }
                 # shellcheck disable=SC2010 # Kafka names its segments with digits.
                 newest=$(ls __cluster_metadata-0 2>/dev/null | grep '^[0-9]*\.log$' | sort | tail -n 1)
@@ -150,11 +151,13 @@ steps:
     steps:
       - id: copy_logs
         title: Back up the log of every controller that has one
+        uses: [files]
         run:
           targets: holders
           script: |
             set -eu
             umask 077
+            DATA=$(host_paths "$DATA")
             folder="$BACKUP/$NODE-$RUN"
             mkdir -p "$BACKUP"
             # A controller without a leader replaces quorum-state at every election round, and tar fails on a directory that

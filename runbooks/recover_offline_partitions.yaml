@@ -14,11 +14,6 @@ parameters:
   offline_for: { type: duration, default: 2m, description: How long the trigger waits }
   give_up: { type: list, default: [], description: "The names of brokers whose copies cannot return, and that are not to be started" }
 
-settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
-  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
-  command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
-
 targets:
   ensemble: { role: zookeeper }
   controllers: { role: kraft_controller }
@@ -202,19 +197,11 @@ steps:
       this runbook again to see the current loss.
   - id: elect
     title: Hold the unclean election
+    uses: [kafka-leader-election]
     run:
       targets: asked
-      command:
-        - sh
-        - -c
-        # selfheal: allow RB0404 because two approvers have seen the partitions and their loss
-        - >-
-          cat | "$1/kafka-leader-election.sh" --bootstrap-server "$2" ${3:+--admin.config "$3"}
-          --election-type unclean --path-to-json-file /dev/stdin
-        - unclean-election
-        - ${{ settings.kafka_bin }}
-        - ${{ settings.bootstrap }}
-        - ${{ settings.command_config }}
+      # selfheal: allow RB0404 because two approvers have seen the partitions and their loss
+      command: [kafka-leader-election, --election-type, unclean, --path-to-json-file, /dev/stdin]
       stdin: ${{ before.election_plan }}
       effect: moves_data
     require: quorum_is_up

@@ -13,11 +13,6 @@ parameters:
     default: 10m
     description: How long the trigger waits; Kafka's own rebalancing runs every five minutes
 
-settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
-  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
-  command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
-
 targets:
   ensemble: { role: zookeeper }
   controllers: { role: kraft_controller }
@@ -69,12 +64,10 @@ steps:
       - finish: { outcome: not_needed, message: every partition has its preferred leader }
   - id: elect
     title: Elect the preferred leaders
+    uses: [kafka-leader-election]
     run:
       targets: brokers.slice(0, 1)
-      script: >-
-        "$BIN/kafka-leader-election.sh" --bootstrap-server "$SERVER" ${CONFIG:+--admin.config "$CONFIG"}
-        --election-type preferred --all-topic-partitions
-      env: { BIN: "${{ settings.kafka_bin }}", SERVER: "${{ settings.bootstrap }}", CONFIG: "${{ settings.command_config }}" }
+      script: run_tool kafka-leader-election --election-type preferred --all-topic-partitions
       effect: changes
       repeat: safe
     require: quorum_is_up

@@ -100,7 +100,7 @@ steps:
           severity: warning
           escalate: >-
             No broker of ${{ cluster.name }} was restarted: ${{ found.map(r, r.reassigning).max() }} partitions are being moved.
-            To list them: ${{ settings.kafka_bin }}/kafka-reassign-partitions.sh --bootstrap-server ${{ settings.bootstrap }} --list
+            To list them, run kafka-reassign-partitions from ${{ settings.kafka_bin }} with --bootstrap-server ${{ settings.bootstrap }} --list
             ${{ settings.command_config == '' ? '' : '--command-config ' + settings.command_config }}
       - title: Every partition accepts writes with one replica offline
         ensure: parameters.allow_blocked_writes || found.all(r, r.need_all_replicas == 0)

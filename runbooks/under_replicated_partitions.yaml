@@ -21,9 +21,6 @@ parameters:
 
 # Site-wide values. The configuration sets them once for all runbooks.
 settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
-  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
-  command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
   one_runbook_per_incident:
     type: bool
@@ -201,6 +198,7 @@ steps:
                 under-replicated while ${{ found.map(r, r.reassigning).max() }} are being moved.
       - id: complaints
         title: Look for one broker that is out of sync in every affected partition
+        uses: [kafka-topics]
         probe: &missed_by_all
           targets: "[brokers[0]]"
           ssh:
@@ -208,7 +206,7 @@ steps:
               - sh
               - -c
               - |
-                list=$("$1/kafka-topics.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} --describe --under-replicated-partitions) || exit 2
+                list=$(run_tool kafka-topics --describe --under-replicated-partitions) || exit 2
                 printf '%s\n' "$list" | awk '
                   /Replicas:/ && /Isr:/ {
                     partitions++
@@ -230,9 +228,6 @@ steps:
                   }'
               # exit 0: one broker, whose id is the last line; 1: none or several; 4: some have no leader; other: unknown
               - missed-by-all
-              - ${{ settings.kafka_bin }}
-              - ${{ settings.bootstrap }}
-              - ${{ settings.command_config }}
         timeout: 1m
       - title: Every affected partition has a leader
         ensure: "!steps.complaints.results.exists(r, r.answered && r.exit_status == 4)"
@@ -244,6 +239,7 @@ steps:
           them. Check their load and the network between them. ${{ steps.complaints.results.map(r, r.stdout) }}
       - title: That broker was found
         ensure: steps.complaints.results.all(r, r.answered && r.exit_status == 0)
+        else: "No action taken on ${{ cluster.name }}: the broker that is out of sync was not found. ${{ steps.complaints.results[0].stderr.trim() }}"
       - title: Select the suspect
         set: { suspect: "brokers.filter(b, steps.complaints.results.exists(r, names_broker))" }
       - id: may_i_restart
