@@ -25,6 +25,18 @@ import Testing
         )
     }
 
+    @Test func `a journal is quoted without systemd's reports and earlier processes`() {
+        let log = """
+            ERROR an old fault
+            web.service: Main process exited, code=exited, status=1/FAILURE
+            Starting web.service - The web server...
+            the port is in use
+            web.service: Failed with result 'exit-code'.
+            Failed to start web.service - The web server.
+            """
+        #expect(LogExcerpt.text(of: log) == "the port is in use" && LogExcerpt.cause(in: log) == "the port is in use")
+    }
+
     @Test func `the text is limited and has no control characters`() {
         let line = "ERROR \u{1B}[2J\t\u{202E}a" + String(repeating: "\u{301}", count: 500) + "\n"
         let text = LogExcerpt.text(of: String(repeating: line, count: 10) + "one\ntwo\n")

@@ -1,0 +1,89 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+import Testing
+
+/// Tests the effects and the users of commands on a node whose service is the unit `nginx`.
+@Suite struct ServiceTests {
+    private func run(_ keys: String, changing change: (inout RunBinding) -> Void = { _ in }) throws -> Transcript {
+        var binding = try Transcript(
+            "runbook: job\ntargets: { web: { role: web } }\nsteps:\n  - run: { targets: web, \(keys) }\n"
+        ).binding
+        var node = Node(name: "web1", host: "a", roles: ["web"])
+        node.ssh = SSHAccess(address: "a", port: 22, user: "ops", hostKeys: [], identityFile: "")
+        let services = [
+            Service(name: "web", driver: .systemd(unit: "nginx")),
+            Service(name: "db", driver: .systemd(unit: "postgresql")),
+        ]
+        binding.inventory = Inventory(clusterName: "shop", clusterID: "", nodes: [node], services: services)
+        change(&binding)
+        var run = Transcript(binding: binding)
+        try run.start()
+        return run
+    }
+
+    @Test(
+        arguments: [
+            ("kill -HUP 42", .changes), ("systemctl kill -s SIGUSR1 nginx", .changes),
+            ("pkill -HUP -f kafka.Kafka", .stops),
+            ("kill 42", .stops), ("sudo systemctl stop exporter.service", .changes),
+            ("systemctl stop postgresql", .changes),
+            ("systemctl stop nginx.service", .stops), ("systemctl stop exporter nginx", .stops),
+            ("systemctl stop $UNIT", .stops), ("systemctl stop ng*", .stops),
+            ("systemctl stop multi-user.target", .stops),
+            ("systemctl stop exporter; kill 42", .stops),
+        ] as [(String, EffectClass)]
+    )
+    func `a takedown is inferred unless the command is known to spare the service`(
+        script: String,
+        effect: EffectClass
+    ) throws {
+        var run = try self.run("script: '\(script)', effect: changes")
+        try run.execute()
+        #expect(run.acts.map(\.effectClass) == [effect])
+        #expect(run.machine.leftovers.stopped.isEmpty == (effect == .changes))
+    }
+
+    @Test func `another unit is a takedown if that is declared, if a neighbour runs it, or if the own unit is unknown`()
+        throws
+    {
+        let stop = "command: [systemctl, stop, postgresql], effect: "
+        let runs = [
+            try self.run(stop + "stops"),
+            try self.run(stop + "changes") { $0.inventory.nodes.append(Node(name: "db1", host: "a", roles: ["db"])) },
+            try self.run(stop + "changes") { $0.inventory.services[0].driver = nil },
+        ]
+        #expect(runs.flatMap(\.acts).map(\.effectClass) == [.stops, .stops, .stops])
+    }
+
+    @Test func `a reload is a plain change, and needs the third plan format`() throws {
+        let run = try self.run("service: web, do: reload") { $0.inventory.services[0].usesSudo = true }
+        #expect(run.acts.map(\.command) == [.arguments(["sudo", "-n", "systemctl", "reload", "nginx"])])
+        #expect(run.acts.map(\.effectClass) == [.changes] && run.binding.plan.oldestFormat == 3)
+    }
+
+    @Test(arguments: [true, false])
+    func `a run of an earlier version keeps the login user, who has its receipts`(isEarlier: Bool) throws {
+        let run = try self.run("service: web, do: start") { binding in
+            binding.inventory.nodes[0].ssh?.become = Become(user: "root")
+            binding.inventory.nodes[0].ssh?.sudoPassword = .variable("PASSWORD")
+            if isEarlier { binding.inventory.services[0].driver = nil }
+        }
+        #expect(run.acts.map(\.setting.become?.user) == [isEarlier ? nil : "root"])
+    }
+
+    @Test(arguments: [(RunBinding.RuleVersion.third, "Access denied"), (.second, "See the logs.")])
+    func `a failure quotes its cause, and an earlier run its last line`(
+        version: RunBinding.RuleVersion,
+        quote: String
+    ) throws {
+        var run = try self.run("service: web, do: start") { $0.ruleVersion = version }
+        try run.begin()
+        let report = CommandReport(.exited(status: 4), standardError: "Access denied\nSee the logs.\n")
+        try run.send(.ended(run.acts[0].effect, report, at: run.now))
+        #expect(run.finish?.reason.contains("exit status 4: \(quote)") == true)
+    }
+}
