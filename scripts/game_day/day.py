@@ -10,16 +10,29 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+from host_lab import access
+from host_lab.cluster import Cluster
+from host_lab.distribution import Distribution
+from host_lab.setup import Setup
+from host_lab.support import Failure, interrupted
+
 from .faults import Fault
-from .lab import Lab
-from .support import Failure, interrupted
 from .trial import Result, Trial
+
+# The settings in which the day's servers differ from those of any other lab.
+SERVER_SETTINGS: dict[str, object] = {
+    # Otherwise Kafka itself restores the preferred leaders within five minutes.
+    "auto.leader.rebalance.enable": "false",
+    # Since Kafka 3.6 this check prevents most hanging transactions.
+    "transaction.partition.verification.enable": "false",
+    "transaction.state.log.num.partitions": "3",
+}
 
 
 @dataclass(frozen=True)
 class Plan:
     binary: Path
-    kafka: Path
+    kafka: Distribution
     # The labs and projects. The path must be short, because it contains the daemons' sockets.
     scratch: Path
     output: Path
@@ -27,7 +40,6 @@ class Plan:
     modes: list[str]
     faults: list[type[Fault]]
     jobs: int
-    has_disks: bool
     runbooks: Path | None
 
     def order(self, mode: str) -> list[type[Fault]]:
@@ -45,6 +57,8 @@ class Day:
         self._report = report
         self._queues = {mode: plan.order(mode) for mode in plan.modes}
         self._lock = threading.Lock()
+        # The JVMs of a new lab keep two cores busy, so labs start one at a time.
+        self._starting = threading.Lock()
         self._lab_numbers = itertools.count(1)
 
     def play(self) -> None:
@@ -64,22 +78,19 @@ class Day:
         return None
 
     def _work(self, mode: str) -> None:
-        lab: Lab | None = None
+        lab: Cluster | None = None
         while entry := self._take(mode):
             mode, fault = entry
             result = Result(fault.name, mode)
-            if fault.needs_disks and not self._plan.has_disks:
-                result.verdict = "skipped"
-            else:
-                if lab and (lab.mode != mode or fault.hits_new_cluster):
-                    lab = self._remove(lab)
-                lab = self._try(fault, lab, result)
+            if lab and (lab.mode != mode or fault.hits_new_cluster):
+                lab = self._remove(lab)
+            lab = self._try(fault, lab, result)
             with self._lock:
                 self._report(result)
         if lab:
             self._remove(lab)
 
-    def _try(self, fault: type[Fault], lab: Lab | None, result: Result) -> Lab | None:
+    def _try(self, fault: type[Fault], lab: Cluster | None, result: Result) -> Cluster | None:
         """Plays a fault, and returns the lab if the next fault can use it."""
         plan, began = self._plan, time.monotonic()
         name = f"{result.mode}-{fault.name}"
@@ -87,8 +98,13 @@ class Day:
             if lab is None:
                 directory = plan.scratch / f"lab{next(self._lab_numbers)}"
                 min_isr = 1 if fault.hits_new_cluster else 2
-                lab = Lab(plan.binary, plan.kafka, directory, result.mode, min_isr=min_isr, has_disks=plan.has_disks)
-            Trial(fault(lab, plan.choices(result.mode, fault)), result, plan.scratch / name, plan.runbooks).play()
+                # With a second log directory, a broker would survive a full disk.
+                setup = Setup(result.mode, min_isr=min_isr, log_directories=1, settings=SERVER_SETTINGS)
+                with self._starting:
+                    lab = Cluster(directory, plan.kafka, setup)
+                access.grant(lab)
+            event = fault(lab, plan.choices(result.mode, fault))
+            Trial(plan.binary, event, result, plan.scratch / name, plan.runbooks).play()
         except Failure as failure:
             result.problems.append(str(failure))
         except Exception as error:
@@ -97,8 +113,8 @@ class Day:
         result.seconds_in_all = round(time.monotonic() - began)
         self._keep_files(name)
         if lab and (result.problems or fault.hits_new_cluster):
-            with contextlib.suppress(OSError):
-                lab.save_logs(plan.output / f"{name}.tar.gz")
+            with contextlib.suppress(OSError, Failure):
+                lab.save_logs(plan.output / name)
             return self._remove(lab)
         return lab
 
@@ -108,9 +124,9 @@ class Day:
         for path in (self._plan.scratch / name).glob("*.*"):
             (kept / path.name).write_bytes(path.read_bytes())
 
-    def _remove(self, lab: Lab) -> Lab | None:
+    def _remove(self, lab: Cluster) -> Cluster | None:
         try:
-            lab.command("down")
+            lab.close()
         except Failure as failure:
             print(f"game-day: {failure}", flush=True)
         return None

@@ -1,12 +1,13 @@
 """The servers that run only during their own fault: a fourth broker and a Connect worker."""
 
 import json
-import shutil
 import urllib.request
 from typing import Any
 
-from .lab import Lab
-from .support import properties, wait_until
+from host_lab import installation
+from host_lab.cluster import Cluster
+from host_lab.distribution import BIN
+from host_lab.support import properties, wait_until
 
 
 class ExtraBroker:
@@ -15,26 +16,20 @@ class ExtraBroker:
     ID = 4
     HOST = f"kafka{ID}"
 
-    def __init__(self, lab: Lab) -> None:
+    def __init__(self, lab: Cluster) -> None:
         self._lab = lab
-        path = lab.server_config(self.ID)
-        lab.add_host(self.HOST, "kafka", lab.directory / "bin/kafka", "server-start", path)
-        text = lab.server_config(1).read_text().replace("/hosts/kafka1/", f"/hosts/{self.HOST}/")
-        text = text.replace(f"{lab.broker_address(1)}:", f"{lab.broker_address(self.ID)}:")
-        path.write_text(text.replace(".id=1\n", f".id={self.ID}\n"))
-        if lab.mode == "kraft":
-            lab.tool("storage", "format", f"--cluster-id={lab.status()['cluster_id']}", "--config", path)
-        lab.broker(self.ID, "start")
+        self._service = lab.install_broker(self.ID)
+        self._service.start()
         wait_until("the extra broker is registered", lambda: self.ID in lab.metadata().brokers)
 
     def kill(self) -> None:
-        self._lab.kill(self.HOST, "kafka")
+        self._service.kill()
 
     def remove(self) -> None:
         if self._lab.mode == "kraft":
             words = ["--bootstrap-server", self._lab.bootstrap, "--id", str(self.ID)]
             self._lab.tool("cluster", "unregister", *words)
-        shutil.rmtree(self._lab.host(self.HOST))
+        self._lab.site.remove(self.HOST)
 
 
 class Mirror:
@@ -44,11 +39,12 @@ class Mirror:
     SOURCE = "events"
     TARGET = f"east.{SOURCE}"
 
-    def __init__(self, lab: Lab) -> None:
+    def __init__(self, lab: Cluster) -> None:
         self._lab = lab
-        self.address = f"{lab.address(41)}:8083"
-        path = lab.host(self.HOST) / "etc/worker.properties"
-        lab.add_host(self.HOST, "connect", lab.kafka / "bin/connect-distributed.sh", path)
+        self.address = f"{self.HOST}:8083"
+        path = "/etc/worker.properties"
+        words = [f"{BIN}/connect-distributed.sh", path]
+        worker = installation.client(lab.site, lab.distribution, self.HOST, "connect", *words)
         converter = "org.apache.kafka.connect.converters.ByteArrayConverter"
         settings: dict[str, object] = {
             "bootstrap.servers": lab.bootstrap,
@@ -62,8 +58,8 @@ class Mirror:
             "plugin.discovery": "service_load",
             **{f"{name}.storage.topic": f"mirror-{name}.internal" for name in ("config", "offset", "status")},
         }
-        path.write_text(properties(settings))
-        lab.service(self.HOST, "connect", "start")
+        worker.host.write(path, properties(settings))
+        worker.start()
 
     def _request(self, path: str, body: object = None) -> Any:  # noqa: ANN401
         """Returns the answer of the REST API, or None if the request fails."""
@@ -97,5 +93,4 @@ class Mirror:
         return str(status["state"]) if status else "UNKNOWN"
 
     def remove(self) -> None:
-        self._lab.service(self.HOST, "connect", "stop")
-        shutil.rmtree(self._lab.host(self.HOST))
+        self._lab.site.remove(self.HOST)

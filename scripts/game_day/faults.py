@@ -1,17 +1,18 @@
 """The twenty faults, the three harmless events, and two crashes of a new cluster."""
 
-import contextlib
 import os
 import random
 import shutil
 from collections.abc import Callable
 from typing import ClassVar
 
-from . import health, wire
-from .daemon import Daemon
+from host_lab import wire
+from host_lab.cluster import Cluster
+from host_lab.daemon import Daemon
+from host_lab.support import Failure, pause, wait_for_kafka, wait_until
+
+from . import health
 from .extras import ExtraBroker, Mirror
-from .lab import BROKERS, DISK_MEBIBYTES, Lab
-from .support import Failure, pause, wait_for_kafka, wait_until
 
 MODES = ("kraft", "zookeeper")
 
@@ -28,16 +29,15 @@ class Fault:
     incidents: ClassVar[int] = 1
     # The runbook that must stop and hand the rest over to another one.
     escalates: ClassVar[str | None] = None
-    needs_disks: ClassVar[bool] = False
     # The fault gets a lab of its own with Kafka's default min.insync.replicas, and precedes the daemon.
     hits_new_cluster: ClassVar[bool] = False
     # The address of a Connect worker that the project must include.
     connect: str | None = None
 
-    def __init__(self, lab: Lab, choices: random.Random) -> None:
+    def __init__(self, lab: Cluster, choices: random.Random) -> None:
         self.lab = lab
         self.choices = choices
-        self.victim, self.second, self.third = choices.sample(BROKERS, 3)
+        self.victim, self.second, self.third = choices.sample(self.lab.brokers, 3)
 
     @classmethod
     def title(cls) -> str:
@@ -62,7 +62,7 @@ class Fault:
         return 0
 
     def clean_up(self) -> None:
-        """Undoes what 'lab heal' and the deletion of topics do not."""
+        """Undoes what Cluster.heal and the deletion of topics do not."""
 
     def await_replicas(self, topic: str, description: str, condition: Callable[[wire.Partition], bool]) -> None:
         wait_for_kafka(description, lambda: condition(self.lab.metadata().first_partition(topic)), 240)
@@ -86,7 +86,7 @@ class BrokerFrozen(Fault):
     name = "broker-frozen"
 
     def inject(self) -> None:
-        self.lab.break_hosts("hang", f"kafka{self.victim}")
+        self.lab.freeze(f"kafka{self.victim}")
 
 
 class TwoBrokersKilled(Fault):
@@ -104,7 +104,7 @@ class AllBrokersKilled(Fault):
     name = "all-brokers-killed"
 
     def inject(self) -> None:
-        self.lab.kill_brokers(*BROKERS)
+        self.lab.kill_brokers(*self.lab.brokers)
 
 
 class BrokerExitsAtStart(Fault):
@@ -132,7 +132,7 @@ class BrokerCutOff(Fault):
 
     def inject(self) -> None:
         self.cause = rf"kafka{self.victim}\b.*other brokers no longer list it, and report [1-9]\d* under-replicated"
-        self.lab.break_hosts("cut", f"kafka{self.victim}")
+        self.lab.site.hosts[f"kafka{self.victim}"].disconnect()
 
 
 class LaggingFollower(Fault):
@@ -146,8 +146,7 @@ class LaggingFollower(Fault):
     def inject(self) -> None:
         waits = ("replica.fetch.wait.max.ms", "replica.lag.time.max.ms", "replica.socket.timeout.ms")
         settings = ["replica.fetch.min.bytes=1000000000", *(f"{name}=3600000" for name in waits)]
-        self.lab.on_next_start(self.victim, 'set -- "$@" ' + " ".join(f"--override {each}" for each in settings))
-        self.lab.broker(self.victim, "restart")
+        self.lab.restart_after(self.victim, 'set -- "$@" ' + " ".join(f"--override {each}" for each in settings))
         wait_for_kafka("the broker is back", lambda: all(self.victim in view.brokers for view in self.lab.views()))
 
 
@@ -160,7 +159,7 @@ class QuorumFollowerKilled(Fault):
     name = "quorum-follower-killed"
 
     def inject(self) -> None:
-        self.lab.break_hosts("member", self.choices.choice(self.lab.voters()[1]))
+        self.lab.kill(self.choices.choice(self.lab.voters()[1]))
 
 
 class QuorumLeaderKilled(Fault):
@@ -169,7 +168,7 @@ class QuorumLeaderKilled(Fault):
     name = "quorum-leader-killed"
 
     def inject(self) -> None:
-        self.lab.break_hosts("member", self.lab.voters()[0])
+        self.lab.kill(self.lab.voters()[0])
 
 
 class QuorumMajorityKilled(Fault):
@@ -179,7 +178,7 @@ class QuorumMajorityKilled(Fault):
 
     def inject(self) -> None:
         leader, followers = self.lab.voters()
-        self.lab.break_hosts("quorum", leader, self.choices.choice(followers))
+        self.lab.kill(leader, self.choices.choice(followers))
 
 
 # ── Disks ──
@@ -189,22 +188,21 @@ class DiskNearlyFull(Fault):
     """Disk at 93 %, with a reserve file."""
 
     name = "disk-nearly-full"
-    needs_disks = True
 
     def allocate(self, broker: int, name: str, size: int) -> None:
         with (self.lab.disk(broker) / name).open("wb") as file:
             os.posix_fallocate(file.fileno(), 0, size)
 
     def prepare(self) -> None:
-        for broker in BROKERS:
-            self.allocate(broker, "selfheal-reserve", (DISK_MEBIBYTES << 20) // 4)
+        for broker in self.lab.brokers:
+            self.allocate(broker, "selfheal-reserve", (self.lab.setup.disk_mebibytes << 20) // 4)
 
     def inject(self) -> None:
         usage = shutil.disk_usage(self.lab.disk(self.victim))
         self.allocate(self.victim, "other", usage.total * 93 // 100 - usage.used)
 
     def clean_up(self) -> None:
-        for broker in BROKERS:
+        for broker in self.lab.brokers:
             for name in ("other", "selfheal-reserve"):
                 (self.lab.disk(broker) / name).unlink(missing_ok=True)
 
@@ -216,10 +214,8 @@ class DiskFull(DiskNearlyFull):
 
     def inject(self) -> None:
         def fill() -> bool:
-            with (self.lab.disk(self.victim) / "other").open("ab", buffering=0) as file, contextlib.suppress(OSError):
-                while True:
-                    file.write(bytes(1 << 16))
-            return bool(self.lab.status()["brokers"][self.victim - 1]["process"]["state"] != "running")
+            self.lab.fill(self.lab.disk(self.victim) / "other")
+            return not self.lab.servers[f"kafka{self.victim}"].process()
 
         wait_until("the broker exits", fill)
 
@@ -291,7 +287,7 @@ class Reassignment(Fault):
         self.lab.write(self.TOPIC, self.megabytes * 10, 100_000)
 
     def move_to(self, broker: int, bytes_per_second: int) -> None:
-        self.lab.reassign(self.TOPIC, [self.victim, broker], "--execute", "--throttle", str(bytes_per_second))
+        self.lab.reassign(self.TOPIC, [[self.victim, broker]], "--execute", "--throttle", str(bytes_per_second))
 
     def await_move(self) -> None:
         self.await_replicas(self.TOPIC, "the move ends", lambda each: each.replicas == [self.victim, self.third])
@@ -356,7 +352,7 @@ class ConsumerKilled(Fault):
     name = "consumer-killed"
 
     def inject(self) -> None:
-        self.lab.break_hosts("consumer")
+        self.lab.clients["consumer"].kill()
 
 
 class MirrorTaskFailed(Fault):
@@ -370,8 +366,8 @@ class MirrorTaskFailed(Fault):
     def prepare(self) -> None:
         self.mirror = Mirror(self.lab)
         self.connect = self.mirror.address
-        self.lab.create_topic(Mirror.SOURCE, list(BROKERS))
-        self.lab.create_topic(Mirror.TARGET, list(BROKERS), "max.message.bytes=1000")
+        self.lab.create_topic(Mirror.SOURCE, list(self.lab.brokers))
+        self.lab.create_topic(Mirror.TARGET, list(self.lab.brokers), "max.message.bytes=1000")
         self.mirror.start_connector()
 
     def inject(self) -> None:
@@ -409,7 +405,7 @@ class PlannedReassignment(Reassignment):
         if len(self.lab.metadata().first_partition(self.TOPIC).replicas) != 3:
             raise Failure("the throttle did not slow the move down")
         self.await_move()
-        self.lab.reassign(self.TOPIC, [self.victim, self.third], "--verify")
+        self.lab.reassign(self.TOPIC, [[self.victim, self.third]], "--verify")
 
 
 class SlowStart(Fault):
@@ -419,8 +415,7 @@ class SlowStart(Fault):
     is_harmless = True
 
     def inject(self) -> None:
-        self.lab.on_next_start(self.victim, f"sleep {HARMLESS_SECONDS}")
-        self.lab.broker(self.victim, "restart")
+        self.lab.restart_after(self.victim, f"sleep {HARMLESS_SECONDS}")
         pause(HARMLESS_SECONDS)
 
 
@@ -461,8 +456,8 @@ class NewClusterEmptyDisk(NewClusterCrash):
     incidents = 2
 
     def inject(self) -> None:
-        self.lab.kill_brokers(*BROKERS)
-        self.lab.empty_disk(BROKERS[0])
+        self.lab.kill_brokers(*self.lab.brokers)
+        self.lab.empty_disk(self.lab.brokers[0])
 
 
 FAULTS: list[type[Fault]] = [

@@ -47,7 +47,7 @@ def _total(mode: str, results: list[Result]) -> str:
     harmless = [each for each in counted if kinds[each.fault].is_harmless]
     ignored = sum(each.verdict == "ignored" and not each.runs for each in harmless)
     unapproved = sum(each.records_lost or 0 for each in results if each.mode == mode and not each.loss_was_approved)
-    others = "".join(f", {faults[verdict]} {verdict}" for verdict in ("failed", "skipped") if faults[verdict])
+    others = f", {faults['failed']} failed" if faults["failed"] else ""
     return (
         f"- {MODE_NAMES[mode]}: of {faults.total()} faults, {faults['healed']} healed, {faults['paged']} paged with "
         f"the right cause{others}. {ignored} of {len(harmless)} harmless events started nothing. "

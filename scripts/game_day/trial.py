@@ -5,10 +5,11 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from host_lab.daemon import Daemon, Notice, Question, Run
+from host_lab.support import pause, wait_until
+
 from . import health, project
-from .daemon import Daemon, Notice, Question, Run
 from .faults import Fault
-from .support import pause, wait_until
 
 # Seconds after the injection at which the day stops waiting.
 TIME_LIMIT = 480
@@ -24,7 +25,7 @@ FOLLOW_UP = "restore_preferred_leaders"
 class Result:
     fault: str
     mode: str
-    # healed, paged, ignored (a harmless event), failed or skipped
+    # healed, paged, ignored (a harmless event) or failed
     verdict: str = "failed"
     problems: list[str] = field(default_factory=list)
     seconds_to_detect: int | None = None
@@ -49,7 +50,8 @@ def is_loss_approved(lost: int, questions: list[Question]) -> bool:
 
 
 class Trial:
-    def __init__(self, fault: Fault, result: Result, directory: Path, runbooks: Path | None) -> None:
+    def __init__(self, binary: Path, fault: Fault, result: Result, directory: Path, runbooks: Path | None) -> None:
+        self._binary = binary
         self._fault = fault
         self._lab = fault.lab
         self._result = result
@@ -62,11 +64,11 @@ class Trial:
         """Fills in the result, and leaves a restored lab unless the result has problems."""
         fault, result = self._fault, self._result
         fault.prepare()
-        configuration = project.create(self._lab, self._directory, fault.connect, self._runbooks)
+        configuration = project.create(self._binary, self._lab, self._directory, fault.connect, self._runbooks)
         began = time.time()
         if fault.hits_new_cluster:
             fault.inject()
-        daemon = Daemon(self._lab.binary, configuration)
+        daemon = Daemon(self._binary, configuration)
         try:
             injected = began
             if not fault.hits_new_cluster:
@@ -157,7 +159,7 @@ class Trial:
         result = self._result
         lost = self._fault.lost_records()
         self._fault.clean_up()
-        self._lab.command("heal")
+        self._lab.heal()
         ended = time.time()
         audit = self._lab.audit(began)
         result.records_acknowledged = audit.acknowledged

@@ -12,6 +12,8 @@ from .support import run
 
 # The default of the runbooks that take backups.
 BACKUPS = "/var/backups/selfheal"
+# The owner of the data has no home directory.
+BECOME = {"user": OWNER, "receipts": f"/var/lib/selfheal-{OWNER}"}
 # In the order in which they vote.
 APPROVERS = {"lin": ["sre"], "dana": ["kafka_owner"], "ada": ["sre", "kafka_owner"]}
 CONSUMER = {"name": CLIENT_HOST, "host": CLIENT_HOST, "roles": ["consumer"], "labels": {"group": GROUP}}
@@ -30,7 +32,7 @@ def grant(cluster: Cluster) -> None:
     for host in cluster.site.hosts.values():
         host.set_sudoers(f"{LOGIN} ALL=(root) NOPASSWD: {as_root}", f"{LOGIN} ALL=({OWNER}) NOPASSWD: ALL")
         host.run("usermod", "--append", "--groups=systemd-journal", LOGIN)
-        host.run("install", "--directory", f"--owner={OWNER}", BACKUPS)
+        host.run("install", "--directory", "--mode=700", f"--owner={OWNER}", BACKUPS, BECOME["receipts"])
 
 
 def init(binary: Path, cluster: Cluster, directory: Path, *options: str) -> str:
@@ -66,9 +68,10 @@ def configuration(cluster: Cluster) -> dict[str, object]:
     bootstrap = cluster.bootstrap.replace(f":{wire.PORT}", f":{port}")
     settings = {"kafka_bin": BIN, "server_config": SERVER_CONFIG, "bootstrap": bootstrap}
     services = (*cluster.servers.values(), cluster.clients["consumer"])
-    become: dict[str, object] = {} if setup.in_containers else {"become": {"user": OWNER}}
+    become: dict[str, object] = {} if setup.in_containers else {"become": BECOME}
+    identity: dict[str, object] = {"name": "lab", "id": cluster.metadata().cluster_id}
     sections = SCRIPTED | {
-        "cluster": {"name": "lab", "id": cluster.metadata().cluster_id, **_nodes(cluster, port)},
+        "cluster": identity | _nodes(cluster, port),
         "ssh": cluster.site.ssh_settings() | become,
         "services": {each.name.replace("-", "_"): {each.manager: each.name, "sudo": True} for each in services},
         "monitoring": {"interval": "2s", "timeout": "1500ms"},

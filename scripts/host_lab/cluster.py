@@ -1,5 +1,6 @@
 """A Kafka cluster on the hosts of its own site, with a producer and a consumer. It does not use Selfheal."""
 
+import contextlib
 import gzip
 import json
 import shlex
@@ -136,6 +137,14 @@ class Cluster:
         host.write("/opt/once", f'#!/bin/sh\n{commands}\nexec "$@"\n', 0o755)
         host.write(override, f"[Service]\nExecStart=\nExecStart=/opt/once {shlex.join(installation.SERVER_COMMAND)}\n")
         host.shell('systemctl daemon-reload; systemctl restart kafka; rm "$1"; systemctl daemon-reload', override)
+
+    def fill(self, file: Path) -> None:
+        """Appends to a file in a log directory until that disk is full."""
+        if not file.parent.is_mount():
+            raise Failure(f"{file.parent} is not a disk of the lab")
+        with file.open("ab", buffering=0) as stream, contextlib.suppress(OSError):
+            while True:
+                stream.write(bytes(1 << 16))
 
     def empty_disk(self, broker: int) -> None:
         for path in (path for disk in self.disks(broker) for path in disk.iterdir()):

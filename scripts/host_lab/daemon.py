@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 
-from .project import APPROVERS
+from .access import APPROVERS
 from .support import Failure, attempt, complete_lines, run, wait_until
 
 
@@ -37,16 +37,16 @@ class Run:
 
 
 class Daemon:
-    def __init__(self, binary: Path, configuration: Path) -> None:
+    def __init__(self, binary: Path, configuration: Path, *options: str) -> None:
         self._binary = binary
         self._configuration = configuration
-        self._log = configuration.with_name("daemon.log")
+        self.log = configuration.with_name("daemon.log")
         self._questions: dict[str, Question] = {}
         self._runs: list[Run] = []
         self._run_events = 0
         self._stopping = threading.Event()
-        with self._log.open("wb") as log:
-            words = [str(binary), "serve", "--config", str(configuration), "--format", "json"]
+        with self.log.open("wb") as log:
+            words = [str(binary), "serve", "--config", str(configuration), "--format", "json", *options]
             self._process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self._approver = threading.Thread(target=self._approve_until_stopped)
 
@@ -68,7 +68,7 @@ class Daemon:
         return run(self._binary, *words, "--config", self._configuration)
 
     def _events(self, *names: str) -> int:
-        lines = complete_lines(self._log)
+        lines = complete_lines(self.log)
         if self._process.poll() is not None and not self._stopping.is_set():
             raise Failure(f"the daemon exited: {' '.join(lines[-12:])}")
         return sum(json.loads(line).get("event") in names for line in lines if line.startswith("{"))
