@@ -120,13 +120,12 @@ ssh:
 
 # The commands behind 'service: kafka, do: restart'. No shell interprets them: each word is passed unchanged.
 services:
-  zookeeper: systemctl                     # systemctl start|stop|restart|status zookeeper
+  zookeeper: { systemctl: zookeeper, sudo: true }
   kafka:
-    start: [sudo, -n, systemctl, start, kafka.service]
-    stop: [sudo, -n, systemctl, stop, kafka.service]
-    restart: [sudo, -n, systemctl, restart, kafka.service]
-    status: [systemctl, status, kafka.service]
-  mirror_maker: { systemctl: kafka-mirror-maker@prod.service }
+    systemctl: kafka.service               # or 'docker: NAME', or 'podman: NAME'
+    sudo: true                             # 'selfheal doctor' prints the line for sudoers
+    logs: [tail, -n, "200", /var/log/kafka/server.log]
+  mirror_maker: { systemctl: kafka-mirror-maker@prod.service, sudo: true }
 
 # Site-wide values for the settings of runbooks, and further clusters, which take the keys of 'cluster'.
 # settings: { kafka_bin: /usr/lib/kafka/bin }

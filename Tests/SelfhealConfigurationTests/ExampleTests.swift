@@ -30,7 +30,7 @@ import Testing
         let mirror = try #require(inventory["mirror1"])
         #expect(
             inventory.command(of: "mirror_maker", .restart, on: mirror)
-                == ["systemctl", "restart", "kafka-mirror-maker@prod.service"]
+                == ["sudo", "-n", "systemctl", "restart", "kafka-mirror-maker@prod.service"]
         )
         #expect(configuration.people.count == 5)
         #expect(configuration.channels.map(\.name) == ["oncall", "incidents", "chat", "record"])

@@ -32,7 +32,7 @@ multi_datacenter:
 settings:
   fence_allow: "10.3.0.0/24, 10.1.0.9, 10.2.0.9"   # Selfheal, the witnesses and the mirrors
   #mirror_policy: identity
-services: { mirror_maker: systemctl }
+services: { mirror_maker: { systemctl: mirror_maker, sudo: true } }
 ssh: { user: selfheal, become: root, identity_file: /etc/selfheal/id_ed25519, known_hosts: /etc/selfheal/known_hosts }
 people:                                    # unix_user is the person's login on the daemon's machine
   - { name: ada, unix_user: ada, roles: [on_call] }
