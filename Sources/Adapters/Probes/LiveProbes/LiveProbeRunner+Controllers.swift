@@ -30,7 +30,9 @@ extension LiveProbeRunner {
         if !node.isControllerWithoutPort {
             own = await self.askListener(questions, of: node, in: inventory, Milliseconds(timeout.count * 2 / 3))
         }
-        if let own, own["answered"] != nil {
+        // A broker forwards the question, and so can get the answer of a leader that Selfheal cannot reach.
+        let lacksLeader = own?["controller"] == .bool(false) && own?["serving"] == nil && own?["quorum_leader"] == nil
+        if let own, own["answered"] != nil, !lacksLeader {
             return own
         }
         let left = max(Milliseconds(start + timeout.duration - ContinuousClock.now), Milliseconds(timeout.count / 3))
@@ -40,7 +42,7 @@ extension LiveProbeRunner {
             own.addProblem(report.problem.map { "through the brokers: \($0)" })
             return own
         }
-        var facts = report.facts
+        var facts = (own ?? [:]).merging(report.facts) { $1 }
         facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
         if report.serving == true {
             // It answers the leader.
@@ -50,7 +52,7 @@ extension LiveProbeRunner {
                 facts["hung"] = .bool(false)
             }
         }
-        if case .string(let problem)? = own?["problem"] {
+        if case .string(let problem)? = own?["problem"], !lacksLeader {
             facts.addProblem("the brokers report it in sync, but its own listener cannot be asked: \(problem)")
         }
         return facts

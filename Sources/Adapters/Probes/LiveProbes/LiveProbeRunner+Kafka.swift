@@ -115,11 +115,14 @@ extension LiveProbeRunner {
             locate: { Self.locate($0, in: inventory, beside: node) }
         )
         let controllers = inventory.nodes.compactMap { other in
-            other.controllerPortName.flatMap { Self.endpoint(of: other, port: $0) }
+            other.controllerPortName.flatMap { Self.endpoint(of: other, port: $0) }.map { (endpoint: $0, id: other.id) }
         }
         if !controllers.isEmpty {
             let access = try self.kafkaAccess(inventory.kafka?.forControllers)
-            probe.controllers = KafkaControllers(endpoints: controllers, access: access)
+            probe.controllers = KafkaControllers(endpoints: controllers.map(\.endpoint), access: access)
+            for (endpoint, id) in controllers {
+                probe.controllers.ids[endpoint] = id.flatMap { Int32(exactly: $0) }
+            }
         }
         probe.access =
             port == node.controllerPortName ? probe.controllers.access : try self.kafkaAccess(inventory.kafka)
@@ -216,6 +219,17 @@ extension KafkaReport {
         facts["quorum_leader"] = self.quorumLeader.map { .int(Int64($0)) }
         facts["quorum_size"] = self.quorumSize.map { .int(Int64($0)) }
         facts["synced_voters"] = self.syncedVoters.map { .int(Int64($0)) }
+        if let software = self.software {
+            facts["distribution"] = .string(software.distribution.rawValue)
+            facts["version"] = software.version.map { .string($0) }
+            facts["features"] = .strings(software.features)
+            facts["unsupported"] = .strings(software.unsupported.map { "\($0.key.rawValue): \($0.value)" }.sorted())
+        }
+        if let membership = self.membership {
+            facts["dynamic_quorum"] = .bool(membership.isDynamic)
+            facts["quorum_role"] = .string(membership.role.rawValue)
+            facts["stale_directory"] = .string(membership.staleDirectory ?? "")
+        }
         return facts
     }
 }

@@ -44,6 +44,8 @@ extension LiveProbeRunner {
             brokers: await self.inParallel(brokers) { await self.addingSettings(to: $0, access) },
             access: access
         )
+        survey.product = roster.software.text
+        for (query, reason) in roster.software.unsupported { survey.unsupported[query.rawValue] = reason }
         survey.absentBrokers = roster.absent.prefix(ClusterSurvey.brokerLimit).map { Int($0) }
         do throws(BootstrapReply.Failure) {
             if survey.isKRaft {

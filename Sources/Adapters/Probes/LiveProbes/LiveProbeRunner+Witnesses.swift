@@ -14,8 +14,8 @@ struct Testimony {
 
     var text: String {
         let listing = self.isListed.map { $0 ? "still list it, and " : "no longer list it, and " } ?? ""
-        return "the other brokers \(listing)report \(self.summary.underReplicated) under-replicated and "
-            + "\(self.summary.offline) offline partitions"
+        let lacking = self.summary.underReplicated.map { "\($0) under-replicated and " } ?? ""
+        return "the other brokers \(listing)report \(lacking)\(self.summary.offline) offline partitions"
     }
 }
 

@@ -78,7 +78,7 @@ struct KafkaConnection: ~Copyable {
     private var socket: SocketConnection?
     private let stream: (any ByteStream)?
     private var lastCorrelation: Int32 = 0
-    private var versions = ApiVersionsRequest.Reply(error: .none, versions: [:])
+    private(set) var versions = ApiVersionsRequest.Reply(error: .none, versions: [:])
     var deadline: ContinuousClock.Instant
     let peer: String
 

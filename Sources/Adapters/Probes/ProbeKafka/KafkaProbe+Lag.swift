@@ -3,6 +3,15 @@
 
 import Probes
 
+/// How far a group has read one partition.
+struct GroupPosition: Hashable, Sendable {
+    var group: String
+    /// Every record before this offset has been read.
+    var offset: Int64
+    /// The records that a share group has left, since it may also have finished some after `offset`.
+    var unread: Int64?
+}
+
 /// Measures consumer group lag.
 extension KafkaProbe {
     private static let groupLimit = 1_000
@@ -11,7 +20,7 @@ extension KafkaProbe {
     private static let width = 16
 
     /// The groups' committed offsets on one leader's partitions.
-    typealias Commits = [TopicPartition: [(group: String, offset: Int64)]]
+    typealias Commits = [TopicPartition: [GroupPosition]]
 
     /// Returns a report that has only the lag fields and their problems.
     func lag(by deadline: ContinuousClock.Instant, using prober: SocketProber) async -> KafkaReport {
@@ -80,8 +89,7 @@ extension KafkaProbe {
         guard listed.error == .none else {
             throw connection.problem(.refused(listed.error), KafkaAPI.listGroups.name)
         }
-        // Groups of connectors and the like keep no offsets.
-        let groups = listed.groups.filter { $0.protocolType == "consumer" || $0.protocolType.isEmpty }
+        let groups = listed.groups.filter(\.mayConsume)
         guard groups.count <= Self.groupLimit else {
             let text = "\(groups.count) groups on one broker; the limit is \(Self.groupLimit)"
             throw connection.problem(.tooLarge(text), KafkaAPI.listGroups.name)
@@ -89,20 +97,37 @@ extension KafkaProbe {
         var commits: Commits = [:]
         var count = 0
         for group in groups {
-            let fetched = try await connection.ask(OffsetFetchRequest(group: group.id))
-            for error in [fetched.error, fetched.partitionError] where error != .none {
-                throw connection.problem(.refused(error), "offsets of the group '\(group.id)'")
-            }
-            count += fetched.committed.count
+            let positions = try await Self.positions(of: group, over: &connection)
+            count += positions.count
             guard count <= Self.partitionLimit else {
                 let text = "more than \(Self.partitionLimit) committed offsets on one broker"
                 throw connection.problem(.tooLarge(text), "offsets of the group '\(group.id)'")
             }
-            for (partition, offset) in fetched.committed {
-                commits[partition, default: []].append((group.id, offset))
+            for (partition, position) in positions {
+                commits[partition, default: []].append(position)
             }
         }
         return commits
+    }
+
+    private static func positions(
+        of group: ListGroupsRequest.Group,
+        over connection: inout KafkaConnection
+    ) async throws(KafkaProblem) -> [TopicPartition: GroupPosition] {
+        let action = "offsets of the group '\(group.id)'"
+        if group.isShareGroup {
+            guard connection.offers(.describeShareGroupOffsets) else {
+                throw connection.problem(.unexpected("Kafka reports the lag of a share group only from 4.2"), action)
+            }
+            let reply = try await connection.ask(ShareGroupOffsetsRequest(group: group.id))
+            guard reply.error == .none else { throw connection.problem(.refused(reply.error), action) }
+            return reply.positions
+        }
+        let fetched = try await connection.ask(OffsetFetchRequest(group: group.id))
+        for error in [fetched.error, fetched.partitionError] where error != .none {
+            throw connection.problem(.refused(error), action)
+        }
+        return fetched.committed.mapValues { GroupPosition(group: group.id, offset: $0) }
     }
 
     /// Groups the commits by partition leader.
@@ -197,7 +222,7 @@ struct LeaderLag: Sendable {
     private var searches: [TopicPartition: (search: LagSearch, group: String)] = [:]
 
     init(
-        of commits: [TopicPartition: [(group: String, offset: Int64)]],
+        of commits: [TopicPartition: [GroupPosition]],
         now: Int64,
         over connection: inout KafkaConnection
     ) async throws(KafkaProblem) {
@@ -209,7 +234,7 @@ struct LeaderLag: Sendable {
             var last: (group: String, offset: Int64)?
             for commit in committed {
                 // Deleted records no longer count as lag, and a group beyond the end of the log has none.
-                let offset = max(commit.offset, start)
+                let offset = max(commit.offset, start, commit.unread.map { end &- $0 } ?? start)
                 guard offset < end else { continue }
                 self.messages &+= end &- offset
                 if last.map({ offset < $0.offset }) ?? true { last = (commit.group, offset) }

@@ -6,7 +6,8 @@ package import Probes
 /// What a broker reports about its cluster, once another broker has confirmed it.
 package struct ClusterSummary: Hashable, Sendable {
     package var brokers: [KafkaBroker]
-    package var underReplicated: Int
+    /// `nil` if the distribution does not report it.
+    package var underReplicated: Int?
     package var offline: Int
 }
 
@@ -35,9 +36,10 @@ extension KafkaProbe {
             return nil
         }
         let partitions = crossCheck.view.topics.lazy.flatMap(\.partitions)
+        let distribution = BrokerSoftware.Distribution(clusterID: crossCheck.view.clusterID)
         return ClusterSummary(
             brokers: crossCheck.view.brokers,
-            underReplicated: partitions.count(where: \.isUnderReplicated),
+            underReplicated: distribution.replicaDoubt == nil ? partitions.count(where: \.isUnderReplicated) : nil,
             offline: partitions.count(where: \.isOffline)
         )
     }

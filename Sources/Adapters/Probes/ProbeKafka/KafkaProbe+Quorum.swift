@@ -7,6 +7,8 @@ package import Probes
 package struct KafkaControllers: Sendable {
     /// The listeners of the controllers.
     package var endpoints: [KafkaEndpoint]
+    /// The node id of each listener, if it is configured.
+    package var ids: [KafkaEndpoint: Int32] = [:]
     package var access: KafkaAccess
 
     package init(endpoints: [KafkaEndpoint] = [], access: KafkaAccess = KafkaAccess()) {
@@ -32,7 +34,9 @@ enum QuorumState: Sendable {
 private struct ControllerView: Sendable {
     /// Kafka reports the cluster and the leader on this listener from version 3.7 on.
     var clusterID: String?
-    /// The leader that this controller follows, or -1.
+    /// The leader that this controller names, or -1.
+    ///
+    /// From Kafka 4.0 a controller keeps naming a leader that it has lost, so this never proves a quorum.
     var leader: Int32?
     /// Only the leader describes the quorum.
     var quorum: DescribeQuorumRequest.Reply?
@@ -94,11 +98,12 @@ extension KafkaProbe {
             report.serving = false
             let isKnown = if case .leaderless = state { true } else { false }
             report.problems.append(isKnown ? QuorumState.leaderlessText : "this controller has no leader")
-        // A follower gives up its leader two seconds after it last heard from it.
-        case (_, let leader?):
-            report.serving = true
-            report.quorumLeader = leader
-            if case .unknown(let problem) = state { report.note(problem) }
+        case (.unknown(let problem), let leader?):
+            report.problems.append("it names \(leader) as its leader, but no leader has confirmed that: \(problem)")
+        case (nil, let leader?):
+            report.problems.append(
+                "it names \(leader) as its leader, but no configured controller leads; list all of them, each with its 'id'"
+            )
         case (.unknown(let problem), nil): report.note(problem)
         case (nil, nil):
             report.problems.append("this controller is not the leader; add the other controllers to the configuration")
@@ -164,13 +169,20 @@ extension KafkaProbe {
         by deadline: ContinuousClock.Instant,
         using prober: SocketProber
     ) async -> QuorumState? {
-        await withTaskGroup(of: Result<ControllerView, KafkaProblem>.self) { group in
+        await withTaskGroup(of: (id: Int32?, result: Result<ControllerView, KafkaProblem>).self) { group in
             for endpoint in self.controllers.endpoints.prefix(Self.controllerLimit) {
-                group.addTask { await self.view(ofController: endpoint, by: deadline, using: prober) }
+                group.addTask {
+                    (
+                        self.controllers.ids[endpoint],
+                        await self.view(ofController: endpoint, by: deadline, using: prober)
+                    )
+                }
             }
-            var (voters, down, leaderless, following) = (0, 0, 0, 0)
+            var (voters, down, leaderless) = (0, 0, 0)
+            var named: [Int32] = []
+            var notLeading: [Int32?] = []
             var failure: KafkaProblem?
-            for await result in group {
+            for await (id, result) in group {
                 switch result {
                 case .success(let view):
                     // One configuration may list the controllers of several clusters.
@@ -180,17 +192,21 @@ extension KafkaProbe {
                         return .led(quorum)
                     }
                     leaderless += view.leader == -1 ? 1 : 0
-                    following += view.leader ?? -1 >= 0 ? 1 : 0
-                case .failure(let problem) where problem.reason == .connection(.refused): down += 1
+                    if let leader = view.leader, leader >= 0 { named.append(leader) }
+                    notLeading.append(id)
+                case .failure(let problem) where problem.reason == .connection(.refused):
+                    down += 1
+                    notLeading.append(id)
                 case .failure(let problem): failure = problem
                 }
                 voters += 1
             }
+            let orphans = named.count { notLeading.contains($0) }
             guard let failure else {
-                // A follower of a leader that we did not find: the leader is not listed, or has just stopped.
-                return voters > 0 && following == 0 ? .leaderless : nil
+                // Any other follower may have a leader that the configuration does not list.
+                return voters > 0 && orphans == named.count ? .leaderless : nil
             }
-            return (down + leaderless) * 2 >= voters ? .leaderless : .unknown(failure)
+            return (down + leaderless + orphans) * 2 >= voters ? .leaderless : .unknown(failure)
         }
     }
 
@@ -229,9 +245,15 @@ extension DescribeQuorumRequest.Reply {
 
     /// The voters that follow the leader's log, the leader included.
     var syncedVoters: [Int32]? {
-        self.leaderTime.map { time in
-            self.voters.filter { $0.id == self.leader || $0.lastCaughtUp >= time - Self.fetchTimeout }.map(\.id)
+        self.leaderTime == nil ? nil : self.voters.filter(self.isInSync).map(\.id)
+    }
+
+    /// Whether a member follows the leader's log; without times, whether it has all committed records.
+    func isInSync(_ member: DescribeQuorumRequest.Voter) -> Bool {
+        guard let time = self.leaderTime else {
+            return member.logEndOffset >= self.highWatermark
         }
+        return member.id == self.leader || member.lastCaughtUp >= time - Self.fetchTimeout
     }
 
     /// Whether a voter is late, although it may still count as in sync.
@@ -249,10 +271,11 @@ extension DescribeQuorumRequest.Reply {
         guard let time = self.leaderTime, broker != self.leader else {
             return false
         }
-        guard let member = (self.voters + self.observers).first(where: { $0.id == broker }) else {
+        // A node whose disk was replaced is listed once for each directory.
+        guard let last = (self.voters + self.observers).filter({ $0.id == broker }).map(\.lastCaughtUp).max() else {
             return !self.observers.isEmpty
         }
-        return member.lastCaughtUp < time - Self.sessionTimeout
+        return last < time - Self.sessionTimeout
     }
 }
 
@@ -280,7 +303,12 @@ extension KafkaReport {
         }
         let synced = quorum.syncedVoters ?? quorum.voters.map(\.id)
         self.serving = synced.contains(id) && synced.count * 2 > quorum.voters.count
-        if !synced.contains(id) {
+        if let directory = QuorumMembership(of: id, in: quorum).staleDirectory {
+            self.problems.append(
+                "controller \(id) has no vote, because the quorum knows it by its former directory \(directory); "
+                    + "use remove-controller and add-controller of kafka-metadata-quorum"
+            )
+        } else if !synced.contains(id) {
             self.problems.append("controller \(id) has not caught up with the leader, \(quorum.leader)")
         } else if self.serving == false {
             self.problems.append("only \(synced.count) of \(quorum.voters.count) controllers are in sync")

@@ -10,6 +10,8 @@ extension KafkaProbe {
     /// The maximum number of topics whose settings are requested.
     private static let settingLimit = 20_000
     private static let minISR = "min.insync.replicas"
+    /// A partition with this many replicas is assumed to have enough for its minimum, unless `min_isr` is asked.
+    private static let usualReplicas: Int32 = 3
     /// The name of a topic and a group that do not exist.
     ///
     /// Kafka checks a user's rights before it looks for the name.
@@ -31,11 +33,14 @@ extension KafkaProbe {
             report.problems.append("the topic '\(topic.name)' cannot be described: \(topic.error)")
             return
         }
-        // A partition with all of its replicas in sync is neither at nor under its minimum, so a healthy cluster is not asked.
-        let (asksReplication, asksMinimums) = (questions.contains(.replication), questions.contains(.minISR))
-        let wanted = topics.filter { topic in
-            topic.partitions.contains { asksReplication && $0.isUnderReplicated || asksMinimums && $0.replicas > 1 }
-        }
+        let software = BrokerSoftware(connection.versions, clusterID: crossCheck.view.clusterID)
+        let replicaDoubt = software.distribution.replicaDoubt
+        let refused = replicaDoubt == nil ? [] : questions.intersection(software.unsupported.keys)
+        report.problems += Set(refused.compactMap { software.unsupported[$0] }).sorted()
+        // Some of the facts of `replication` do not depend on the ISRs.
+        let questions = questions.subtracting(refused.subtracting([.replication]))
+        let asksReplication = questions.contains(.replication)
+        let wanted = replicaDoubt == nil ? Self.topicsNeedingMinimum(topics, for: questions, software) : []
         let needsMoves = !questions.isDisjoint(with: [.moves, .drain])
         let offersMoves = (asksReplication || needsMoves) && connection.offers(.listPartitionReassignments)
         let hasZooKeeperQuorum = quorum == nil && (offersMoves || !wanted.isEmpty) ? await self.zooKeeperQuorum() : nil
@@ -46,7 +51,8 @@ extension KafkaProbe {
             return
         }
         async let hanging = questions.contains(.transactions) ? self.hangingTransactions(crossCheck) : nil
-        let election = questions.contains(.election) ? ElectionPlan(crossCheck.view) : nil
+        let election =
+            questions.contains(.election) ? await self.planElection(crossCheck.view, over: &connection, &report) : nil
         async let losses = self.losses(of: election, crossCheck)
         let moves = await asked
         if case .failure(let problem) = moves {
@@ -81,9 +87,30 @@ extension KafkaProbe {
         report.lastCopies = election?.lastCopies
         report.lastCopyBrokers = election?.lastCopyBrokers.sorted()
         report.electionLosses = report.value(of: await losses)
-        switch await settings {
-        case .success(let minimums): report.count(wanted, minimums: minimums, for: questions)
-        case .failure(let problem): report.note(problem)
+        guard replicaDoubt == nil else {
+            (report.underReplicated, report.laggingReplicas) = (nil, nil)
+            (report.offlineReplicas, report.displacedLeaders) = (nil, nil)
+            return
+        }
+        if let minimums = report.value(of: await settings) {
+            report.count(wanted, minimums: minimums, areCapped: software.capsMinimumISR, for: questions)
+        } else if asksReplication, !wanted.contains(where: { $0.partitions.contains(where: \.isUnderReplicated) }) {
+            (report.atMinISR, report.partitionsKept) = (0, 0)
+        }
+    }
+
+    /// A partition with all replicas in sync is under its minimum only before Kafka 3.7, so most topics are not asked.
+    private static func topicsNeedingMinimum(
+        _ topics: [MetadataRequest.Topic],
+        for questions: Set<KafkaProbeSpec>,
+        _ software: BrokerSoftware
+    ) -> [MetadataRequest.Topic] {
+        let (asksReplication, asksMinimums) = (questions.contains(.replication), questions.contains(.minISR))
+        return topics.filter { topic in
+            topic.partitions.contains {
+                let mayBeShort = $0.isUnderReplicated || !software.capsMinimumISR && $0.replicas < Self.usualReplicas
+                return asksReplication && mayBeShort || asksMinimums && $0.replicas > 1
+            }
         }
     }
 
@@ -234,19 +261,19 @@ extension KafkaReport {
     fileprivate mutating func count(
         _ topics: [MetadataRequest.Topic],
         minimums: [String: Int32],
+        areCapped: Bool,
         for questions: Set<KafkaProbeSpec>
     ) {
         var (atMinimum, underMinimum, kept, needAll) = (0, 0, 0, 0)
         for topic in topics {
             for partition in topic.partitions {
-                // Kafka lowers the minimum to the number of replicas.
-                let minimum = min(minimums[topic.name] ?? 1, partition.replicas)
+                let minimum = min(minimums[topic.name] ?? 1, areCapped ? partition.replicas : .max)
                 let isAtMinimum = partition.inSync == minimum && partition.replicas > minimum
                 atMinimum += isAtMinimum ? 1 : 0
                 // An offline partition still lists its last leader as in sync, but already refuses writes.
                 kept += isAtMinimum && partition.isMemberInSync && !partition.isOffline ? 1 : 0
                 underMinimum += partition.inSync < minimum ? 1 : 0
-                needAll += partition.replicas > 1 && partition.replicas == minimum ? 1 : 0
+                needAll += partition.replicas > 1 && partition.replicas <= minimum ? 1 : 0
             }
         }
         if questions.contains(.replication) {

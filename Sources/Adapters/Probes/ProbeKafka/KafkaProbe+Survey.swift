@@ -13,6 +13,7 @@ package struct VoterListener: Hashable, Sendable {
 /// The brokers of a cluster, as one of them knows them.
 package struct BrokerRoster: Sendable {
     package var clusterID: String?
+    package var software: BrokerSoftware
     package var isKRaft: Bool
     package var alive: [KafkaBroker]
     package var racks: [Int32: String]
@@ -33,6 +34,7 @@ extension KafkaProbe {
         let offline = Set(reply.topics.lazy.flatMap(\.partitions).flatMap(\.offlineReplicas))
         return BrokerRoster(
             clusterID: reply.clusterID,
+            software: BrokerSoftware(connection.versions, clusterID: reply.clusterID),
             isKRaft: connection.hasControllerQuorum,
             alive: reply.brokers,
             racks: reply.racks,

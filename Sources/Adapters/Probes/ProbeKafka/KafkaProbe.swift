@@ -42,6 +42,10 @@ package enum KafkaProbeSpec: String, CaseIterable, Hashable, Sendable {
     case drain
     /// A plan for an unclean election, and its losses.
     case election
+    /// The broker's release and features.
+    case version
+    /// The broker's part in the KRaft quorum.
+    case membership
 }
 
 /// Probes one broker, and cross-checks its answers with other brokers where needed.
@@ -139,6 +143,7 @@ package struct KafkaProbe: Sendable {
         let clusterID = crossCheck.view.clusterID
         report.clusterID = clusterID
         try self.checkCluster(clusterID, of: connection)
+        if questions.contains(.version) { report.software = BrokerSoftware(connection.versions, clusterID: clusterID) }
         // These have connections of their own, so that a slow answer leaves only its own facts unknown.
         let isKRaft = connection.hasControllerQuorum
         async let found = isKRaft ? self.findQuorum(of: clusterID, by: deadline, using: prober) : nil
@@ -158,6 +163,7 @@ package struct KafkaProbe: Sendable {
         if case .led(let quorum) = quorum { crossCheck.checkContact(with: quorum) }
         self.conclude(crossCheck, quorum, into: &report)
         if questions.contains(.quorum) { self.takeQuorum(quorum, into: &report) }
+        if questions.contains(.membership) { self.takeMembership(quorum, into: &report) }
         if asksTopics, crossCheck.doubt == nil {
             await self.takeReplication(questions, crossCheck, quorum, over: &connection, into: &report)
         }
@@ -247,6 +253,14 @@ package struct KafkaProbe: Sendable {
             report.problems.append(QuorumState.leaderlessText)
         case .unknown(let problem):
             report.problems.append("\(problem); give the node's 'controller_port' to ask its controller directly")
+        }
+    }
+
+    private func takeMembership(_ quorum: QuorumState?, into report: inout KafkaReport) {
+        switch quorum {
+        case .led(let quorum): report.membership = report.id.map { QuorumMembership(of: $0, in: quorum) }
+        case nil: report.membership = QuorumMembership()
+        case .leaderless, .unknown: break
         }
     }
 

@@ -23,6 +23,7 @@ package struct KafkaReport: Hashable, Sendable {
     package var clusterID: String?
     /// The number of live brokers.
     package var brokers: Int?
+    package var software: BrokerSoftware?
 
     /// Partitions with fewer replicas in sync than they have; those being added do not count.
     package var underReplicated: Int?
@@ -86,6 +87,7 @@ package struct KafkaReport: Hashable, Sendable {
     package var quorumSize: Int?
     /// Voters that have followed the leader's log to its end within the last seconds, the leader included.
     package var syncedVoters: Int?
+    package var membership: QuorumMembership?
 
     /// The failed checks and the contradictions.
     ///

@@ -40,22 +40,31 @@ struct ClusterFile {
 
     private var watch: [String] {
         let (hasMembers, hasControllers) = (self.nodes.has(.zookeeper), self.nodes.has(.controllers))
+        let seesReplicas = self.answers(.replication)
         let watched: [(name: String, fits: Bool)] = [
-            ("restart_service", true), ("cascade_failure", true), ("zookeeper_quorum_loss", hasMembers),
-            ("kraft_quorum_loss", hasControllers), ("under_replicated_partitions", true), ("broker_disk_full", true),
-            ("consumer_lag", true), ("replace_broker_disk", true), ("recover_offline_partitions", true),
-            ("restore_preferred_leaders", true), ("clear_reassignment", true), ("abort_hanging_transaction", true),
+            ("restart_service", seesReplicas), ("cascade_failure", seesReplicas), ("zookeeper_quorum_loss", hasMembers),
+            ("kraft_quorum_loss", hasControllers), ("under_replicated_partitions", seesReplicas),
+            ("broker_disk_full", seesReplicas),
+            ("consumer_lag", seesReplicas), ("replace_broker_disk", seesReplicas),
+            ("recover_offline_partitions", seesReplicas),
+            ("restore_preferred_leaders", seesReplicas), ("clear_reassignment", seesReplicas),
+            ("abort_hanging_transaction", seesReplicas && self.answers(.transactions)),
             ("restart_connect_tasks", self.nodes.has(.other)),
         ]
         let manual: [(name: String, fits: Bool)] = [
-            ("rolling_restart_kafka", true), ("rolling_restart_zookeeper", hasMembers),
-            ("rolling_restart_controllers", hasControllers), ("drain_broker", true),
+            ("rolling_restart_kafka", seesReplicas), ("rolling_restart_zookeeper", hasMembers),
+            ("rolling_restart_controllers", hasControllers), ("drain_broker", seesReplicas),
         ]
-        let entries = { (runbooks: [(name: String, fits: Bool)]) in
-            runbooks.filter(\.fits).map { "    - builtin:\($0.name)" }
+        let entries = { (key: String, runbooks: [(name: String, fits: Bool)]) -> [String] in
+            let lines = runbooks.filter(\.fits).map { "    - builtin:\($0.name)" }
+            return ["  \(key):\(lines.isEmpty ? " []" : "")"] + lines
         }
-        return ["watch:", "  # Each of these asks for an approval before it starts.", "  runbooks:"] + entries(watched)
-            + ["  # Only an operator starts these.", "  manual:"] + entries(manual)
+        return ["watch:", "  # Each of these asks for an approval before it starts."] + entries("runbooks", watched)
+            + ["  # Only an operator starts these."] + entries("manual", manual)
+    }
+
+    private func answers(_ query: KafkaProbeSpec) -> Bool {
+        self.survey.unsupported[query.rawValue] == nil
     }
 
     private var values: [String] {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KafkaSurvey
+import RunPlan
 import RunVocabulary
 
 /// The nodes of a surveyed cluster as entries of the configuration, and what is unknown about them.
@@ -21,6 +22,12 @@ struct SurveyedNodes {
         self.survey = survey
         if survey.clusterID == nil {
             self.note("the cluster id: the broker reported none")
+        }
+        for (query, subject) in [(KafkaProbeSpec.replication, "the replicas"), (.transactions, "hanging transactions")]
+        {
+            if let reason = survey.unsupported[query.rawValue] {
+                self.note("\(subject): \(reason). The runbooks that need them are left out")
+            }
         }
         for broker in survey.brokers {
             self.add(broker: broker)
@@ -53,7 +60,7 @@ struct SurveyedNodes {
         let counts = nouns.compactMap { list, noun in
             self.entries[list].map { "\($0.count) \(noun)\($0.count == 1 ? "" : "s")" }
         }
-        return ([mode] + counts).joined(separator: ", ")
+        return ([mode] + counts).joined(separator: ", ") + (self.survey.product.map { " (\($0))" } ?? "")
     }
 
     // MARK: Kafka

@@ -81,7 +81,7 @@ extension FailoverSite {
             return created + offsets.lines + ["kept the end offsets of an earlier attempt, which has switched clients"]
         }
         let consuming = readiness.consumingGroups
-        let record = Handover(
+        var record = Handover(
             at: self.now,
             token: token,
             ends: try await target.state(asTargetOf: direction).topics.mapValues { $0.ends.map { $0 ?? -1 } },
@@ -93,6 +93,7 @@ extension FailoverSite {
             ),
             expectsWrites: measurement?.recordsPerSecond ?? 0 >= Self.busyRate
         )
+        record.shareGroups = measurement?.shareGroups
         try await self.store(record, of: direction.target, as: holder)
         return created + offsets.lines + ["recorded the end offsets of \(record.ends.count.counted("topic"))"]
     }

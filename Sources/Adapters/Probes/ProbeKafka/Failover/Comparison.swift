@@ -138,8 +138,13 @@ package struct Comparison {
             measurement.latestRate = try await client.countOffsets(from: now - 5_000, to: ends) / 5
         }
         do throws(KafkaProblem) {
-            measurement.groups = try await self.groups(measurement, state, isFirst: recent == nil)
+            let listed = try await client.consumerGroups().filter {
+                !self.direction.settings.ignoredGroups.matches($0.key)
+            }
+            measurement.shareGroups = listed.filter(\.value.isShareGroup).keys.sorted()
+            measurement.groups = try await self.groups(listed, measurement, state, isFirst: recent == nil)
         } catch {
+            measurement.shareGroups = measurement.shareGroups ?? self.previous?.shareGroups
             (measurement.groups, measurement.groupProblem) = (self.previous?.groups ?? [:], "\(error)")
         }
         if let recent { measurement.follow(recent) }
@@ -147,6 +152,7 @@ package struct Comparison {
     }
 
     private func groups(
+        _ listed: [String: KafkaClient.ListedGroup],
         _ measurement: Measurement,
         _ state: TargetState,
         isFirst: Bool
@@ -155,8 +161,7 @@ package struct Comparison {
         let partitions = self.source.partitions(of: measurement.topics.keys)
         let starts = try await client.offsets(of: partitions, at: ListOffsetsRequest.earliest).mapValues(\.offset)
         var groups: [String: Measurement.Group] = [:]
-        for (name, group) in try await client.consumerGroups()
-        where !self.direction.settings.ignoredGroups.matches(name) {
+        for (name, group) in listed where !group.isShareGroup {
             let all = try await client.committedOffsets(of: name, at: group.coordinator)
             let offsets = all.filter { starts[$0.key] != nil }
             guard !offsets.isEmpty else { continue }

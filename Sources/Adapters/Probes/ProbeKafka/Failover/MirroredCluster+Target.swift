@@ -23,6 +23,9 @@ extension MirroredCluster {
                 inSync: Int(partitions.map(\.inSync).min() ?? 0)
             )
         }
+        if let doubt = self.client.distribution.replicaDoubt {
+            state.unknown.append("the replicas in \(direction.target) (\(doubt))")
+        }
         do throws(KafkaProblem) {
             state.heartbeat = try await self.newestHeartbeat(direction)
             try await self.addTasks(to: &state, direction)

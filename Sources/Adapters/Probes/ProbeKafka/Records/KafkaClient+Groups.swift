@@ -5,6 +5,12 @@ import Probes
 
 /// Reads consumer groups, and creates topics.
 extension KafkaClient {
+    struct ListedGroup {
+        var coordinator: KafkaEndpoint
+        var hasMembers: Bool
+        var isShareGroup: Bool
+    }
+
     /// Repeats a request while a leader or a coordinator is being elected.
     func retrying<Value>(_ body: () async throws(KafkaProblem) -> Value) async throws(KafkaProblem) -> Value {
         var attempts = 0
@@ -47,14 +53,18 @@ extension KafkaClient {
         }
     }
 
-    /// Lists the consumer groups of all live brokers.
-    func consumerGroups() async throws(KafkaProblem) -> [String: (coordinator: KafkaEndpoint, hasMembers: Bool)] {
-        var groups: [String: (coordinator: KafkaEndpoint, hasMembers: Bool)] = [:]
+    /// Lists the groups of every kind on all live brokers.
+    func consumerGroups() async throws(KafkaProblem) -> [String: ListedGroup] {
+        var groups: [String: ListedGroup] = [:]
         for broker in self.brokers {
             let coordinator = try self.endpoint(of: broker)
             let listing = try await self.groups(at: coordinator)
-            for group in listing.groups where ["consumer", ""].contains(group.protocolType) {
-                groups[group.id] = (coordinator, listing.hasMembers(group.id) ?? false)
+            for group in listing.groups where group.mayConsume {
+                groups[group.id] = ListedGroup(
+                    coordinator: coordinator,
+                    hasMembers: listing.hasMembers(group.id) ?? false,
+                    isShareGroup: group.isShareGroup
+                )
             }
         }
         return groups

@@ -25,6 +25,7 @@ final class KafkaClient {
     private var links: [KafkaEndpoint: Link] = [:]
     private(set) var brokers: [KafkaBroker] = []
     private(set) var controller: Int32 = -1
+    private(set) var distribution = BrokerSoftware.Distribution.kafka
     /// The leader of each partition that a metadata response has listed; -1 for none.
     private(set) var leaders: [TopicPartition: Int32] = [:]
 
@@ -89,6 +90,7 @@ final class KafkaClient {
         let link = try await self.link(to: self.probe.endpoint)
         try self.probe.checkCluster(reply.clusterID, of: link.connection)
         (self.brokers, self.controller) = (reply.brokers, reply.controller)
+        self.distribution = BrokerSoftware.Distribution(clusterID: reply.clusterID)
         for topic in reply.topics {
             for partition in topic.partitions {
                 self.leaders[TopicPartition(topic: topic.name, partition: partition.index)] = partition.leader
@@ -163,8 +165,10 @@ final class KafkaClient {
             for (endpoint, share) in try self.byLeader(partitions) {
                 let link = try await self.link(to: endpoint)
                 self.links[endpoint] = nil
-                var commits: [TopicPartition: [(group: String, offset: Int64)]] = [:]
-                for partition in share { commits[partition] = [("reader", offsets[partition] ?? 0)] }
+                var commits: KafkaProbe.Commits = [:]
+                for partition in share {
+                    commits[partition] = [GroupPosition(group: "reader", offset: offsets[partition] ?? 0)]
+                }
                 let lag = try await LeaderLag(of: commits, now: now, over: &link.connection)
                 if let problem = lag.timeProblem { throw problem }
                 self.links[endpoint] = link

@@ -33,10 +33,11 @@ struct ElectionPlan: Sendable {
     /// These brokers, including those of the partitions beyond the list's limit.
     private(set) var lastCopyBrokers: Set<Int32> = []
 
-    /// Plans for a view that has the ids of the replicas.
-    init(_ view: ClusterView) {
+    /// Plans for a view that has the ids of the replicas; `eligible` stands in for an empty ISR, as it does in Kafka.
+    init(_ view: ClusterView, eligible: [TopicPartition: [Int32]] = [:]) {
         let alive = view.ids
-        for (name, partition) in view.sortedPartitions(where: \.isOffline) {
+        for (name, var partition) in view.sortedPartitions(where: \.isOffline) {
+            if partition.inSyncIDs.isEmpty { partition.inSyncIDs = eligible[name] ?? [] }
             let live = partition.replicaIDs.filter { alive.contains($0) && !partition.offlineReplicas.contains($0) }
             self.addLastCopy(of: name, partition, live: live, alive: alive)
             if live.isEmpty {
@@ -56,7 +57,7 @@ struct ElectionPlan: Sendable {
         live: [Int32],
         alive: Set<Int32>
     ) {
-        // With eligible leader replicas (Kafka 4) the ISR can be empty. Any unavailable replica may then be the last copy.
+        // If no replica is known to be in sync or eligible, any unavailable one may be the last copy.
         let isListed = !partition.inSyncIDs.isEmpty
         let holders = (isListed ? partition.inSyncIDs : partition.replicaIDs).filter { !live.contains($0) }.sorted()
         self.lastCopyBrokers.formUnion(holders)

@@ -7,6 +7,7 @@
 struct ApiVersionsRequest: KafkaRequest {
     static let api = KafkaAPI.apiVersions
     static let replyLimit = 64 << 10
+    private static let finalizedFeaturesTag = 2
 
     struct Reply: Hashable, Sendable {
         /// The error code.
@@ -14,6 +15,8 @@ struct ApiVersionsRequest: KafkaRequest {
         /// ``KafkaErrorCode/unsupportedVersion`` always arrives in the version 0 format.
         var error: KafkaErrorCode
         var versions: [Int16: ClosedRange<Int16>]
+        /// The level of each feature that the cluster has finalized.
+        var features: [String: Int16] = [:]
 
         /// Returns the highest version of a request that both sides support.
         func version(of api: KafkaAPI) -> Int16? {
@@ -42,8 +45,15 @@ struct ApiVersionsRequest: KafkaRequest {
         }
         let versions = try Self.versions(from: &reader)
         if version >= 1 { _ = try reader.readInt32() }  // throttle time
-        try reader.skipTags()
-        return Reply(error: error, versions: versions)
+        var reply = Reply(error: error, versions: versions)
+        guard var features = try reader.readTags(keeping: Self.finalizedFeaturesTag) else { return reply }
+        for _ in 0..<(try features.readCount(ofAtLeast: 6) ?? 0) {
+            let name = try features.readString()
+            reply.features[name] = try features.readInt16()
+            _ = try features.readInt16()  // lowest level
+            try features.skipTags()
+        }
+        return reply
     }
 
     private static func versions(

@@ -16,6 +16,8 @@ struct DescribeQuorumRequest: KafkaRequest {
         var logEndOffset: Int64
         /// By the leader's clock, in milliseconds since 1970; -1 if not known.
         var lastCaughtUp: Int64
+        /// The id of its metadata directory, which the voters of a static quorum lack.
+        var directory: String?
     }
 
     struct Reply: Hashable, Sendable {
@@ -85,8 +87,8 @@ struct DescribeQuorumRequest: KafkaRequest {
     ) throws(KafkaWireError) -> [Voter] {
         try reader.readList(ofAtLeast: 13, limit: self.memberLimit) { reader throws(KafkaWireError) in
             let id = try reader.readInt32()
-            if version >= 2 { try reader.skip(16) }  // directory id
-            var voter = Voter(id: id, logEndOffset: try reader.readInt64(), lastCaughtUp: -1)
+            let directory = version >= 2 ? try reader.readUUID() : nil
+            var voter = Voter(id: id, logEndOffset: try reader.readInt64(), lastCaughtUp: -1, directory: directory)
             if version >= 1 {
                 _ = try reader.readInt64()  // last fetch
                 voter.lastCaughtUp = try reader.readInt64()

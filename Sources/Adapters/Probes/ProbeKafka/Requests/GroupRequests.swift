@@ -7,10 +7,13 @@ struct ListGroupsRequest: KafkaRequest {
 
     struct Group: Hashable, Sendable {
         var id: String
-        /// `consumer`, or empty for a group that only stores offsets.
-        ///
-        /// Other types, such as `connect`, have no offsets.
+        /// Such as `consumer`, `streams` or `share`; empty for a group that only stores offsets.
         var protocolType: String
+
+        /// Whether Kafka tracks each of its records, in place of committed offsets.
+        var isShareGroup: Bool { self.protocolType == "share" }
+        /// Only Connect's workers are known to read nothing, so a new kind of group is not overlooked.
+        var mayConsume: Bool { self.protocolType != "connect" }
     }
 
     struct Reply: Hashable, Sendable {

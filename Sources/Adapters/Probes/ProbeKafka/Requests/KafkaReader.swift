@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// A message that is truncated or contains an impossible length or count.
 struct KafkaWireError: Error, Hashable, Sendable {
     var message: String
@@ -125,6 +127,13 @@ struct KafkaReader {
         return Array(self.bytes[start..<self.position])
     }
 
+    /// Reads a UUID in the form that Kafka's tools use; `nil` if it is zero.
+    mutating func readUUID() throws(KafkaWireError) -> String? {
+        let bytes = try self.read(16)
+        guard bytes.contains(where: { $0 != 0 }) else { return nil }
+        return Base64.text(bytes).replacing("+", with: "-").replacing("/", with: "_").filter { $0 != "=" }
+    }
+
     mutating func skipString() throws(KafkaWireError) {
         let length = self.isFlexible ? try self.readUnsigned() - 1 : Int(try self.readInt16())
         guard length != -1 else { return }
@@ -170,14 +179,25 @@ struct KafkaReader {
 
     /// Skips the tagged fields that later versions append to a structure.
     mutating func skipTags() throws(KafkaWireError) {
-        guard self.isFlexible else { return }
+        _ = try self.readTags(keeping: nil)
+    }
+
+    /// Reads the tagged fields, and returns a reader for the one with this tag, if there is one.
+    mutating func readTags(keeping wanted: Int?) throws(KafkaWireError) -> KafkaReader? {
+        guard self.isFlexible else { return nil }
         let count = try self.readUnsigned()
         guard count <= self.remaining / 2 else {
             throw KafkaWireError(message: "\(count) tagged fields in \(self.remaining) bytes")
         }
+        var field: KafkaReader?
         for _ in 0..<count {
-            _ = try self.readUnsigned()
-            try self.skip(try self.readUnsigned())
+            let (tag, size) = (try self.readUnsigned(), try self.readUnsigned())
+            if tag == wanted {
+                field = KafkaReader(try self.read(size), isFlexible: true)
+            } else {
+                try self.skip(size)
+            }
         }
+        return field
     }
 }

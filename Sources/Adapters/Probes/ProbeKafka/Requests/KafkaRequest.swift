@@ -25,6 +25,8 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
     case describeProducers = 61
     case describeTransactions = 65
     case listTransactions = 66
+    case describeTopicPartitions = 75
+    case describeShareGroupOffsets = 90
 
     /// The supported versions.
     var versions: ClosedRange<Int16> {
@@ -46,7 +48,9 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .describeQuorum: 0...2
         case .describeCluster: 0...1
         case .describeLogDirs: 1...4
-        case .describeProducers, .describeTransactions, .listTransactions: 0...0
+        case .describeProducers, .describeTransactions, .listTransactions, .describeTopicPartitions: 0...0
+        // Version 0 lacks the lag.
+        case .describeShareGroupOffsets: 1...1
         }
     }
 
@@ -60,6 +64,7 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .saslAuthenticate, .describeLogDirs: 2
         case .describeProducers, .describeTransactions, .listTransactions: 0
         case .listPartitionReassignments, .describeQuorum, .describeCluster: 0
+        case .describeTopicPartitions, .describeShareGroupOffsets: 0
         }
     }
 
@@ -86,6 +91,8 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .describeProducers: "DescribeProducers"
         case .describeTransactions: "DescribeTransactions"
         case .listTransactions: "ListTransactions"
+        case .describeTopicPartitions: "DescribeTopicPartitions"
+        case .describeShareGroupOffsets: "DescribeShareGroupOffsets"
         }
     }
 }
