@@ -7,7 +7,7 @@ import time
 from host_lab import wire
 from host_lab.cluster import GROUP, TOPIC
 from host_lab.daemon import Daemon
-from host_lab.setup import METADATA
+from host_lab.setup import CONTROLLER_PORT, METADATA
 from host_lab.support import pause, wait_for_kafka, wait_until
 
 from .case import Case, expect
@@ -278,6 +278,38 @@ def kraft_quorum(case: Case) -> None:
     case.break_quorum(case.lab.kill)
     case.run("kraft_quorum_loss", "succeeded", "settle_time=2s")
     padding.unlink()
+
+
+def controllers_cut(case: Case) -> None:
+    """No controller reaches another. From Kafka 4.0 the followers keep naming their last leader."""
+    lab, rule = case.lab, ("ipproto", "tcp", "dport", str(CONTROLLER_PORT), "blackhole")
+    hosts = [lab.servers[name].host for name in lab.setup.voters]
+    for host in hosts:
+        host.run("ip", "rule", "add", *rule)
+    try:
+        wait_until("the leader has resigned", lambda: all(lab.leads(name) is False for name in lab.setup.voters))
+        found = case.report("probe", "kafka", "role:kraft_controller", "--ask", "quorum")
+        expect("the controllers serve", [each.get("serving") for each in found], [False] * len(hosts))
+        case.run("kraft_quorum_loss", "escalated")
+        case.expect_commands()
+    finally:
+        for host in hosts:
+            host.run("ip", "rule", "delete", *rule)
+
+
+def voter_with_new_disk(case: Case) -> None:
+    """A combined node loses all of its directories. Afterwards the quorum must survive the loss of another voter."""
+    lab = case.lab
+    lab.kill_brokers(3)
+    lab.empty_disk(3)
+    for path in lab.servers["kafka3"].path(METADATA).iterdir():
+        shutil.rmtree(path) if path.is_dir() else path.unlink()
+    wait_until("the others have a leader", lambda: lab.leads("kafka1") or lab.leads("kafka2"))
+    case.await_under_replication()
+    case.run("replace_broker_disk", "succeeded", "node=kafka3")
+    case.expect_commands("kafka3 start")
+    lab.kill_brokers(2)
+    wait_for_kafka("the controllers have fenced kafka2", lambda: 2 not in lab.metadata().brokers)
 
 
 def zookeeper_quorum(case: Case) -> None:

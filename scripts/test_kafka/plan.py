@@ -47,6 +47,6 @@ ENTRIES = [
     *_on(replace(KRAFT, brokers=4), cases.drain, cases.stalled_move),
     *_on(replace(COMBINED, restarting=("kafka1",)), first_day),
     *_on(COMBINED, cases.restart_killed, cases.rolling, cases.cascade, cases.cascade_all, cases.min_isr_3),
-    *_on(COMBINED, cases.kraft_quorum),
-    *_on(CONTAINERS, first_day, cases.consumer_lag, cases.disk_offline_directory),
+    *_on(COMBINED, cases.kraft_quorum, cases.controllers_cut, cases.voter_with_new_disk),
+    *_on(CONTAINERS, first_day, cases.consumer_lag, cases.disk_offline_directory, cases.voter_with_new_disk),
 ]
