@@ -96,6 +96,9 @@ steps:
           - &lag |
             # Sums the lag of all partitions with a committed offset ('-' means none). The sum plus $3 must not exceed $2.
             table=$(run_tool kafka-consumer-groups --describe --group "$1") || exit 2
+            case $table in *"is not a consumer group"*)
+              echo "Ask its owner to check it with kafka-streams-groups or kafka-share-groups." >&2; exit 2 ;;
+            esac
             printf '%s\n' "$table" | awk -v most="$2" -v less="${3:-0}" '
               $1 == "GROUP" { for (i = 1; i <= NF; i++) if ($i == "LAG") column = i; next }
               column && $column ~ /^[0-9]+$/ { rows++; sum += $column }
@@ -114,7 +117,7 @@ steps:
       severity: warning
       escalate: >-
         No action taken on group ${{ parameters.group }}, because a check gave no clear result: ${{ run.reason }}
-        ${{ steps.lag.results[0].stderr.trim() }}
+        ${{ steps.lag.results[0].stderr.trim().split('\n').filter(line, !line.startsWith('\t')).join(' ') }}
   - id: who_is_in_it
     title: Check that the group has members and is stable
     uses: [kafka-consumer-groups]
