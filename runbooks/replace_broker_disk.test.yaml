@@ -20,6 +20,20 @@ cases:
     cluster: { zookeeper: 3, controllers: 0 }
     expect: { outcome: succeeded, commands: [{ kafka3: start kafka }] }
 
+  - case: a combined node
+    cluster: { controllers: combined }
+    table:
+      - { row: of a static quorum keeps its vote, expect: &started { outcome: succeeded, commands: [{ kafka3: script }, { kafka3: start kafka }] } }
+      - { row: that still has its metadata directory keeps its vote, answers: [{ kafka: { dynamic_quorum: true, quorum_role: voter } }], expect: *started }
+      - row: with a new metadata directory gets its vote back
+        answers: [&replaced { kafka: { dynamic_quorum: true, stale_directory: old } }, { kafka: { quorum_role: voter }, from: 5m }]
+        expect: { outcome: succeeded, path: [..., start_broker, ..., replace_voter, catches_up, ...] }
+      - row: that does not follow the leader is not added
+        answers: [{ kafka: { dynamic_quorum: true, quorum_role: none } }]
+        expect: { outcome: escalated, commands: [{ kafka3: script }, { kafka3: start kafka }] }
+      - { row: that stays an observer is reported, answers: [*replaced], expect: &no_vote { outcome: escalated, reason: may have no vote } }
+      - { row: that cannot be added is reported, answers: [*replaced], commands: [{ step: replace_voter, fails: always }], expect: *no_vote }
+
   - case: the broker is running
     parameters: { node: kafka1 }
     expect: { outcome: not_needed, commands: [] }

@@ -5,7 +5,7 @@ severity: warning
 owner: kafka-platform
 description: |
   Starts a broker with an empty log directory, and waits until it has copied its replicas from the others. In KRaft the
-  directory is formatted first.
+  directory is formatted first. A combined node of a dynamic quorum then gets its vote back.
 
   If the broker was the last in-sync replica of a partition, Kafka would elect it although it is empty, and the other
   replicas would truncate their copies to match. The runbook therefore never starts it while such a copy exists.
@@ -16,7 +16,7 @@ parameters:
   catch_up: { type: duration, default: 12h, description: How long the broker may take to copy its replicas }
 
 settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
+  command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
   server_config:
     type: string
     default: /opt/kafka/config/server.properties
@@ -32,7 +32,11 @@ define:
   is_chosen: b.name == parameters.node
   others: brokers.filter(b, !is_chosen)
   log_dirs: "'log_dirs' in target.labels ? target.labels.log_dirs : parameters.data_folder"
+  directories: "log_dirs + ('metadata_dir' in target.labels ? ',' + target.labels.metadata_dir : '')"
+  server_config: "'server_config' in target.labels ? target.labels.server_config : settings.server_config"
   before: steps.assess.results[0]
+  # A dynamic quorum gives the vote to a directory, so a node with a new one is only an observer.
+  is_dynamic_voter: controllers.exists(b, is_chosen) && before.dynamic_quorum
 
 triggers:
   - title: A broker is down with an empty disk
@@ -51,6 +55,7 @@ locks: [cluster]
 properties:
   - before: { first: allow_start, then: format }
   - before: { first: assess_again, then: start_broker }
+  - before: { first: [allow_start, follows_leader], then: replace_voter }
   - never: { step: start_broker, unless: quorum_is_up }
   - every_path: { notifies: oncall, unless: not_needed }
   - every_path: { ends_within: 24h5m }
@@ -71,7 +76,7 @@ steps:
       - finish: { outcome: not_needed, message: the broker is running }
   - id: read_disks
     title: Read its log directories
-    probe: { targets: broker, kafka_storage: { directories: "${{ log_dirs }}" } }
+    probe: { targets: broker, kafka_storage: { directories: "${{ directories }}" } }
     timeout: 1m
   - title: A log directory is empty
     ensure: steps.read_disks.results.all(r, !r.has_data)
@@ -87,7 +92,7 @@ steps:
     timeout: 2m
   - id: assess
     title: Look for offline partitions
-    probe: &assessment { targets: "others.slice(0, 1)", kafka: { ask: [replication, election] } }
+    probe: &assessment { targets: "others.slice(0, 1)", kafka: { ask: [replication, election, membership] } }
     timeout: 1m
   - title: No offline partition has a copy that the start would erase
     ensure: size(before.election_losses) == 0
@@ -115,7 +120,7 @@ steps:
       message: |
         ${{ parameters.node }} of ${{ cluster.name }} has an empty log directory. A disk that is not mounted looks the same, so check the file system:
         ${{ steps.read_disks.results[0].details }}
-        Start the broker on it? It then copies its replicas from the other brokers, without a throttle.
+        Start the broker on it? It then copies its replicas from the other brokers, without a throttle.${{ is_dynamic_voter ? ' If its metadata directory is new, that replaces the old one among the voters of the quorum.' : '' }}
       from: [role:sre]
       timeout: 30m
       on_timeout: refused
@@ -132,12 +137,17 @@ steps:
   - id: format
     title: Format the empty directories
     when: size(controllers) > 0
+    uses: [kafka-storage, files]
     run:
       targets: broker
       script: |
         set -euf
+        config=$(read_file "$SERVER_CONFIG")
+        DIRECTORIES=$(host_paths "$DIRECTORIES")
+        # The other options for a dynamic quorum would found a second one.
+        set -- --ignore-formatted --cluster-id="$CLUSTER" ${JOINS:+--no-initial-controllers}
         # selfheal: allow RB0404 because the broker's other directories keep their data, and an approver has seen the empty one
-        "$BIN/kafka-storage.sh" format --ignore-formatted --cluster-id="$CLUSTER" --config "$SERVER_CONFIG"
+        printf '%s\n' "$config" | run_tool kafka-storage format "$@" --config /dev/stdin
         # The broker must be able to rewrite what root has created.
         [ "$(id -u)" = 0 ] || exit 0
         IFS=,
@@ -145,10 +155,10 @@ steps:
           find "$directory" -mindepth 1 -maxdepth 1 -type f -user root -exec chown --reference="$directory" {} +
         done
       env:
-        BIN: ${{ settings.kafka_bin }}
+        JOINS: "${{ is_dynamic_voter ? 'yes' : '' }}"
         CLUSTER: ${{ before.cluster_id }}
-        SERVER_CONFIG: "${{ 'server_config' in target.labels ? target.labels.server_config : settings.server_config }}"
-        DIRECTORIES: "${{ log_dirs + ('metadata_dir' in target.labels ? ',' + target.labels.metadata_dir : '') }}"
+        SERVER_CONFIG: ${{ server_config }}
+        DIRECTORIES: ${{ directories }}
       effect: wipes
       repeat: safe
     timeout: 2m
@@ -158,6 +168,44 @@ steps:
     require: others.all(b, b.serving) && quorum_is_up
     timeout: 10m
     verify: { kafka: { ask: [metadata, process] }, expect: result.serving, abort_if: result.exited, every: 5s }
+  - title: Is it a voter of a dynamic quorum?
+    if: is_dynamic_voter
+    then:
+      - id: follows_leader
+        title: Wait until it has copied the metadata log
+        wait: { targets: broker, kafka: { ask: [membership] }, until: result.quorum_role != 'none', every: 2s, consecutive: 3 }
+        timeout: 10m
+        if_failed: &no_vote
+          escalate: >-
+            ${{ parameters.node }} of ${{ cluster.name }} was started, but may have no vote, so the quorum tolerates one failure less.
+            Stopped at ${{ run.step }}: ${{ run.reason }}. Finish with remove-controller and add-controller of kafka-metadata-quorum.
+      - id: replace_voter
+        title: Give the vote to its new directory
+        when: steps.follows_leader.results[0].quorum_role == 'observer'
+        uses: [kafka-metadata-quorum, files]
+        run:
+          targets: broker
+          script: |
+            set -eu
+            server=$(read_file "$SERVER_CONFIG")
+            # With this setting (Kafka 4.2) the node sends both requests itself.
+            if printf '%s\n' "$server" | grep -Eiq '^ *controller\.quorum\.auto\.join\.enable[ =:]+true'; then exit 0; fi
+            client=
+            [ -z "$CLIENT_CONFIG" ] || client=$(read_file "$CLIENT_CONFIG")
+            [ -z "$STALE" ] || run_tool kafka-metadata-quorum remove-controller --controller-id="$ID" --controller-directory-id="$STALE"
+            # The tool reads the node's settings and its own login from one file. It must not load the broker's reporters.
+            printf '%s\n\n' "$server" metric.reporters= "$client" | run_tool kafka-metadata-quorum --command-config /dev/stdin add-controller
+          env:
+            SERVER_CONFIG: ${{ server_config }}
+            CLIENT_CONFIG: ${{ settings.command_config }}
+            ID: ${{ string(steps.follows_leader.results[0].broker_id) }}
+            STALE: ${{ steps.follows_leader.results[0].stale_directory }}
+          effect: changes
+        require: quorum_is_up
+        timeout: 5m
+        verify: { kafka: { ask: [membership] }, expect: result.quorum_role == 'voter', every: 2s }
+        if_refused: *no_vote
+        if_failed: *no_vote
   - id: catches_up
     title: Wait until its replicas are in sync
     wait:
