@@ -134,6 +134,7 @@ import Testing
             hasCheckpoints: false
         )
         measurement.lag = .seconds(61)
+        measurement.shareGroups = ["workers"]
         (target.heartbeat, target.failedTasks, target.activeGroups) = (
             Self.second(39), ["task-0": "too large"], ["billing", "other"]
         )
@@ -142,6 +143,7 @@ import Testing
             try risks() == [
                 .unmirroredTopics: ["audit"], .missingTopics: ["audit"], .missingCheckpoints: ["billing"], .lag: [],
                 .stoppedMirror: [], .failedTasks: ["task-0"], .activeGroups: ["billing"], .target: [],
+                .shareGroups: ["workers"],
             ]
         )
     }

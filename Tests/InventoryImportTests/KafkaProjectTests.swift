@@ -51,6 +51,20 @@ struct KafkaProjectTests {
         #expect(project.gaps.count == 1 && project.gaps[0].utf8.allSatisfy { (0x20...0x7E).contains($0) })
     }
 
+    @Test(arguments: ["transactions", "replication"])
+    func `a runbook that the brokers cannot support is left out, with the reason`(query: String) throws {
+        var survey = ClusterSurvey(
+            clusterID: "c",
+            isKRaft: false,
+            brokers: [try Self.server(1, "a:9092", ["log.dir": "/d"])]
+        )
+        survey.unsupported = [query: "too old"]
+        let (project, _) = try Self.project(survey)
+        #expect(project.gaps.count == 1 && project.gaps[0].contains("too old"))
+        #expect(!project.files[1].text.contains("builtin:abort_hanging_transaction"))
+        #expect(project.files[1].text.contains("builtin:rolling_restart_kafka") == (query == "transactions"))
+    }
+
     @Test func `zookeeper's address list is read as Kafka reads it`() {
         let found = ServerSettings(["zookeeper.connect": "zk1, [::1]:2281,zk3:2182/a/b"]).zooKeeper
         #expect(

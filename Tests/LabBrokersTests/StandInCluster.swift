@@ -107,6 +107,7 @@ final class StandInCluster {
             now: Int64(Date().timeIntervalSince1970 * 1_000)
         )
         probe.controllers = KafkaControllers(endpoints: self.setting(id).voters.values.map(endpoint))
+        for (voter, place) in self.setting(id).voters { probe.controllers.ids[endpoint(place)] = voter }
         probe.ledger = self.ledger
         return await probe.ask(questions, using: self.prober)
     }

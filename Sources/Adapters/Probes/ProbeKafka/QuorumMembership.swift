@@ -19,7 +19,6 @@ package struct QuorumMembership: Hashable, Sendable {
 
 extension QuorumMembership {
     init(of id: Int32, in quorum: DescribeQuorumRequest.Reply) {
-        // The feature kraft.version is not used, because it may not be reported by brokers.
         self.isDynamic = quorum.voters.contains { $0.directory != nil }
         let voter = quorum.voters.first { $0.id == id }
         if let voter, quorum.isInSync(voter) {

@@ -23,7 +23,7 @@ extension MirroredCluster {
                 inSync: Int(partitions.map(\.inSync).min() ?? 0)
             )
         }
-        if let doubt = self.client.distribution.replicaDoubt {
+        if let doubt = self.client.software?.distribution.replicaDoubt {
             state.unknown.append("the replicas in \(direction.target) (\(doubt))")
         }
         do throws(KafkaProblem) {
@@ -115,7 +115,8 @@ extension MirroredCluster {
                 }
             )
         }
-        let reduced = handover.topics.filter { state.topics[$0].map { $0.inSync < $0.replicas } ?? false }
+        let isCapped = self.client.software?.capsMinimumISR == true
+        let reduced = handover.topics.filter { state.topics[$0].map { $0.inSync < $0.replicas || !isCapped } ?? false }
         let minimums = try await self.settings(["min.insync.replicas"], of: reduced)
         let blocked = reduced.filter {
             state.topics[$0]?.inSync ?? 0 < minimums[$0]?.values.first.flatMap { Int($0) } ?? 1

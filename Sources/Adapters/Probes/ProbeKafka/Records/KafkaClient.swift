@@ -25,7 +25,7 @@ final class KafkaClient {
     private var links: [KafkaEndpoint: Link] = [:]
     private(set) var brokers: [KafkaBroker] = []
     private(set) var controller: Int32 = -1
-    private(set) var distribution = BrokerSoftware.Distribution.kafka
+    private(set) var software: BrokerSoftware?
     /// The leader of each partition that a metadata response has listed; -1 for none.
     private(set) var leaders: [TopicPartition: Int32] = [:]
 
@@ -90,7 +90,7 @@ final class KafkaClient {
         let link = try await self.link(to: self.probe.endpoint)
         try self.probe.checkCluster(reply.clusterID, of: link.connection)
         (self.brokers, self.controller) = (reply.brokers, reply.controller)
-        self.distribution = BrokerSoftware.Distribution(clusterID: reply.clusterID)
+        self.software = BrokerSoftware(link.connection.versions, clusterID: reply.clusterID)
         for topic in reply.topics {
             for partition in topic.partitions {
                 self.leaders[TopicPartition(topic: topic.name, partition: partition.index)] = partition.leader
