@@ -287,11 +287,18 @@ let package = Package(
             ]
         ),
         module(
+            "Runtime/RunbookReadiness",
+            [
+                "CELExpressions", "Doctor", "ProjectFiles", "RunCore", "RunPlan", "RunPorts", "RunVocabulary",
+                "SelfhealConfiguration", "SelfhealEngine",
+            ]
+        ),
+        module(
             "Runtime/SelfhealDaemon",
             [
                 "Backups", "CLinux", "Console", "ControlAPI", "ControlService", "ControlSocket", "CurlTransfer",
                 "Doctor", "ExternalSources", "Failover", "HTTPService", "Leadership", "LiveProbes", "Logging",
-                "Monitoring", "NodeDiscovery",
+                "Monitoring", "NodeDiscovery", "RunbookReadiness",
                 "Notifications", "Outbox", "Peers", "PostgresClient", "PostgresStorage", "ProjectFiles", "RootCauses",
                 "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing", "RunVocabulary",
                 "RunbookLanguage", "RunbookSource", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
@@ -382,7 +389,7 @@ let package = Package(
                 "ControlAPI",
                 "ControlService", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations",
                 "ExternalSources", "Failover", "HTTPRequests", "HealerOperator", "HostCommands", "IncidentReports",
-                "InventoryImport", "KafkaSurvey", "KeyTables",
+                "InventoryImport", "KafkaSurvey", "KeyTables", "RunTracing", "RunbookReadiness",
                 "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging",
                 "Monitoring", "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes",
                 "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports",

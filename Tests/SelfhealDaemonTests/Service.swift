@@ -163,9 +163,12 @@ final class Service: Sendable {
         people: Bool = false,
         body: String? = nil,
         faults: StoreFaults? = nil,
-        healthClock: any WallClock = SystemWallClock()
+        healthClock: any WallClock = SystemWallClock(),
+        readinessClock: (any WallClock)? = nil,
+        ssh: SSHAccess? = nil
     ) async throws {
-        let configuration = try Self.configuration(directory, watch: watch, people: people)
+        var configuration = try Self.configuration(directory, watch: watch, people: people)
+        configuration.inventory.nodes[0].ssh = ssh
         let store = try faults.map {
             try SQLiteStore.open(directory: configuration.storeDirectory, mode: .engine, faults: $0)
         }
@@ -192,6 +195,7 @@ final class Service: Sendable {
             )
         )
         dependencies.healthClock = healthClock
+        dependencies.readinessClock = readinessClock
         dependencies.writeTimeLimit = faults == nil ? .minutes(10) : .seconds(1)
         let daemon = Daemon(control: control, runbooks: runbooks, dependencies: dependencies)
         self.control = control

@@ -5,15 +5,24 @@ package import RunVocabulary
 
 extension DoctorReport {
     package func json(version: String) -> JSON {
-        .object([
+        let (sudoers, commands) = (self.fixes(\.sudoers), self.fixes(\.command))
+        let hosts = self.hosts.map { $0.json(sudoers: sudoers[$0.node] ?? [], commands: commands[$0.node] ?? []) }
+        let runbooks = self.readiness.runbooks.map {
+            JSON.object([
+                JSONMember("runbook", .string($0)), JSONMember("grade", .string(self.readiness.grade(of: $0).rawValue)),
+            ])
+        }
+        return .object([
             JSONMember("selfheal", .string(version)),
             JSONMember("defects_as_of", .string(KnownDefect.asOf)),
             JSONMember("problems", .int(Int64(self.problems.count))),
             JSONMember("findings", .array(self.findings.map(\.json))),
             JSONMember("libraries", .array(self.libraries.map(\.json))),
-            JSONMember("hosts", .array(self.hosts.map(\.json))),
+            JSONMember("hosts", .array(hosts)),
             JSONMember("store", self.store?.json ?? .null),
             JSONMember("channels", .array(self.channels.map(\.json))),
+            JSONMember("runbooks", .array(runbooks)),
+            JSONMember("broker_versions", .array(self.readiness.products.map { .string($0) })),
         ])
     }
 }
@@ -23,6 +32,9 @@ extension Finding {
         .object([
             JSONMember("subject", .string(self.subject)), JSONMember("grade", .string(self.grade.rawValue)),
             JSONMember("says", .string(self.detail)), JSONMember("cure", self.remedy.map { .string($0) } ?? .null),
+            JSONMember("runbooks", .array(self.runbooks.sorted().map { .string($0) })),
+            JSONMember("sudoers", self.sudoers.map { .string($0) } ?? .null),
+            JSONMember("command", self.command.map { .string($0) } ?? .null),
         ])
     }
 }
@@ -57,7 +69,7 @@ extension LibraryFinding {
 }
 
 extension HostFinding {
-    fileprivate var json: JSON {
+    fileprivate func json(sudoers: [String], commands: [String]) -> JSON {
         let checks = HostCheck.allCases.map { check -> JSONMember in
             let mark = self.marks[check].map { mark in
                 JSON.object([JSONMember("grade", .string(mark.grade.rawValue)), JSONMember("word", .string(mark.word))])
@@ -67,6 +79,8 @@ extension HostFinding {
         return .object([
             JSONMember("node", .string(self.node)), JSONMember("grade", .string(self.grade.rawValue)),
             JSONMember("took_ms", self.took.map { .int($0.count) } ?? .null), JSONMember("checks", .object(checks)),
+            JSONMember("sudoers", .array(sudoers.map { .string($0) })),
+            JSONMember("commands", .array(commands.map { .string($0) })),
             JSONMember("findings", .array(self.findings.map(\.json))),
         ])
     }

@@ -174,6 +174,9 @@ package struct DoctorReport: Hashable, Sendable {
     package var clusterID: Finding?
     /// The missing credentials, and the problems of the watched runbooks with this configuration.
     package var prerequisites: [Finding] = []
+    package var readiness = ReadinessFacts()
+    /// The hosts whose check failed at `become`, which ``readiness`` reports too.
+    package var explainedHosts: Set<String> = []
 
     package init(
         libraries: [LibraryFinding],
@@ -191,10 +194,21 @@ package struct DoctorReport: Hashable, Sendable {
 
     /// All findings that are not fine, in check order.
     package var findings: [Finding] {
+        let hosts = self.hosts.flatMap(\.findings).filter {
+            $0.grade != .wrong || !self.explainedHosts.contains($0.subject)
+        }
         let all =
-            self.libraries.map(\.finding) + self.hosts.flatMap(\.findings) + (self.store?.findings ?? [])
+            self.libraries.map(\.finding) + hosts + (self.store?.findings ?? [])
             + self.channels.map(\.finding)
-        return (all + [self.clusterID].compactMap { $0 } + self.prerequisites).filter { $0.grade != .fine }
+        return (all + [self.clusterID].compactMap { $0 } + self.prerequisites + self.readiness.findings).filter {
+            $0.grade != .fine
+        }
+    }
+
+    /// Returns the distinct sudoers lines or commands for each node that has some.
+    package func fixes(_ fix: (Finding) -> String?) -> [String: [String]] {
+        Dictionary(grouping: self.findings, by: \.subject).mapValues { Set($0.compactMap(fix)).sorted() }
+            .filter { !$0.value.isEmpty }
     }
 
     package var problems: [Finding] { self.findings.filter { $0.grade == .wrong } }

@@ -23,6 +23,14 @@ package struct Finding: Hashable, Sendable {
     package var grade: Grade
     package var detail: String
     package var remedy: String?
+    /// The part of `detail` that is the same for all subjects with this problem; `nil` if that is all of it.
+    package var topic: String?
+    /// The runbooks that it affects.
+    package var runbooks: Set<String> = []
+    /// The line that the subject's sudoers file lacks.
+    package var sudoers: String?
+    /// A shell command that fixes it, for root on the subject's host.
+    package var command: String?
 
     package init(_ subject: String, _ grade: Grade, _ detail: String, remedy: String? = nil) {
         self.subject = subject

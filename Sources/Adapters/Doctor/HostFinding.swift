@@ -65,6 +65,8 @@ package struct HostAnswer: Hashable, Sendable {
     package var took: Milliseconds
     /// The user that `become` switched to; `nil` for the login user.
     package var user: String?
+    /// That user's configured directory for receipts.
+    package var receipts: String?
     /// A directory that keeps that user from reading ZooKeeper's data.
     package var unreadableDirectory: String?
 
@@ -205,7 +207,16 @@ package struct HostFinding: Hashable, Sendable {
         let remedy =
             "commands need receipts; make \(answer.directory) a directory that \(Self.user(of: answer)) owns and can "
             + "write to. With 'become', 'become.receipts' can name another directory"
-        self.add(.receipts, .wrong, "NO", Finding(self.node, .wrong, detail, remedy: remedy))
+        var finding = Finding(self.node, .wrong, detail, remedy: remedy)
+        // The command is only for a new directory, and for names that need no quotes.
+        if let user = answer.user, let path = answer.receipts,
+            path.split(separator: "/").count > answer.nearest.split(separator: "/").count,
+            (user + path).allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "/._-@".contains($0)) })
+        {
+            finding.command = "install -d -m 700 -o \(user) \(path)"
+            finding.remedy = "create it with the command below"
+        }
+        self.add(.receipts, .wrong, "NO", finding)
     }
 
     private mutating func judgeSpace(_ answer: HostAnswer) {

@@ -125,7 +125,7 @@ package struct HostInspector: Sendable {
                 timeout: time.duration,
                 keeping: Self.outputLimit
             )
-            return self.read(result, question, before, at: place, as: node.ssh?.become?.user)
+            return self.read(result, question, before, at: place, as: node.ssh?.become)
         } catch {
             return .stopped(
                 at: error.code.check,
@@ -140,7 +140,7 @@ package struct HostInspector: Sendable {
         _ question: HostInspection,
         _ before: Instant,
         at place: ReceiptCommandRunner.Place,
-        as user: String?
+        as become: Become?
     ) -> HostFacts.Visit {
         let after = self.clock.now
         guard let portrait = question.answer(result.standardOutput) else {
@@ -165,7 +165,7 @@ package struct HostInspector: Sendable {
             secondsUncertainty: 0.5 + Double(after.elapsed(since: before).count) / 2_000,
             took: after.elapsed(since: before)
         )
-        answer.user = user
+        (answer.user, answer.receipts) = (become?.user, become?.receipts)
         answer.unreadableDirectory = portrait.unreadableDirectory
         return .answered(answer)
     }

@@ -30,8 +30,9 @@ struct DoctorCommand: AsyncParsableCommand {
         commandName: "doctor",
         abstract: "Check the libraries, hosts, store, channels and daemon, and suggest fixes.",
         discussion: """
-            It also checks the cluster id in ZooKeeper, access to S3 and etcd, and the needs of watched runbooks. \
-            It changes nothing. \
+            It also checks the cluster id in ZooKeeper, access to S3 and etcd, and what the configured runbooks need: \
+            services, rights, programs, files, and Kafka's tools and version. It prints missing sudoers lines, \
+            and changes nothing. \
             Without a configuration it checks only the libraries.
 
             Exit status: 0 without problems, 1 with problems, 2 for wrong usage, 3 for an internal failure.
@@ -42,7 +43,10 @@ struct DoctorCommand: AsyncParsableCommand {
 
     @OptionGroup var cluster: ClusterFilter
 
-    @Option(parsing: .unconditional, help: "The time limit for all hosts together: a duration such as 2m, or seconds.")
+    @Option(
+        parsing: .unconditional,
+        help: "The time limit for all hosts together, and again for the runbooks: a duration such as 2m, or seconds."
+    )
     var timeout = TimeoutArgument(argument: "1m")
 
     @Option(help: "The output format.")
@@ -101,13 +105,15 @@ struct DoctorCommand: AsyncParsableCommand {
         }
         examination.prerequisites += await ListenerTLS.findings(in: all) + daemon
         examination.prerequisites += await services
-        let unreachable = Set(examination.hosts.filter { $0.grade == .wrong }.map(\.node))
-        let limit = min(self.timeout.length, .seconds(15))
         for cluster in clusters {
             examination.prerequisites += await PodCheck.findings(in: cluster.inventory, secrets: cluster.secrets)
-            let trial = WatchedRunbookChecks(configuration: cluster, unreachable: unreachable, timeout: limit)
-            examination.prerequisites += try await trial.findings()
         }
+        try await WatchedRunbookChecks(
+            configuration: all,
+            clusters: clusters,
+            incomplete: incomplete,
+            timeout: self.timeout.length
+        ).add(to: &examination)
         return examination
     }
 

@@ -33,6 +33,9 @@ struct DoctorReportText {
                     }
                 lines.append(Self.line("channel", "\(channel.name) (\(channel.kind)): \(state)"))
             }
+            let readiness = self.examination.readiness
+            lines += readiness.products.map { Self.line("brokers", $0) }
+            lines += readiness.runbooks.isEmpty ? [] : [Self.line("runbooks", readiness.summary)]
             parts.append(lines.joined(separator: "\n"))
         } else {
             parts.append("no configuration: hosts, store and channels were not checked; pass one with --config")
@@ -81,7 +84,7 @@ struct DoctorReportText {
 
     private var findings: String {
         var lines: [String] = []
-        let shown = self.examination.findings.enumerated().sorted { left, right in
+        let shown = Finding.merging(self.examination.findings).enumerated().sorted { left, right in
             left.element.grade == right.element.grade
                 ? left.offset < right.offset : left.element.grade > right.element.grade
         }
@@ -92,13 +95,34 @@ struct DoctorReportText {
                 self.width,
                 indent: 4
             )
-            if let remedy = finding.remedy {
+            if finding.grade == .wrong, !finding.runbooks.isEmpty {
+                let names = finding.runbooks.sorted().joined(separator: ", ")
+                lines += TextWrap.lines("    affects: \(names)", self.width, indent: 8)
+            }
+            if let remedy = finding.remedy ?? finding.sudoers.map({ _ in "add the sudoers line below" }) {
                 lines += TextWrap.lines("    fix: \(remedy)", self.width, indent: 8)
             }
         }
+        let fixes =
+            self.blocks(of: self.examination.fixes(\.sudoers), "add with 'visudo -f /etc/sudoers.d/selfheal'")
+            + self.blocks(of: self.examination.fixes(\.command), "run as root")
+        lines += fixes.isEmpty ? [] : fixes + [""]
+        let unknown = self.examination.findings.count { $0.grade == .unknown }
         let count = self.examination.problems.count
         let verdict = count == 0 ? "no problems found" : count == 1 ? "1 problem found" : "\(count) problems found"
-        return (lines + [verdict]).joined(separator: "\n")
+        let rest = unknown == 0 ? "" : "; \(unknown.counted("check")) incomplete"
+        return (lines + [verdict + rest]).joined(separator: "\n")
+    }
+
+    /// Returns text to paste, once for all nodes that need the same.
+    private func blocks(of fixes: [String: [String]], _ instruction: String) -> [String] {
+        let groups = Dictionary(grouping: fixes.keys.sorted()) { fixes[$0] ?? [] }
+        return groups.sorted { $0.value[0] < $1.value[0] }.flatMap { lines, nodes in
+            // sudoers continues a line after a backslash. A command is never broken, so it may exceed the width.
+            let pasted = lines.map { $0.count + 2 > self.width ? $0.replacing(", /", with: ", \\\n    /") : $0 }
+            let heading = TextWrap.lines("On \(nodes.joined(separator: ", ")), \(instruction):", self.width, indent: 0)
+            return [""] + heading + pasted.map { "  \($0)" }
+        }
     }
 }
 

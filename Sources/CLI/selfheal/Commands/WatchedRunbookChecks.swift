@@ -9,25 +9,31 @@ import Probes
 import ProjectFiles
 import RunCore
 import RunPlan
+import RunTracing
 import RunVocabulary
+import RunbookReadiness
 import RunbookSource
 import SSHClient
 import SelfhealConfiguration
 import SelfhealEngine
+import SystemIO
 
-/// Tries what the watched runbooks rely on: the configured monitors, and the users that their steps become.
+/// Tries what the configured runbooks rely on: their needs on the nodes, and the monitors.
 struct WatchedRunbookChecks {
+    /// The configuration of all clusters.
     let configuration: SelfhealConfiguration
-    /// The nodes that already have a finding, and are not tried again.
-    let unreachable: Set<String>
+    /// The clusters to check.
+    let clusters: [SelfhealConfiguration]
+    let incomplete: [IncompleteChannel]
     let timeout: Milliseconds
 
-    func findings() async throws -> [Finding] {
-        guard !self.configuration.watchedRunbooks.isEmpty else {
-            return []
+    /// Adds the results to a report that has those of the hosts, and leaves out what another finding explains.
+    func add(to report: inout DoctorReport) async throws {
+        guard !(self.configuration.watchedRunbooks + self.configuration.manualRunbooks).isEmpty else {
+            return
         }
         let (prober, client, transfer) = (try SocketProber(), try SSHClient(), CurlTransfer())
-        let runner = LiveProbeRunner(
+        var runner = LiveProbeRunner(
             prober: prober,
             client: client,
             transfer: transfer,
@@ -35,16 +41,52 @@ struct WatchedRunbookChecks {
             requests: RequestLedger(storeDirectory: self.configuration.storeDirectory),
             secrets: self.configuration.secrets
         )
-        let findings = await self.monitors(runner) + self.symptoms(runner) + self.users(runner)
+        runner.hiddenVariables = self.configuration.variables.union(TraceSettings.secretVariables)
+        let inventory = self.configuration.spanningInventory
+        let failed = report.hosts.filter { $0.grade == .wrong }
+        var check = ReadinessCheck(inventory: inventory, probes: runner, clock: SystemWallClock())
+        check.unreachable = Set(failed.filter { $0.marks[.login]?.grade != .fine }.map { NodeName($0.node) })
+        let readiness = await check.report(on: self.needs, within: self.timeout)
+        report.readiness = readiness.facts
+        report.explainedHosts = Set(
+            inventory.nodes.filter { readiness.hasFailure(ofUser: $0.ssh?.become?.user, on: $0.name) }.map(\.name.text)
+        )
+        let skipped = Set(failed.map(\.node))
+        for cluster in self.clusters where !cluster.watchedRunbooks.isEmpty {
+            let nodes = cluster.inventory.nodes.filter { !skipped.contains($0.name.text) }
+            report.prerequisites += await Self.monitors(of: nodes, in: cluster.inventory, runner)
+            report.prerequisites += await Self.symptoms(
+                of: nodes,
+                in: cluster.inventory,
+                runner,
+                withoutStorage: readiness.nodesWithoutStorage
+            )
+        }
         await transfer.shutdown()
         await client.shutDown()
         await prober.shutdown()
-        return findings
     }
 
-    private func monitors(_ runner: LiveProbeRunner) async -> [Finding] {
-        let inventory = self.configuration.inventory
-        let nodes = inventory.nodes.filter { $0.monitors?.isEmpty == false && !self.unreachable.contains($0.name.text) }
+    private var needs: RunbookNeeds {
+        var needs = RunbookNeeds()
+        let homes = self.clusters.map(\.inventory.home)
+        for path in self.configuration.watchedRunbooks + self.configuration.manualRunbooks {
+            let file = RunbookFile.load(path.value).variant(for: self.configuration)
+            guard let plan = file.plan else {
+                continue
+            }
+            let settled = ResolvedPlan(plan, by: self.configuration).plan
+            let served = ServedClusters(of: settled, in: file, self.configuration, incomplete: self.incomplete)
+            for cluster in served.configurations where homes.contains(cluster.inventory.home) {
+                needs.add(plan, in: cluster)
+            }
+        }
+        return needs
+    }
+
+    private static func monitors(of all: [Node], in inventory: Inventory, _ runner: LiveProbeRunner) async -> [Finding]
+    {
+        let nodes = all.filter { $0.monitors?.isEmpty == false }
         return await runner.observe(nodes.map(\.name), in: inventory).compactMap { report in
             guard let node = report.target else {
                 return nil
@@ -63,11 +105,16 @@ struct WatchedRunbookChecks {
     }
 
     /// Finds the monitors that cannot determine a symptom on a node that is reachable.
-    private func symptoms(_ runner: LiveProbeRunner) async -> [Finding] {
-        let inventory = self.configuration.inventory
+    private static func symptoms(
+        of nodes: [Node],
+        in inventory: Inventory,
+        _ runner: LiveProbeRunner,
+        withoutStorage: Set<NodeName>
+    ) async -> [Finding] {
         var findings: [Finding] = []
-        for node in inventory.nodes where !self.unreachable.contains(node.name.text) {
-            for monitor in node.symptomMonitors ?? [] {
+        for node in nodes {
+            for monitor in node.symptomMonitors ?? []
+            where monitor.probe.descriptor != .kafkaStorage || !withoutStorage.contains(node.name) {
                 let facts = await runner.healthCheck(at: node.name, by: monitor.name, in: inventory).facts
                 let reasons = (monitor.symptoms ?? []).compactMap { symptom -> String? in
                     switch facts[symptom.factName] {
@@ -83,42 +130,5 @@ struct WatchedRunbookChecks {
             }
         }
         return findings
-    }
-
-    private func users(_ runner: LiveProbeRunner) async -> [Finding] {
-        var findings: [Finding] = []
-        for (become, nodes) in self.usersOfSteps.sorted(by: { $0.key.user < $1.key.user }) {
-            var order = ProbeRequest(question: .ssh(["true"]), targets: nodes.sorted(), timeout: self.timeout)
-            order.become = .user(become)
-            for report in await runner.probe(order, in: self.configuration.inventory)
-            where report.facts["exit_status"] != .int(0) {
-                let problem = report.facts["problem"]?.text ?? "no answer"
-                let message = "a watched runbook cannot become '\(become.user)': \(problem)"
-                findings.append(Finding(report.target?.text ?? "", .wrong, message: message))
-            }
-        }
-        return findings
-    }
-
-    /// The users that steps name themselves, with the nodes on which those steps can run.
-    private var usersOfSteps: [Become: Set<NodeName>] {
-        let inventory = self.configuration.inventory
-        var users: [Become: Set<NodeName>] = [:]
-        for plan in self.configuration.watchedRunbooks.compactMap({
-            RunbookFile.load($0.value).variant(for: self.configuration).plan
-        }) {
-            let settled = ResolvedPlan(plan, by: self.configuration).plan
-            let binding = RunbookFit.binding(of: settled, requestedBy: Engine.daemonName, self.configuration)
-            for step in PlanPreview(of: binding).steps {
-                let own: BecomeChoice? = if case .run(let action) = step.state.action { action.become } else { nil }
-                let nodes = (step.targets?.candidates ?? []).filter {
-                    inventory[$0]?.ssh != nil && !self.unreachable.contains($0.text)
-                }
-                for case .user(let become)? in [own, step.state.action.probe?.become] where !nodes.isEmpty {
-                    users[become, default: []].formUnion(nodes)
-                }
-            }
-        }
-        return users
     }
 }

@@ -56,6 +56,8 @@ package struct Daemon: Sendable {
         package var writeTimeLimit = Milliseconds.seconds(15)
         /// The clock of the heartbeat and of the checks for a hung write.
         package var healthClock: any WallClock = SystemWallClock()
+        /// A replacement for the engine's clock in the daily check of the runbooks' needs.
+        package var readinessClock: (any WallClock)?
 
         package init(
             logger: Logger,
@@ -210,6 +212,7 @@ package struct Daemon: Sendable {
             work.addTask { await self.pruneAuditLog() }
             work.addTask { await self.createScheduledBackups() }
             work.addTask { await self.watchFailoverReadiness() }
+            work.addTask { await self.watchReadiness() }
             work.addTask { await self.takeSlackVotes() }
             work.addTask { await self.reportExternalSources() }
             work.addTask { await self.resumeAfterTakeover() }

@@ -5,6 +5,8 @@ import SelfhealEngine
 
 extension DaemonProblem {
     static let runbooks = "runbooks"
+    /// A node lacks something that a runbook needs.
+    static let readiness = "readiness"
     static let storeStall = "store-stall"
     static let backup = "backup"
     static let silences = "alertmanager-silences"

@@ -1,0 +1,43 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ProjectFiles
+import RunCore
+package import RunPlan
+import RunVocabulary
+package import SelfhealConfiguration
+import SelfhealEngine
+
+/// Everything that some runbooks require of their nodes, derived from their plans.
+package struct RunbookNeeds: Sendable {
+    /// The names of the runbooks that have each need.
+    private(set) var runbooks: [Need: Set<String>] = [:]
+
+    package init() {}
+
+    /// Adds a runbook and those that it calls, in the configuration's selected cluster.
+    ///
+    /// Parameters have their defaults, unless a trigger supplies them.
+    package mutating func add(_ written: Plan, in configuration: SelfhealConfiguration) {
+        let plan = ResolvedPlan(written, by: configuration).plan
+        var binding = RunbookFit.binding(of: plan, requestedBy: Engine.daemonName, configuration)
+        let supplied =
+            plan.triggers.flatMap { ($0.parameters ?? []).map(\.name) }
+            + (plan.alerts ?? []).flatMap { $0.parameters.map(\.name) }
+        binding.parameters = binding.parameters.filter { !supplied.contains($0.key) }
+        let settings = Dictionary(grouping: plan.allSettings, by: \.runbook).mapValues { $0.map(\.setting) }
+        var followsChange = false
+        for step in PlanPreview.possibleSteps(of: binding) {
+            let own = StepNeeds(
+                step: step,
+                settings: settings[step.caller?.runbook ?? plan.runbook] ?? [],
+                inventory: binding.inventory,
+                followsChange: followsChange
+            )
+            for need in own.all {
+                self.runbooks[need, default: []].insert(plan.runbook)
+            }
+            followsChange = followsChange || own.mayCreateFiles
+        }
+    }
+}
