@@ -144,6 +144,9 @@ extension IntegrationTests {
 
         @Test(arguments: [
             ([], Int32(1), "connection refused"), (["--connect", "worker"], 2, "HOST:PORT"),
+            (["--ssh-user", "me"], 2, "--ssh-key"),
+            (["--ssh-user", "me", "--ssh-key", "key", "--ssh-port", "0"], 2, "1 to 65535"),
+            (["--ssh-user", "me", "--ssh-key", "key", "--sudo-password-env", "p@ss"], 2, "not its value"),
             (["--sasl", "GSSAPI"], 2, "must be one of"), (["--sasl", "PLAIN", "--user", "me"], 2, "--password-env"),
             (["--sasl", "PLAIN", "--user", "me", "--password-env", "p@ss"], 2, "not its value"),
             (["--sasl", "PLAIN", "--user", "me", "--password-env", "NOT_SET_HERE"], 1, "'NOT_SET_HERE' is not set"),

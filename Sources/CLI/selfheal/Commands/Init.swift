@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import Glibc
 import InventoryImport
 import KafkaSurvey
 import LiveProbes
@@ -19,7 +20,8 @@ struct Init: AsyncParsableCommand {
         abstract: "Create a project: a first runbook with its test, or the monitors and runbooks for a Kafka cluster.",
         discussion: """
             Without --kafka, the project runs without a host. With it, the command reads the cluster, changes nothing \
-            there, and lists the values that you must still supply. If one of the files exists, nothing is written.
+            there, and lists the values that you must still supply. With --ssh-user it also reads each server's unit or \
+            container, user and paths. If one of the files exists, nothing is written.
 
             Exit status: 0 on success, 1 if a file exists or cannot be written or the cluster cannot be read, 2 for \
             wrong usage.
@@ -41,6 +43,9 @@ struct Init: AsyncParsableCommand {
     @OptionGroup(title: "Secured listeners")
     var listener: KafkaAccessOptions
 
+    @OptionGroup(title: "Reading the hosts")
+    var ssh: SSHLoginOptions
+
     private var prefix: String {
         self.directory == "." ? "" : self.directory + (self.directory.hasSuffix("/") ? "" : "/")
     }
@@ -55,6 +60,9 @@ struct Init: AsyncParsableCommand {
         guard self.kafka != nil || self.connect.isEmpty && access == KafkaAccess() else {
             throw ValidationError("the options for Connect, TLS and SASL need --kafka HOST:PORT")
         }
+        guard try self.ssh.access() == nil || self.kafka != nil else {
+            throw ValidationError("the options for SSH need --kafka HOST:PORT")
+        }
     }
 
     func run() async throws {
@@ -68,12 +76,15 @@ struct Init: AsyncParsableCommand {
         let workers = try self.connect.map { try Self.address($0, of: "--connect") }
         try self.refuseExisting([KafkaProject.sitePath, KafkaProject.clusterPath], or: "move these files away")
         let survey = try await self.survey(from: bootstrap)
-        let project: KafkaProject
-        do throws(ImportFailure) {
-            project = try KafkaProject(survey, connectWorkers: workers, user: UnixUser.current)
-        } catch {
-            Terminal.printMessage("nothing was written, because \(error.message)")
-            throw ExitCode.negativeResult
+        var project = try Self.project(survey, workers, hosts: nil)
+        if let login = try self.ssh.access() {
+            let surveyor = HostSurveyor(
+                login: login,
+                knownHosts: login.knownHosts ?? (self.prefix + KafkaProject.knownHostsPath).absolutePath,
+                pinsNewKeys: self.ssh.pinNewKeys,
+                timeout: self.timeout.length
+            )
+            project = try Self.project(survey, workers, hosts: await surveyor.survey(project.servers))
         }
         try self.write(project.files)
         Terminal.printMessage("found: \(project.summary)")
@@ -83,6 +94,19 @@ struct Init: AsyncParsableCommand {
             under: "still to supply, in \(self.prefix)\(KafkaProject.sitePath), which has guesses:"
         )
         Terminal.printMessage("next: \(self.place)supply these values and run 'selfheal doctor'")
+    }
+
+    private static func project(
+        _ survey: ClusterSurvey,
+        _ workers: [HostAndPort],
+        hosts: HostSurvey?
+    ) throws -> KafkaProject {
+        do throws(ImportFailure) {
+            return try KafkaProject(survey, connectWorkers: workers, user: UnixUser.current, hosts: hosts)
+        } catch {
+            Terminal.printMessage("nothing was written, because \(error.message)")
+            throw ExitCode.negativeResult
+        }
     }
 
     // MARK: The cluster
@@ -117,7 +141,10 @@ struct Init: AsyncParsableCommand {
 
     private static func list(_ items: [String], under heading: String) {
         if !items.isEmpty {
-            Terminal.printMessage(([heading] + items.map { "  - \($0)" }).joined(separator: "\n"))
+            let lines = items.flatMap {
+                TextWrap.lines("  - \($0)", Terminal.wrapWidth(of: STDERR_FILENO) ?? .max, indent: 4)
+            }
+            Terminal.printMessage(([heading] + lines).joined(separator: "\n"))
         }
     }
 

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import KafkaSurvey
+package import RunPlan
 package import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -13,6 +14,7 @@ import SelfhealConfiguration
 package struct KafkaProject: Sendable {
     package static let sitePath = "selfheal.yaml"
     package static let clusterPath = "kafka.yaml"
+    package static let knownHostsPath = "known_hosts"
 
     /// The files by their paths within the project.
     package let files: [(path: String, text: String)]
@@ -22,14 +24,20 @@ package struct KafkaProject: Sendable {
     package let tasks: [String]
     /// The values that the cluster did not tell, each with the reason.
     package let gaps: [String]
+    /// The brokers, controllers and ZooKeeper servers.
+    package let servers: [Node]
 
     /// Fails if the cluster's answers do not make a valid configuration.
     ///
-    /// `user` is the caller's login, which becomes the first approver.
-    package init(_ survey: ClusterSurvey, connectWorkers: [HostAndPort], user: String?) throws(ImportFailure) {
+    /// `user` is the caller's login, which becomes the first approver. Without `hosts`, the services and paths are guesses.
+    package init(
+        _ survey: ClusterSurvey,
+        connectWorkers: [HostAndPort],
+        user: String?,
+        hosts: HostSurvey? = nil
+    ) throws(ImportFailure) {
         let nodes = SurveyedNodes(survey, connectWorkers: connectWorkers)
         let cluster = ClusterFile(survey: survey, nodes: nodes).text
-        let site = SiteFile(survey: survey, nodes: nodes, user: user)
         let document = YAMLDocument.parse(SourceFile(path: Self.clusterPath, text: cluster), features: .configuration)
         let loaded = SelfhealConfiguration.load(document, environment: [:], baseDirectory: ".")
         if let error = loaded.diagnostics.first(where: { $0.severity == .error }) {
@@ -38,10 +46,15 @@ package struct KafkaProject: Sendable {
                 at: SourceLine(path: Self.clusterPath)
             )
         }
+        self.servers = (loaded.configuration?.inventory.nodes ?? []).filter {
+            RoleTraits.builtIn.contains(where: $0.has)
+        }
+        let settings = HostSettings(hosts, servers: self.servers, isKRaft: survey.isKRaft)
+        let site = SiteFile(survey: survey, nodes: nodes, user: user, login: hosts?.login, hosts: settings)
         self.files = [(Self.sitePath, site.text), (Self.clusterPath, cluster)]
         self.summary = nodes.summary
         self.tasks = site.tasks
-        self.gaps = nodes.gaps
+        self.gaps = nodes.gaps + settings.gaps
     }
 
     /// Returns a list under a heading as comment lines, or nothing if it is empty.

@@ -10,11 +10,11 @@ import SelfhealConfiguration
 ///
 /// A watched runbook is refused without SSH access, service commands and approvers, so the file has guesses for them.
 struct SiteFile {
-    private static let controllerUnit = "kafka-controller"
-
     let survey: ClusterSurvey
     let nodes: SurveyedNodes
     let user: String?
+    let login: SSHAccess?
+    let hosts: HostSettings
 
     private var isSecured: Bool { self.survey.access.encryption != nil || self.survey.access.login != nil }
 
@@ -24,14 +24,28 @@ struct SiteFile {
         let needsLogin =
             self.survey.settings?.controllerProtocol?.hasPrefix("SASL") == true && self.survey.access.login == nil
         let tasks: [(isOpen: Bool, text: String)] = [
-            (true, "ssh: the user and the private key with which Selfheal logs in to the nodes"),
-            (true, "host keys: run 'selfheal inventory scan-keys', and compare the fingerprints"),
-            (true, "services: the systemd units, or the commands that start and stop the servers"),
+            (self.login == nil, "ssh: the user and the private key with which Selfheal logs in to the nodes"),
+            (self.login == nil, "host keys: run 'selfheal inventory scan-keys', and compare the fingerprints"),
+            (
+                self.hosts.guessed.contains("services"),
+                "services: the systemd units or containers, or the commands that start and stop the servers"
+            ),
+            (
+                self.hosts.guessed.contains("become"),
+                "ssh.become: the owner of the servers' data, unless the login may read and write it"
+            ),
+            (
+                self.login?.user != "root",
+                "rights: the login must control the services and run sh as the owner of the data; 'selfheal doctor' prints the missing sudoers lines"
+            ),
             (true, "people: the approvers; some steps need two, with the roles sre and kafka_owner"),
             (true, "notifications: a channel 'oncall' that reaches people, such as Slack or PagerDuty"),
-            (true, "settings.kafka_bin: the directory of Kafka's tools on the brokers"),
             (
-                self.survey.isKRaft,
+                self.hosts.guessed.contains("kafka_bin"),
+                "settings.kafka_bin: the directory of Kafka's tools on the brokers"
+            ),
+            (
+                self.hosts.guessed.contains("server_config"),
                 "settings.server_config: the brokers' properties file, with which an empty disk is formatted"
             ),
             (
@@ -63,11 +77,12 @@ struct SiteFile {
     var text: String {
         let head =
             ["# The values of your site. Those marked 'guess' were not read from the cluster."]
+            + KafkaProject.comment("Could not be read:", self.hosts.gaps)
             + KafkaProject.comment("Still to supply:", self.tasks) + [
                 "#", "# Then run 'selfheal doctor', and start 'selfheal serve'.",
             ]
         let sections = [
-            head, ["include: [\(KafkaProject.clusterPath)]"], self.cluster, self.kafka, Self.ssh, self.services,
+            head, ["include: [\(KafkaProject.clusterPath)]"], self.cluster, self.kafka, self.ssh, self.services,
             self.people,
             Self.notifications, self.settings,
         ]
@@ -79,18 +94,13 @@ struct SiteFile {
     private var cluster: [String] {
         var lines = ["cluster:", "  name: kafka  # in messages"]
         lines += self.survey.zooKeeperEncryption.map { ["  zookeeper_tls: \(Self.text(of: $0))  # guess"] } ?? []
-        // A combined node has only the service 'kafka', so this one must not be defined for all nodes.
-        if self.nodes.has(.controllers), self.survey.hasCombinedNodes {
-            lines +=
-                ["  kraft_controllers:"]
-                + self.survey.dedicatedControllers.map {
-                    "    controller\($0.id): { services: { kafka_controller: { systemctl: \(Self.controllerUnit) } } }  # guess"
-                }
-        }
-        if !self.nodes.membersWithoutData.isEmpty {
-            lines +=
-                ["  # zookeeper_nodes:"]
-                + self.nodes.membersWithoutData.map { "  #   \($0): { data_dir: /var/lib/zookeeper }" }
+        for list in ImportedNode.List.allCases {
+            let own = (self.hosts.overrides[list] ?? []).map { "    \($0)" }
+            let members = list == .zookeeper ? self.nodes.membersWithoutData : []
+            if !own.isEmpty || !members.isEmpty {
+                lines += ["  \(own.isEmpty ? "# " : "")\(list.rawValue):"] + own
+                lines += members.map { "  #   \($0): { data_dir: /var/lib/zookeeper }" }
+            }
         }
         return lines + [
             "  # nodes:",
@@ -98,19 +108,32 @@ struct SiteFile {
         ]
     }
 
-    private static let ssh = [
-        "ssh:", "  user: selfheal  # guess", "  identity_file: id_ed25519  # guess",
-        "  known_hosts: known_hosts  # filled by 'selfheal inventory scan-keys'",
-        "  require_host_principals: true  # a host certificate must name its host",
-    ]
+    private var ssh: [String] {
+        let guesses = [
+            "user: selfheal  # guess", "identity_file: id_ed25519  # guess",
+            "known_hosts: known_hosts  # filled by 'selfheal inventory scan-keys'",
+        ]
+        var lines = self.login.map { Self.entries(of: $0) } ?? guesses
+        lines.append("require_host_principals: true  # a host certificate must name its host")
+        if !self.hosts.roles.isEmpty {
+            lines += ["roles:  # scripts run as the owner of the data"] + self.hosts.roles.map { "  \($0)" }
+        } else if self.hosts.guessed.contains("become") {
+            lines.append("# roles: { kafka_broker: { become: { user: kafka, receipts: /var/lib/selfheal-kafka } } }")
+        }
+        return ["ssh:"] + lines.map { "  \($0)" }
+    }
+
+    private static func entries(of login: SSHAccess) -> [String] {
+        FlowYAML.entries([
+            ("user", FlowYAML.scalar(login.user)), ("port", "\(login.port)"),
+            ("identity_file", FlowYAML.scalar(login.identityFile)),
+            ("known_hosts", login.knownHosts.map(FlowYAML.scalar) ?? KafkaProject.knownHostsPath),
+            ("become", FlowYAML.mapping([("password", Self.reference(to: login.sudoPassword))])),
+        ])
+    }
 
     private var services: [String] {
-        let units: [(service: String, unit: String, isUsed: Bool)] = [
-            ("kafka", "kafka", true),
-            ("kafka_controller", Self.controllerUnit, self.nodes.has(.controllers) && !self.survey.hasCombinedNodes),
-            ("zookeeper", "zookeeper", self.nodes.has(.zookeeper)), ("consumer", "consumer", true),
-        ]
-        return ["services:"] + units.filter(\.isUsed).map { "  \($0.service): { systemctl: \($0.unit) }  # guess" }
+        ["services:"] + self.hosts.services.map { "  \($0)" }
     }
 
     private var people: [String] {
@@ -128,8 +151,7 @@ struct SiteFile {
     ]
 
     private var settings: [String] {
-        ["settings:", "  kafka_bin: /opt/kafka/bin  # guess"]
-            + (self.survey.isKRaft ? ["  server_config: /opt/kafka/config/server.properties  # guess"] : [])
+        ["settings:"] + self.hosts.paths.map { "  \($0)" }
             + (self.isSecured ? ["  command_config: /opt/kafka/config/admin.properties  # guess"] : [])
     }
 
@@ -153,13 +175,16 @@ struct SiteFile {
         return FlowYAML.mapping(files.map { ($0.0, $0.1.map(FlowYAML.scalar)) }) ?? "true"
     }
 
+    private static func reference(to secret: SecretSource?) -> String? {
+        switch secret {
+        case .variable(let name): FlowYAML.quoted("${\(name)}")
+        case .file(let path): FlowYAML.quoted("${file:\(path)}")
+        case .external, nil: nil
+        }
+    }
+
     private static func text(of login: KafkaAccess.Login) -> String? {
-        let reference: String? =
-            switch login.password {
-            case .variable(let name): FlowYAML.quoted("${\(name)}")
-            case .file(let path): FlowYAML.quoted("${file:\(path)}")
-            case .external, nil: nil
-            }
+        let reference = Self.reference(to: login.password)
         let fields: FlowYAML.Fields =
             switch login.token {
             case nil: [("user", FlowYAML.scalar(login.user)), ("password", reference)]
