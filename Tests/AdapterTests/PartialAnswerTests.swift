@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import Foundation
 import RunCore
 import RunPlan
@@ -42,6 +43,20 @@ import Testing
             asking: .http(url: nil, port: "80", path: "/")
         )
         #expect(facts["health"] == health.map { .string($0) })
+    }
+
+    @Test func `an unknown symptom quotes the error output on one line`() throws {
+        let condition = try #require(CELExpression.parse("result.exit_status == 0").0)
+        let symptom = Symptom(name: "full", value: RunPlan.Expression(condition, place: Place(line: 1, column: 1)))
+        var monitor = NodeMonitor(probe: .ssh(command: []))
+        monitor.symptoms = [symptom]
+        let facts = monitor.judged(
+            ["stderr": .string("df: /a\r\ndf: /b\n")],
+            about: ProbeFixture.node(),
+            asking: .ssh([])
+        )
+        let reason = if case .unknown(let reason)? = facts[symptom.factName] { reason } else { "" }
+        #expect(reason.hasSuffix("; df: /a; df: /b"))
     }
 
     @Test func `a proxy that is down or fails says nothing about the target`() async throws {

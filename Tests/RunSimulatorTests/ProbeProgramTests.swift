@@ -117,8 +117,7 @@ import Testing
             for partition in ["orders-12", "clicks-eu-0"] {
                 try await Self.write("", directory, partition)
             }
-            let arguments = one.arguments.map { $0 == "BIN" ? directory.path() : $0 }
-            let (status, output) = try await Self.run(one.runbook, one.program, arguments, in: directory)
+            let (status, output) = try await Self.run(one.runbook, one.program, one.arguments, in: directory)
             #expect(status == one.status, "\(output)")
             #expect(one.says.isEmpty || output.contains(one.says), "\(output)")
         }
@@ -147,7 +146,7 @@ import Testing
                 """
             let script = try setup + Self.text(of: "topic-is-there", in: "broker_disk_full")
             let result = try await Self.run(
-                ["-c", script, "sh", ".", "b:1", "", "orders", ".", "85", "3600000"],
+                ["-c", script, "sh", "orders", ".", "85", "3600000"],
                 in: directory
             )
             #expect(Int(result.status) == status && result.output.contains(says), "\(result)")
@@ -173,7 +172,7 @@ import Testing
             var output = ""
             for (_, state) in plan.states where state.step == "let_records_go" || state.step == "set_retention_back" {
                 guard case .run(let action) = state.action, case .script(let text, _) = action.command else { continue }
-                let variables = "HOME=$PWD RUN=1 BIN=. SERVER=b:1 CONFIG= TOPIC=orders KEEP=5 APPROVED='\(shown)'\n"
+                let variables = "HOME=$PWD RUN=1 TOPIC=orders KEEP=5 APPROVED='\(shown)'\n"
                 output += try await Self.run(["-c", variables + text], in: directory).output
             }
             #expect(output == changes)
@@ -189,7 +188,7 @@ import Testing
                 let (status, _) = try await Self.run(
                     runbook,
                     program,
-                    [directory.path(), "b:1", "", "g", "1"],
+                    ["g", "1"],
                     in: directory
                 )
                 #expect(status == 2, "\(program)")
@@ -197,39 +196,23 @@ import Testing
         }
     }
 
-    @Test(
-        arguments: ["consumer_lag", "under_replicated_partitions", "broker_disk_full", "rolling_restart_kafka"]
-    )
-    func `every call of a Kafka tool passes the client properties`(runbook: String) throws {
-        for (_, state) in try SimulationFixture.plan(runbook).states {
-            var words: [String] = []
-            switch state.action {
-            case .probe(let action): words = action.probe.sshWords?.map(\.text) ?? []
-            case .wait(let action): words = action.probe.sshWords?.map(\.text) ?? []
-            case .run(let action):
-                guard case .script(let text, let environment) = action.command else { continue }
-                words = [text] + environment.map(\.value.text)
-            default: continue
-            }
-            for line in words.flatMap({ $0.split(separator: "\n") }) where line.contains("--bootstrap-server") {
-                #expect(line.contains(":+--command-config \""), "\(state.step)")
-                #expect(words.contains("${{ settings.command_config }}"), "\(state.step)")
-            }
+    @Test(arguments: ["", "/etc/kafka/an admin.properties"], ["kafka-topics", "kafka-topics.sh"])
+    func `the client properties arrive as one argument, or not at all`(file: String, tool: String) async throws {
+        try await Self.withFolder { directory in
+            try await Self.write("#!/bin/sh\nprintf '<%s>' \"$@\"\n", directory, tool)
+            let (_, output) = try await Self.run(["-c", "run_tool kafka-topics --list"], config: file, in: directory)
+            let option = file.isEmpty ? "" : "<--command-config><\(file)>"
+            #expect(output == "<--bootstrap-server><k1:9092>\(option)<--list>")
         }
     }
 
-    @Test(arguments: ["", "/etc/kafka/an admin.properties"])
-    func `the client properties arrive as one argument, or not at all`(file: String) async throws {
+    @Test(arguments: ["--admin.config", "--command-config"])
+    func `an election gets the newest option that its tool lists`(option: String) async throws {
         try await Self.withFolder { directory in
-            try await Self.write("#!/bin/sh\nprintf '<%s>' \"$@\"\n", directory, "kafka-consumer-groups.sh")
-            let (_, output) = try await Self.run(
-                "consumer_lag",
-                "group-state",
-                [directory.path(), "b:1", file, "g"],
-                in: directory
-            )
-            let option = file.isEmpty ? "" : "<--command-config><\(file)>"
-            #expect(output == "<--bootstrap-server><b:1>\(option)<--describe><--state><--group><g>\n")
+            let tool = "#!/bin/sh\n[ $1 = --help ] || exec echo $3 $4\nprintf '%s\\n' --admin.config \(option) >&2\n"
+            try await Self.write(tool, directory, "kafka-leader-election.sh")
+            let (_, output) = try await Self.run(["-c", "run_tool kafka-leader-election"], config: "a", in: directory)
+            #expect(output == "\(option) a\n")
         }
     }
 
@@ -256,7 +239,10 @@ import Testing
             exit $status
             """
         try await Self.withFolder { directory in
-            let (status, output) = try await Self.run(["-c", harness, "harness", script], in: directory)
+            let (status, output) = try await Self.run(
+                ["-c", harness, "harness", ToolSite.script(script)],
+                in: directory
+            )
             #expect(status == 0)
             #expect(
                 output.split(separator: "\n") == [
@@ -311,8 +297,20 @@ import Testing
         try await self.run(["-c", try self.text(of: program, in: runbook), program] + arguments, in: directory)
     }
 
-    private static func run(_ arguments: [String], in directory: URL) async throws -> (status: Int32, output: String) {
-        let outcome = try await TestProcess("/bin/sh", arguments, directory: directory.path, output: .captured).end()
+    /// Runs a shell as a step with `uses` does, with Kafka's tools in the directory.
+    private static func run(
+        _ arguments: [String],
+        config: String = "",
+        in directory: URL
+    ) async throws -> (status: Int32, output: String) {
+        let settings = ["kafka_bin": directory.path, "command_config": config].map {
+            PlanSetting(name: $0, kind: .string, value: .string($1), description: nil)
+        }
+        let node = Node(name: "k1", host: "k1", roles: [])
+        let inventory = Inventory(clusterName: "test", clusterID: "", nodes: [node], services: [])
+        let site = KafkaTools(uses: [], settings: settings).site(on: node, in: inventory)
+        let words = site.command(["sh"] + arguments, timeout: .minutes(1))
+        let outcome = try await TestProcess("/usr/bin/env", words, directory: directory.path, output: .captured).end()
         return (outcome.status, outcome.output)
     }
 
@@ -356,7 +354,7 @@ extension ProbeProgramTests.Case {
         Self(
             runbook: runbook,
             program: program,
-            arguments: ["BIN", "localhost:9092", ""] + more,
+            arguments: more,
             prints: prints,
             status: status,
             says: says
