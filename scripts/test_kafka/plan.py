@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from host_lab.setup import Setup
 
-from . import cases
+from . import cases, tools
 from .case import Case
 from .first_day import first_day
 
@@ -38,15 +38,18 @@ ENTRIES = [
     *_on(Setup("zookeeper", restarting=("kafka1",)), first_day),
     *_on(ZOOKEEPER, cases.restart_killed, cases.rolling, cases.cascade, cases.under_replicated),
     *_on(ZOOKEEPER, cases.probe_without_quorum, cases.disk_retention, cases.disk_dead_broker, cases.disk_reserve),
-    *_on(ZOOKEEPER, cases.zookeeper_quorum),
+    *_on(ZOOKEEPER, tools.leaders_without_ssh, cases.zookeeper_quorum),
     *_on(replace(ZOOKEEPER, brokers=4), cases.drain),
     *_on(Setup("kraft", restarting=("kafka1",)), first_day),
     *_on(KRAFT, cases.restart_killed, cases.restart_without_leader, cases.rolling, cases.cascade),
     *_on(KRAFT, cases.lagging_follower, cases.consumer_lag, cases.user_without_acls, cases.disk_offline_directory),
     *_on(KRAFT, cases.disk_last_copy, cases.kraft_quorum, cases.rolling_controllers),
+    *_on(KRAFT, tools.leaders, tools.leaders_without_ssh),
     *_on(replace(KRAFT, brokers=4), cases.drain, cases.stalled_move),
     *_on(replace(COMBINED, restarting=("kafka1",)), first_day),
     *_on(COMBINED, cases.restart_killed, cases.rolling, cases.cascade, cases.cascade_all, cases.min_isr_3),
     *_on(COMBINED, cases.kraft_quorum, cases.controllers_cut, cases.voter_with_new_disk),
     *_on(CONTAINERS, first_day, cases.consumer_lag, cases.disk_offline_directory, cases.voter_with_new_disk),
+    *_on(CONTAINERS, tools.leaders, cases.kraft_quorum),
+    *_on(replace(CONTAINERS, brokers=4, log_directories=1), cases.disk_retention, cases.drain, cases.stalled_move),
 ]
