@@ -18,7 +18,7 @@ extension ToolSite {
             ("ENGINE", engine), ("CONTAINER", container), ("PLACE", self.text),
             // The extra second lets the host report the timeout before the tool fails.
             ("SECONDS", String(timeout.count / 1_000 + 1)),
-        ].map { ("SELFHEAL_TOOL_\($0)", $1) }
+        ].map { ("RUN_TOOL_\($0)", $1) }
     }
 
     /// Returns the command to send for `[sh, -c, SCRIPT, …]` or `[TOOL, …]`.
@@ -70,19 +70,19 @@ extension ToolSite {
     /// `SELFHEAL_COMMAND_ID` lets the host see that a tool has survived a stop, which leaves its command in doubt.
     private static let functions = #"""
         selfheal_inspect() {
-            "$SELFHEAL_TOOL_ENGINE" container inspect --format "$1" "$SELFHEAL_TOOL_CONTAINER"
+            "$RUN_TOOL_ENGINE" container inspect --format "$1" "$RUN_TOOL_CONTAINER"
         }
         selfheal_tool() (
             name=$2
             set -- sh -c '\#(Self.launcher)' sh \
-                "$SELFHEAL_TOOL_BIN" "$SELFHEAL_TOOL_SERVER" "$SELFHEAL_TOOL_CONFIG" "$SELFHEAL_TOOL_PLACE" "$@"
-            [ -n "$SELFHEAL_TOOL_ENGINE" ] || exec "$@"
-            set -- -c '\#(Self.containerEntry)' sh "$SELFHEAL_TOOL_SECONDS" "$@"
+                "$RUN_TOOL_BIN" "$RUN_TOOL_SERVER" "$RUN_TOOL_CONFIG" "$RUN_TOOL_PLACE" "$@"
+            [ -n "$RUN_TOOL_ENGINE" ] || exec "$@"
+            set -- -c '\#(Self.containerEntry)' sh "$RUN_TOOL_SECONDS" "$@"
             mark=SELFHEAL_COMMAND_ID=${SELFHEAL_COMMAND_ID-}
-            [ "$name" = kafka-storage ] || exec "$SELFHEAL_TOOL_ENGINE" exec -i -e "$mark" "$SELFHEAL_TOOL_CONTAINER" sh "$@"
+            [ "$name" = kafka-storage ] || exec "$RUN_TOOL_ENGINE" exec -i -e "$mark" "$RUN_TOOL_CONTAINER" sh "$@"
             image=$(selfheal_inspect '{{.Image}}') && user=$(selfheal_inspect '{{.Config.User}}') || exit 125
-            exec "$SELFHEAL_TOOL_ENGINE" run --rm -i -e "$mark" --network none --user "${user:-0}" \
-                --volumes-from "$SELFHEAL_TOOL_CONTAINER" --entrypoint sh "$image" "$@"
+            exec "$RUN_TOOL_ENGINE" run --rm -i -e "$mark" --network none --user "${user:-0}" \
+                --volumes-from "$RUN_TOOL_CONTAINER" --entrypoint sh "$image" "$@"
         )
         run_tool() (
             for word; do
@@ -94,14 +94,14 @@ extension ToolSite {
             selfheal_tool check "$1" </dev/null
         }
         read_file() (
-            [ -n "$SELFHEAL_TOOL_ENGINE" ] || exec cat -- "$1"
+            [ -n "$RUN_TOOL_ENGINE" ] || exec cat -- "$1"
             follow=
-            [ "$SELFHEAL_TOOL_ENGINE" != docker ] || follow=-L
-            "$SELFHEAL_TOOL_ENGINE" cp $follow "$SELFHEAL_TOOL_CONTAINER:$1" - >/dev/null || exit
-            "$SELFHEAL_TOOL_ENGINE" cp $follow "$SELFHEAL_TOOL_CONTAINER:$1" - | tar -xOf -
+            [ "$RUN_TOOL_ENGINE" != docker ] || follow=-L
+            "$RUN_TOOL_ENGINE" cp $follow "$RUN_TOOL_CONTAINER:$1" - >/dev/null || exit
+            "$RUN_TOOL_ENGINE" cp $follow "$RUN_TOOL_CONTAINER:$1" - | tar -xOf -
         )
         host_paths() (
-            [ -n "$SELFHEAL_TOOL_ENGINE" ] || { printf '%s\n' "$1"; exit; }
+            [ -n "$RUN_TOOL_ENGINE" ] || { printf '%s\n' "$1"; exit; }
             mounts=$(selfheal_inspect '{{range .Mounts}}{{println .Destination}}{{println .Source}}{{end}}') || exit 2
             printf '%s\n' "$mounts" | paths=$1 awk '
                 NR % 2 { inside = $0; sub("/+$", "", inside); next }
@@ -112,7 +112,7 @@ extension ToolSite {
                         mount = paths[i]
                         while (!(mount in source) && sub("/[^/]*$", "", mount)) continue
                         if (source[mount] !~ "^/[^,]*$" || index(paths[i] "/", "/../")) {
-                            print paths[i] " is not on a volume " ENVIRON["SELFHEAL_TOOL_PLACE"] \
+                            print paths[i] " is not on a volume " ENVIRON["RUN_TOOL_PLACE"] \
                                 "; give the path as Kafka sees it, and mount a volume there" | "cat >&2"
                             exit 1
                         }
