@@ -59,7 +59,7 @@ class Service(abc.ABC):
     def signal(self, name: str) -> None:
         """Signals the process directly, so that its manager does not expect it."""
         if process := self.process():
-            self.host.run("kill", f"-{name}", str(process))
+            self.host.attempt("kill", f"-{name}", str(process))
 
     def kill(self) -> None:
         if process := self.process():

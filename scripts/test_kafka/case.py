@@ -53,7 +53,9 @@ class Case:
         return json.loads(result.stdout)
 
     def facts(self, node: str, *options: str) -> dict[str, Any]:
-        return dict(self.report("probe", "kafka", node, "--ask", "metadata", "--ask", "replication", *options)[0])
+        """Returns the facts of the Kafka probe, without the unknown ones."""
+        (found,) = self.report("probe", "kafka", node, "--ask", "metadata", "--ask", "replication", *options)
+        return {name: value for name, value in found.items() if not (isinstance(value, dict) and "unknown" in value)}
 
     def run(self, runbook: str, outcome: str, *parameters: str, meanwhile: Callable[[], None] = lambda: None) -> None:
         """Runs a built-in runbook or its copy, and approves every gate. It calls 'meanwhile' once a second."""
