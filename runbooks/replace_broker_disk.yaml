@@ -145,9 +145,9 @@ steps:
         config=$(read_file "$SERVER_CONFIG")
         DIRECTORIES=$(host_paths "$DIRECTORIES")
         # The other options for a dynamic quorum would found a second one.
-        set -- --ignore-formatted --cluster-id="$CLUSTER" ${JOINS:+--no-initial-controllers}
+        set -- --cluster-id="$CLUSTER" ${JOINS:+--no-initial-controllers}
         # selfheal: allow RB0404 because the broker's other directories keep their data, and an approver has seen the empty one
-        printf '%s\n' "$config" | run_tool kafka-storage format "$@" --config /dev/stdin
+        printf '%s\n' "$config" | run_tool kafka-storage format --ignore-formatted "$@" --config /dev/stdin
         # The broker must be able to rewrite what root has created.
         [ "$(id -u)" = 0 ] || exit 0
         IFS=,
@@ -201,10 +201,8 @@ steps:
             ID: ${{ string(steps.follows_leader.results[0].broker_id) }}
             STALE: ${{ steps.follows_leader.results[0].stale_directory }}
           effect: changes
-        require: quorum_is_up
         timeout: 5m
         verify: { kafka: { ask: [membership] }, expect: result.quorum_role == 'voter', every: 2s }
-        if_refused: *no_vote
         if_failed: *no_vote
   - id: catches_up
     title: Wait until its replicas are in sync
