@@ -39,6 +39,12 @@ package struct Finding: Hashable, Sendable {
         self.remedy = remedy
     }
 
+    /// Returns the command that creates a user's private directory, or `nil` if a name would need quotes.
+    package static func command(creating path: String, for user: String) -> String? {
+        let isPlain = (user + path).allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/._-@".contains($0)) }
+        return isPlain && path.hasPrefix("/") ? "install -d -m 700 -o \(user) \(path)" : nil
+    }
+
     /// Creates a finding from an error message of the form `problem; fix`.
     package init(_ subject: String, _ grade: Grade, message: String) {
         guard let end = message.firstIndex(of: ";") else {

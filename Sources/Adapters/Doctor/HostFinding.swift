@@ -208,12 +208,12 @@ package struct HostFinding: Hashable, Sendable {
             "commands need receipts; make \(answer.directory) a directory that \(Self.user(of: answer)) owns and can "
             + "write to. With 'become', 'become.receipts' can name another directory"
         var finding = Finding(self.node, .wrong, detail, remedy: remedy)
-        // The command is only for a new directory, and for names that need no quotes.
+        // The command must not take over a directory that exists.
         if let user = answer.user, let path = answer.receipts,
             path.split(separator: "/").count > answer.nearest.split(separator: "/").count,
-            (user + path).allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "/._-@".contains($0)) })
+            let command = Finding.command(creating: path, for: user)
         {
-            finding.command = "install -d -m 700 -o \(user) \(path)"
+            finding.command = command
             finding.remedy = "create it with the command below"
         }
         self.add(.receipts, .wrong, "NO", finding)

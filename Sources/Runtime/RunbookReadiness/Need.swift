@@ -18,6 +18,8 @@ struct Need: Hashable, Sendable {
         case destination(String)
         /// The directories in a node's key or label, separated by commas; empty if it has none.
         case directories(key: String, paths: String, Access)
+        /// A directory that the step creates if necessary, and writes to.
+        case backupFolder(String)
         /// A query of the `kafka` probe.
         case query(String)
         case tool(String)
@@ -47,6 +49,7 @@ struct Need: Hashable, Sendable {
         case .program: "programs"
         case .destination: "files"
         case .directories(let key, _, _), .file(let key, _): key
+        case .backupFolder: "backup_folder"
         case .query: "Kafka's version"
         case .tool: "Kafka's tools"
         case .connection: "the tools' connection"

@@ -51,6 +51,24 @@ extension NodeTrial {
         return await self.shell(script, path, for: need).verdict(flaw)
     }
 
+    func backupFolder(_ path: String, _ need: Need) async -> Verdict {
+        let script = #"""
+            [ -e "$1" ] || echo new
+            until [ -e "$1" ] || [ "$1" = . ]; do set -- "$(dirname -- "$1")"; done
+            [ -d "$1" ] && [ -w "$1" ]
+            """#
+        let (reply, user) = (await self.shell(script, path, for: need), need.user ?? self.login)
+        let command = reply.line == "new" ? Finding.command(creating: path, for: user) : nil
+        let fix = command == nil ? "grant access" : "create it with the command below"
+        return reply.verdict(
+            .init(
+                summary: "'\(user)' cannot write to the backup_folder \(path)",
+                remedy: "\(fix), or set another under 'defaults'",
+                command: command
+            )
+        )
+    }
+
     func file(_ setting: String, _ path: String, _ need: Need) async -> Verdict {
         let reply = await self.shell(
             #"\#(need.tools == nil ? "cat --" : "read_file") "$1" >/dev/null"#,
@@ -83,7 +101,7 @@ extension NodeTrial {
         let user = need.user ?? self.login
         let (summary, remedy): (String, String?) =
             switch reply.status.flatMap(DirectoryStatus.init) {
-            case .missing: ("a directory of \(key) does not exist", "correct the node's '\(key)', or mount the disk")
+            case .missing: ("a directory of \(key) does not exist", "correct '\(key)', or mount the disk")
             case .denied: ("'\(user)' lacks rights in \(key)", "set 'ssh.become' to the owner, or grant access")
             case .home:
                 (

@@ -90,6 +90,7 @@ struct NodeTrial {
         case .program(let name): await self.program(name, need)
         case .destination(let path): await self.destination(path, need)
         case .directories(let key, let paths, let access): await self.directories(key, paths, access, need)
+        case .backupFolder(let path): await self.backupFolder(path, need)
         case .query(let name): await self.query(name)
         case .tool(let name): await self.tool(name, need)
         case .file(let setting, let path): await self.file(setting, path, need)

@@ -88,6 +88,7 @@ package struct ReadinessReport: Sendable {
             if index == findings.count {
                 var finding = Finding(need.node.text, flaw.grade, flaw.summary.printable, remedy: flaw.remedy)
                 (finding.topic, finding.sudoers) = (verdict.isUntried ? nil : finding.detail, flaw.sudoers)
+                finding.command = flaw.command
                 places[[need.node.text, flaw.summary]] = index
                 findings.append(finding)
                 causes.append([])

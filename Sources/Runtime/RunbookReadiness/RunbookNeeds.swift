@@ -26,11 +26,19 @@ package struct RunbookNeeds: Sendable {
             + (plan.alerts ?? []).flatMap { $0.parameters.map(\.name) }
         binding.parameters = binding.parameters.filter { !supplied.contains($0.key) }
         let settings = Dictionary(grouping: plan.allSettings, by: \.runbook).mapValues { $0.map(\.setting) }
+        var parameters = [plan.runbook: binding.parameters]
         var followsChange = false
         for step in PlanPreview.possibleSteps(of: binding) {
+            if case .call(let call) = step.state.action {
+                let unset = call.parameters.filter { parameter in !call.arguments.contains { $0.name == parameter.name }
+                }
+                parameters[call.runbook] = unset.reduce(into: [:]) { $0[$1.name] = $1.defaultValue }
+            }
+            let runbook = step.caller?.runbook ?? plan.runbook
             let own = StepNeeds(
                 step: step,
-                settings: settings[step.caller?.runbook ?? plan.runbook] ?? [],
+                settings: settings[runbook] ?? [],
+                parameters: parameters[runbook] ?? [:],
                 inventory: binding.inventory,
                 followsChange: followsChange
             )

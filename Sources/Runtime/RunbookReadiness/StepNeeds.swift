@@ -8,12 +8,14 @@ import RunVocabulary
 
 /// Derives the needs of one step.
 struct StepNeeds {
-    /// The setting and the label with a broker's properties file.
-    private static let serverConfig = "server_config"
+    /// The settings that name a server's configuration file; a label of the same name overrides each.
+    private static let fileSettings = ["server_config", "zookeeper_config"]
 
     let step: PlanPreview.Step
     /// The settings of the runbook that has the step.
     let settings: [PlanSetting]
+    /// Its parameters, as far as they are known.
+    let parameters: [String: Fact]
     let inventory: Inventory
     let followsChange: Bool
 
@@ -150,7 +152,7 @@ struct StepNeeds {
             let paths = node.labels["log_dirs"] ?? ""
             kinds.append(.directories(key: "log_dirs", paths: paths, effect.isMutating ? .change : .read))
         }
-        // A backup is a change, but only reads these two.
+        // A backup is a change, but only reads these.
         let access: Need.Access = effect == .wipes ? .change : .read
         if state.sends("target", "labels", "metadata_dir"), let path = node.labels["metadata_dir"] {
             kinds.append(.directories(key: "metadata_dir", paths: path, access))
@@ -158,11 +160,15 @@ struct StepNeeds {
         if state.sends("target", "data_dir"), let path = node.dataDir {
             kinds.append(.directories(key: "data_dir", paths: path, access))
         }
-        if state.sends("settings", Self.serverConfig),
-            let path = node.labels[Self.serverConfig]
-                ?? self.settings.first(where: { $0.name == Self.serverConfig })?.value.text
-        {
-            kinds.append(.file(setting: Self.serverConfig, path: path))
+        if state.sends("parameters", "metadata_folder"), let path = self.parameters["metadata_folder"]?.text {
+            kinds.append(.directories(key: "metadata_folder", paths: path, access))
+        }
+        if state.sends("parameters", "backup_folder"), let path = self.parameters["backup_folder"]?.text {
+            kinds += effect.isMutating ? [.backupFolder(path)] : []
+        }
+        for setting in self.settings
+        where Self.fileSettings.contains(setting.name) && state.sends("settings", setting.name) {
+            kinds.append(.file(setting: setting.name, path: node.labels[setting.name] ?? setting.value.text))
         }
         return kinds
     }

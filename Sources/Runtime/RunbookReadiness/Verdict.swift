@@ -13,6 +13,7 @@ enum Verdict: Hashable, Sendable {
         var cause = ""
         var remedy: String?
         var sudoers: String?
+        var command: String?
     }
 
     case passed
