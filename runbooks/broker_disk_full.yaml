@@ -321,7 +321,7 @@ steps:
               script: |
                 set -eu
                 umask 077
-                folder="$HOME/.selfheal/retention-$RUN"
+                folder="${BECOME_STATE_DIR:-$HOME/.selfheal}/retention-$RUN"
                 mkdir -p "$folder"
                 case $APPROVED in 'tiered storage'*) setting=local.retention.ms ;; *) setting=retention.ms ;; esac
                 # Save the topic's own retention, if it has one, so that it can be restored.
@@ -464,7 +464,7 @@ finally:
               targets: steps.let_records_go.results.map(r, r.target)
               script: |
                 set -eu
-                before="$HOME/.selfheal/retention-$RUN/before"
+                before="${BECOME_STATE_DIR:-$HOME/.selfheal}/retention-$RUN/before"
                 # The file is written before the change, so without it there is nothing to restore.
                 [ -e "$before" ] || exit 0
                 old=$(cat "$before")
@@ -475,7 +475,7 @@ finally:
                   set -- --delete-config "$setting"
                 fi
                 run_tool kafka-configs --entity-type topics --entity-name "$TOPIC" --alter "$@"
-                rm -rf "$HOME/.selfheal/retention-$RUN" || true
+                rm -rf "${BECOME_STATE_DIR:-$HOME/.selfheal}/retention-$RUN" || true
               env:
                 RUN: ${{ run.id }}
                 TOPIC: ${{ parameters.topic }}

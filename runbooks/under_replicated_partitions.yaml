@@ -153,11 +153,11 @@ steps:
           script: |
             set -u
             umask 077
-            folder="$HOME/.selfheal/evidence/$RUN"
+            folder="${BECOME_STATE_DIR:-$HOME/.selfheal}/evidence/$RUN"
             mkdir -p "$folder" || exit 1
             # Only the evidence of the last 20 runs is kept.
             # shellcheck disable=SC2012 # This script chooses the names.
-            ls -t "$HOME/.selfheal/evidence" | tail -n +21 | while read -r old; do rm -rf "$HOME/.selfheal/evidence/${old:?}"; done
+            ls -t "${folder%/*}" | tail -n +21 | while read -r old; do rm -rf "${folder%/*}/${old:?}"; done
             { date; uptime; df -P; free; ps -eo pid,ppid,stat,etime,rss,args; } >"$folder/host" 2>&1
             ! command -v journalctl >/dev/null || journalctl --no-pager --lines 2000 >"$folder/journal" 2>&1
             # Print the errors that a start cannot fix, so that the operator sees them first.

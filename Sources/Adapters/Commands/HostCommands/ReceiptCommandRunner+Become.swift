@@ -27,7 +27,11 @@ extension ReceiptCommandRunner {
     }
 
     static func parts(of act: Action) -> (words: [ShellWord], environment: [ReceiptCommand.Variable]) {
-        let setting = act.setting.environment.map { ReceiptCommand.Variable(name: $0.name, value: ShellWord($0.value)) }
+        var setting = act.setting.environment.map { ReceiptCommand.Variable(name: $0.name, value: ShellWord($0.value)) }
+        // A user with a directory for receipts may have no home directory in which a script can keep files.
+        if let receipts = act.setting.become?.receipts {
+            setting.append(ReceiptCommand.Variable(name: "BECOME_STATE_DIR", value: ShellWord("\(receipts)/.state")))
+        }
         switch act.command {
         case .arguments(let arguments):
             return (arguments.map { ShellWord($0) }, setting)
