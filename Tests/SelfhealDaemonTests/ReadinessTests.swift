@@ -2,10 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import Monitoring
 import RunPlan
 import RunTestSupport
 import RunVocabulary
 import SelfhealDaemon
+import SelfhealEngine
 import ServerFixtures
 import TestSupport
 import Testing
@@ -50,6 +52,9 @@ import Testing
         @Sendable func notices() -> [Substring] {
             ((try? String(contentsOfFile: "\(directory)/notices.jsonl", encoding: .utf8)) ?? "").split(separator: "\n")
         }
+        @Sendable func isOpen() async throws -> Bool {
+            try await service.engine.problems(in: .main)?.problems.contains { $0.incident == "readiness" } == true
+        }
 
         host.stop()
         try await expectCheck(after: .minutes(10), "1 not fully checked")
@@ -61,10 +66,11 @@ import Testing
         try FileManager.default.copyItem(atPath: "/bin/true", toPath: program)
         host.stop()
         try await expectCheck(after: .minutes(60), "1 FAILED")
+        #expect(try await isOpen())
         try await host.start()
         try await expectCheck(after: .minutes(60), "1 passed")
-        try await waitUntil("the resolution") { notices().last?.contains("no longer fails") == true }
-        #expect(notices().count == 2)
+        try await waitUntil("the resolution") { try await !isOpen() }
+        #expect(notices().count == 1)
         try await service.stop()
     }
 }
