@@ -186,7 +186,7 @@ steps:
         else: &without_leader >-
           Partitions of ${{ cluster.name }} have no leader although every broker is serving. Their replicas are on a
           failed disk or out of sync. Check the disks, then use runbook recover_offline_partitions. To list them:
-          kafka-topics.sh --describe --unavailable-partitions
+          kafka-topics --describe --unavailable-partitions
       - title: Are partitions being moved?
         if: found.exists(r, r.reassigning > 0)
         then:
@@ -267,6 +267,7 @@ steps:
       # The broker may have caught up in the meantime, and may now be the only in-sync replica.
       - id: complaints_again
         title: Look for the broker that is out of sync again
+        uses: [kafka-topics]
         probe: *missed_by_all
         timeout: 1m
       - title: The same broker is still out of sync

@@ -206,6 +206,23 @@ import Testing
         }
     }
 
+    // A YAML alias copies a probe without its step's `uses`.
+    @Test(arguments: [
+        "abort_hanging_transaction", "broker_disk_full", "clear_reassignment", "consumer_lag", "kraft_quorum_loss",
+        "replace_broker_disk", "restore_preferred_leaders", "under_replicated_partitions",
+    ])
+    func `every script lists what it uses`(runbook: String) throws {
+        for (_, state) in try SimulationFixture.plan(runbook).states {
+            var text = state.action.probe?.sshWords?.map(\.text).joined(separator: " ") ?? ""
+            if case .run(let action) = state.action, case .script(let script, _) = action.command {
+                text += script
+            }
+            let tools = text.matches(of: /run_tool ([a-z-]+)/).map { String($0.1) }
+            let needed = Set(tools + (text.contains("host_paths") ? ["files"] : []))
+            #expect(needed.isSubset(of: state.uses ?? []), "\(state.step)")
+        }
+    }
+
     @Test(arguments: ["--admin.config", "--command-config"])
     func `an election gets the newest option that its tool lists`(option: String) async throws {
         try await Self.withFolder { directory in
