@@ -57,6 +57,25 @@ import Testing
         #expect(try await child.end().status == -SIGKILL)
     }
 
+    @Test func `the time limit ends an endless loop, but does not count its wait for a core`() async throws {
+        // Two loops share the first core that the tests may use.
+        let script = """
+            core=$(sed -n 's/^Cpus_allowed_list:.\\([0-9]*\\).*/\\1/p' /proc/self/status)
+            exec taskset -c "$core" sh -c 'echo ready; while :; do :; done'
+            """
+        let loops = try (1...2).map { _ in try TestProcess("/bin/sh", ["-c", script], output: .captured) }
+        defer { for loop in loops { loop.stop() } }
+        for loop in loops {
+            try await loop.wait(to: "start") { !$0.output.isEmpty }
+        }
+        let deadline = ProcessDeadline(.zero, for: loops[0].pid)
+        let start = ContinuousClock.now
+        await #expect(throws: WaitTimeout.self) { try await loops[1].end(within: .milliseconds(200)) }
+        try await waitUntil("a later deadline", within: .seconds(120)) {
+            ContinuousClock.now - start + deadline.remaining > .zero
+        }
+    }
+
     @Test func `a missing program is an error`() {
         #expect(throws: POSIXError.self) { try TestProcess("/no/such/program", []) }
     }

@@ -45,6 +45,7 @@ package final class TestProcess: Sendable {
         var openStreams = 0
         var status: Int32?
         var waiters: [CheckedContinuation<Bool?, Never>] = []
+        var expiredWaits: Set<UUID> = []
 
         var isOver: Bool { self.status != nil && self.openStreams == 0 }
     }
@@ -161,11 +162,14 @@ package final class TestProcess: Sendable {
     }
 
     private func waitForState(_ action: String, within limit: Duration?, until isMet: (State) -> Bool) async throws {
-        let deadline = limit.map { ContinuousClock.now + $0 }
-        let alarm = deadline.map { deadline in
+        let wait = UUID()
+        let alarm = limit.map { limit in
             Task {
-                try await Task.sleep(until: deadline)
-                self.change { _ in }
+                let deadline = ProcessDeadline(limit, for: self.pid)
+                while case let remaining = deadline.remaining, remaining > .zero {
+                    try await Task.sleep(for: remaining)
+                }
+                self.change { $0.expiredWaits.insert(wait) }
             }
         }
         defer { alarm?.cancel() }
@@ -175,7 +179,7 @@ package final class TestProcess: Sendable {
                 self.state.withLock { state in
                     if isMet(state) {
                         waiter.resume(returning: true)
-                    } else if state.isOver || deadline.map({ $0 <= .now }) == true {
+                    } else if state.isOver || state.expiredWaits.contains(wait) {
                         waiter.resume(returning: false)
                     } else {
                         state.waiters.append(waiter)
