@@ -74,3 +74,4 @@ cases:
 cannot_be_walked:
   - { step: assess, on: refused, because: &others the run has checked that there is another broker }
   - { step: assess_again, on: refused, because: *others }
+  - { step: replace_voter, on: refused, because: the wait before it ends only with a known quorum_role }
