@@ -75,6 +75,7 @@ steps:
     timeout: 1m
   - title: The cluster and the plan are unchanged
     ensure: steps.plan_again.results.all(r, is_settled && r.drain_plan == planned.drain_plan)
+  # selfheal: allow RB0428 because the moves outlive a run that ends early, and must stay throttled
   - id: move
     title: Start the moves
     uses: [kafka-reassign-partitions]
