@@ -8,8 +8,8 @@ import RunVocabulary
 
 /// Tries Kafka's version and tools.
 extension NodeTrial {
-    /// The time limit for a tool, which starts a JVM.
-    private static let toolTimeout = Milliseconds.seconds(40)
+    /// The time limit for a tool, which retries a wrong address or protocol for a minute before it fails.
+    private static let toolTimeout = Milliseconds.seconds(90)
     /// The tool that tests the connection, because it needs no ACL and every version has it.
     private static let testTool = "kafka-topics"
     /// Lists the topics, and on failure prints the innermost cause without its stack trace.
@@ -69,16 +69,11 @@ extension NodeTrial {
             return .untried(Self.silentBroker)
         }
         let reply = await self.shell(Self.connectionScript, Self.testTool, for: need, timeout: Self.toolTimeout)
-        var flaw = Verdict.Flaw(
+        let flaw = Verdict.Flaw(
             summary: "Kafka's tools cannot list the topics, although the broker is serving",
             cause: reply.line,
             remedy: "check 'settings.bootstrap' and 'settings.command_config', and that the tools find Java"
         )
-        // With a wrong address or protocol, a tool retries instead of failing.
-        if reply.status == nil, await self.shell("true", for: need).status == 0 {
-            flaw.cause = reply.problem
-            return .flawed(flaw)
-        }
         return reply.verdict(flaw)
     }
 

@@ -45,7 +45,7 @@ struct NodeTrial {
         }
     }
 
-    private static let lateReason = "the time limit expired"
+    static let lateReason = "the time limit expired"
     private var isLate: Bool { self.clock.now >= self.deadline || Task.isCancelled }
 
     private mutating func obstacle(to need: Need) async -> String? {

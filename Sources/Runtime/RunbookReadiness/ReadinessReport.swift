@@ -8,6 +8,7 @@ package import RunVocabulary
 package struct ReadinessReport: Sendable {
     /// The most flaws that a warning lists.
     private static let warningLimit = 10
+    private static let lateRemedy = "raise --timeout; Kafka's tools need over a minute to report a wrong address"
 
     private let needs: RunbookNeeds
     private var verdicts: [Need: Verdict] = [:]
@@ -82,7 +83,12 @@ package struct ReadinessReport: Sendable {
             case .passed: continue
             case .flawed(let found): flaw = found
             case .untried(let reason):
-                flaw = .init(grade: .unknown, summary: "not checked, because \(reason)", cause: need.title)
+                flaw = .init(
+                    grade: .unknown,
+                    summary: "not checked, because \(reason)",
+                    cause: need.title,
+                    remedy: reason == NodeTrial.lateReason ? Self.lateRemedy : nil
+                )
             }
             let index = places[[need.node.text, flaw.summary]] ?? findings.count
             if index == findings.count {

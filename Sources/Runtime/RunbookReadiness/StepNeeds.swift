@@ -60,8 +60,8 @@ struct StepNeeds {
             }
         }
         let kinds = commands.flatMap { command, setting -> [Need.Kind] in
-            if let path = setting.file?.path {
-                return Self.isKnown(path) ? [.destination(path)] : []
+            if let file = setting.file {
+                return file.operation == .write && Self.isKnown(file.path) ? [.destination(file.path)] : []
             }
             // The step's directory and PATH would decide which program it is.
             guard case .arguments(let words) = command,
