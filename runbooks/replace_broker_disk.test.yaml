@@ -32,6 +32,10 @@ cases:
         answers: [{ kafka: { dynamic_quorum: true, quorum_role: none } }]
         expect: { outcome: escalated, commands: [{ kafka3: script }, { kafka3: start kafka }] }
       - { row: that stays an observer is reported, answers: [*replaced], expect: &no_vote { outcome: escalated, reason: may have no vote } }
+      - row: is not formatted without a quorum
+        cluster: { brokers: 5 }
+        timeline: [{ at: 1m, kill: [kafka2, kafka4] }]
+        expect: { outcome: escalated, commands: [] }
       - { row: that cannot be added is reported, answers: [*replaced], commands: [{ step: replace_voter, fails: always }], expect: *no_vote }
 
   - case: the broker is running

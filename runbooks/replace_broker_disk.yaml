@@ -161,6 +161,7 @@ steps:
         DIRECTORIES: ${{ directories }}
       effect: wipes
       repeat: safe
+    require: "!controllers.exists(b, is_chosen) || size(controllers.filter(b, !is_chosen && b.serving)) >= quorum(controllers)"
     timeout: 2m
   - id: start_broker
     title: Start the broker
