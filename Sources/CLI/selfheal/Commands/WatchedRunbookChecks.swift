@@ -123,9 +123,12 @@ struct WatchedRunbookChecks {
                     default: nil
                     }
                 }
-                let remedy = "run 'selfheal probe monitors \(node.name)' to see each monitor"
+                let topic = "the monitor '\(monitor.title)' cannot determine a symptom"
+                let remedy = "run 'selfheal probe monitors NODE' to see each monitor"
                 findings += reasons.prefix(1).map {
-                    Finding(node.name.text, .wrong, "the monitor '\(monitor.title)': \($0)", remedy: remedy)
+                    var finding = Finding(node.name.text, .wrong, "\(topic): \($0)", remedy: remedy)
+                    finding.topic = topic
+                    return finding
                 }
             }
         }
