@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import RunPlan
 import RunVocabulary
 
@@ -10,6 +11,9 @@ struct ContainerStatus {
     static func command(inspecting name: String, with engine: ContainerEngine) -> [String] {
         [engine.rawValue, "container", "inspect", "--format=[{{json .State}},{{.RestartCount}}]", name]
     }
+
+    /// The seconds before an exit in which a signal counts as its cause.
+    private static let signalLead: Int64 = 5
 
     private let state: JSON
     private let restarts: Int64?
@@ -30,14 +34,16 @@ struct ContainerStatus {
         self.state["OOMKilled"] == .bool(true) ? "out of memory" : "exit status \(self.exitCode)"
     }
 
-    /// Returns the command that lists the events of the last process, or `nil` if the state is known without them.
+    /// Returns the command that lists the events around the last exit, or `nil` if the state is known without them.
     ///
     /// A stop that times out leaves the same exit status as a kill.
     func eventsCommand(of name: String, with engine: ContainerEngine) -> [String]? {
-        guard self.hasEnded, !ServiceReading.stopStatuses.contains(self.exitCode), let start = self.start else {
+        guard self.hasEnded, !ServiceReading.stopStatuses.contains(self.exitCode),
+            let end = self.state["FinishedAt"]?.stringValue.flatMap(CELTimestamp.init(parsing:))
+        else {
             return nil
         }
-        return [engine.rawValue, "events", "--since=\(start)", "--filter=container=\(name)"]
+        return [engine.rawValue, "events", "--since=\(end.seconds - Self.signalLead)", "--filter=container=\(name)"]
             + (engine == .docker
                 ? ["--until=0s", "--format={{.Action}}"] : ["--stream=false", "--format={{.Status}}"])
     }
@@ -69,7 +75,9 @@ struct ContainerStatus {
         if ServiceReading.stopStatuses.contains(self.exitCode) || events.contains("stop") {
             return ServiceReading(.stopped, "is stopped (\(self.exit))")
         }
-        guard events.contains("die") || events.contains("died") else {
+        // Podman omits the event of some stops, so only Docker's `die` shows that there was none.
+        let wasKilled = self.exitCode == 137 && events.contains("kill") || self.state["OOMKilled"] == .bool(true)
+        guard events.contains("die") || wasKilled else {
             return ServiceReading(
                 isRunning: false,
                 "has exited (\(self.exit)), and no event shows whether it was stopped"
