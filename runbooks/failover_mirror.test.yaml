@@ -11,6 +11,7 @@ cases:
   - case: the service is controlled
     table:
       - { row: ready, expect: { commands: [] } }
+      - { row: its rights are unknown, answers: [{ service: mirror_maker, silent: true }], expect: { commands: [] } }
       - { row: stop, parameters: { action: stop }, expect: { commands: [{ mirror1: stop mirror_maker }] } }
       - { row: start, parameters: { action: start }, expect: { commands: [{ mirror1: start mirror_maker }] } }
     expect: { outcome: succeeded }
@@ -83,5 +84,6 @@ cases:
 
 cannot_be_walked:
   - { step: log_in, on: refused, because: &known it is skipped if there are no such hosts }
+  - { step: read_rights, on: refused, because: *known }
   - { step: stop_service, on: refused, because: *known }
   - { step: start_service, on: refused, because: *known }

@@ -22,7 +22,11 @@ class Containers(HostCase):
         self.assertEqual((facts["state"], facts["controllable"], "uptime" in facts), ("running", True, True))
 
         self.host.run("podman", "stop", "web")
-        self.assertEqual(self.probe()["state"], "stopped")
+        facts = self.probe()
+        self.assertIs(facts["running"], False)
+        # Podman records only some stops.
+        was_recorded = self.host.run("podman", "events", "--stream=false", "--filter=event=stop")
+        self.assertEqual(facts.get("state"), "stopped" if was_recorded else None)
         self.do("start")
         self.assertTrue(self.is_running())
         self.do("status")

@@ -100,7 +100,7 @@ struct ServiceCommands: CommandRunner {
                 break
             }
             // Killing the client does not cancel the manager's job, which may also have succeeded since.
-            let hasJob = await self.host(of: act)?.reading().hasJob
+            let hasJob = await self.reader(of: act)?.reading().hasJob
             let end = report.ending == .timedOut ? "not done within \(act.timeout)" : "stopped"
             let name = manager.unit == nil ? "the container engine" : "systemd"
             let job =
@@ -118,7 +118,7 @@ struct ServiceCommands: CommandRunner {
 
     /// Returns a line that says more about a failure than the command did.
     private func cause(of report: CommandReport, _ act: Action) async -> String? {
-        guard let host = self.host(of: act), let line = report.causeLine else {
+        guard let reader = self.reader(of: act), let line = report.causeLine else {
             return nil
         }
         if Self.denials.contains(where: { line.contains($0) }) {
@@ -131,15 +131,15 @@ struct ServiceCommands: CommandRunner {
         guard line.hasPrefix("Job for ") else {
             return nil
         }
-        let reading = await host.reading()
-        let log = await host.causeInLog()
+        let reading = await reader.reading()
+        let log = await reader.causeInLog()
         return reading.state == nil
             ? nil : "the service \(reading.summary)" + (log.map { "; its log says: \($0)" } ?? "")
     }
 
-    private func host(of act: Action) -> ServiceHost? {
+    private func reader(of act: Action) -> ServiceReader? {
         self.subject(of: act).map {
-            ServiceHost(
+            ServiceReader(
                 $0.service,
                 on: $0.node,
                 in: self.inventory,

@@ -71,7 +71,8 @@ struct ContainerStatus {
         }
     }
 
-    private func ending(_ events: [Substring]) -> ServiceReading {
+    private func ending(_ recent: [Substring]) -> ServiceReading {
+        let events = recent.reversed().prefix { $0 != "start" }
         if ServiceReading.stopStatuses.contains(self.exitCode) || events.contains("stop") {
             return ServiceReading(.stopped, "is stopped (\(self.exit))")
         }

@@ -32,12 +32,12 @@ extension LiveProbeRunner {
             return ["problem": .string("\(node.name) has no service '\(name)'; define it under 'services'")]
         }
         let start = ContinuousClock.now
-        let host = ServiceHost(service, on: node, in: inventory, runner: self, deadline: start + timeout.duration)
-        let reading = await host.reading()
-        var facts = Self.facts(of: reading, text: await host.text(of: reading))
+        let reader = ServiceReader(service, on: node, in: inventory, runner: self, deadline: start + timeout.duration)
+        let reading = await reader.reading()
+        var facts = Self.facts(of: reading, text: await reader.text(of: reading))
         if call["rights"] == "true" {
             do {
-                let rights = try await host.rights(given: reading)
+                let rights = try await reader.rights(given: reading)
                 facts["answered"] = .bool(true)
                 facts["controllable"] = reading.state == .missing ? .bool(false) : rights.isGranted.map { .bool($0) }
                 facts["sudoers"] = .string(rights.sudoers)
@@ -75,15 +75,15 @@ extension LiveProbeRunner {
         else {
             return (nil, "the service '\(name)' has no status command, so 'exited' is unknown")
         }
-        let host = ServiceHost(service, on: node, in: inventory, runner: self, deadline: deadline)
-        let reading = await host.reading()
-        return (reading.hasExited, await host.text(of: reading))
+        let reader = ServiceReader(service, on: node, in: inventory, runner: self, deadline: deadline)
+        let reading = await reader.reading()
+        return (reading.hasExited, await reader.text(of: reading))
     }
 
     static func failure(_ facts: [String: Fact]) -> String {
         guard case .int(let status) = facts["exit_status"], case .string(let errors) = facts["stderr"] else {
             return if case .string(let problem) = facts["problem"] { problem } else { "no answer" }
         }
-        return ServiceHost.Reply(status: status, output: "", errors: errors).failure
+        return ServiceReader.Reply(status: status, output: "", errors: errors).failure
     }
 }

@@ -5,7 +5,7 @@ import RunPlan
 import RunVocabulary
 
 /// Checks the right to control a service, without using it.
-extension ServiceHost {
+extension ServiceReader {
     struct Rights {
         var isGranted: Bool?
         var problem = ""

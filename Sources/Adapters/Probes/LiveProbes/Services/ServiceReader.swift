@@ -6,7 +6,7 @@ package import RunPlan
 import RunVocabulary
 
 /// Reads the state and the log of one service on its host.
-package struct ServiceHost: Sendable {
+package struct ServiceReader: Sendable {
     /// The result of a command that ran to its end.
     struct Reply {
         let status: Int64
@@ -109,10 +109,7 @@ package struct ServiceHost: Sendable {
         }
         var events: [Substring] = []
         if let command = status.eventsCommand(of: name, with: engine) {
-            // Health checks fill the list, and the deciding events come last.
-            events =
-                (try? await self.run(["sh", "-c", #""$@" | tail -n 100"#, "events"] + prefix + command, on: login))?
-                .lines ?? []
+            events = (try? await self.run(prefix + command, on: login))?.lines ?? []
         }
         return status.reading(at: String(reply.lines[0]), events: events)
     }
@@ -123,7 +120,7 @@ package struct ServiceHost: Sendable {
         }
         let reply = try await self.run(
             self.service.prefix(for: .status, on: self.node) + command,
-            on: self.reader(.status)
+            on: self.readingLogin(for: .status)
         )
         switch reply.status {
         case 0: return ServiceReading(.running, "is running")
@@ -148,7 +145,7 @@ package struct ServiceHost: Sendable {
         let usesSudo = self.service.privilege(for: .start, on: self.node) == .sudo
         let sudo = usesSudo ? #"! sudo -n -l "$@" >/dev/null 2>&1 || set -- sudo -n "$@"; "# : ""
         let tail = ["sh", "-c", #"\#(sudo)"$@" 2>&1 | tail -c \#(Self.outputBytes)"#, "logs"] + command
-        let text = try await self.run(tail, on: self.reader(.start)).output
+        let text = try await self.run(tail, on: self.readingLogin(for: .start)).output
         // A line that `tail` has cut could begin with the rest of a secret, which no mask recognizes.
         return text.utf8.count > Self.outputBytes / 2 ? String(text.drop { !$0.isNewline }) : text
     }
@@ -163,7 +160,7 @@ package struct ServiceHost: Sendable {
     /// Returns the node with the user who reads the status or the log.
     ///
     /// That is the user of probes, unless the service uses sudo or is a container, which belongs to one user.
-    private func reader(_ verb: ServiceVerb) -> Node {
+    private func readingLogin(for verb: ServiceVerb) -> Node {
         let isContainer = self.service.driver != nil && self.service.driver?.unit == nil
         return self.service.usesSudo == true || isContainer ? self.login(for: verb) : self.node
     }
