@@ -12,7 +12,7 @@
 # make package         builds the Debian package, the rpm and the tarball in dist/; BINARY=FILE packages an existing release build
 # make test-release    runs the tests of the operators' commands against the release build
 # make test-package    installs, runs, upgrades and removes the packages in a clean Debian container, and runs the program with older libraries; needs root
-# make image           builds the container image in dist/ with buildah, and runs Selfheal in it; BASE= names its base (docs/production/deploy.md)
+# make image           builds the container image in dist/ with buildah, and runs it under Podman; BASE= names its base (docs/production/deploy.md)
 # make check           lints the changed files and runs the pure modules' tests, without the long searches; use it after an edit
 # make generate        rewrites schemas/, docs/reference/ and the lists of diagnostics and embedded files
 # make incidents       compares unguarded automation with Selfheal in simulations of public incidents
@@ -136,6 +136,7 @@ test-package: packages-test-package package
 
 image: packages-image package
 	scripts/build-image dist
+	$(if $(filter 0,$(shell id -u)),,sudo) scripts/test-image "dist/selfheal-$$('$(abspath $(BINARY))' --version)-image.tar"
 
 bench-jobs: packages-bench-jobs $(if $(PROGRAM),,release)
 ifeq ($(PROGRAM),)
