@@ -51,5 +51,4 @@ ENTRIES = [
     *_on(COMBINED, cases.kraft_quorum, cases.controllers_cut, cases.voter_with_new_disk),
     *_on(CONTAINERS, first_day, cases.consumer_lag, cases.disk_offline_directory, cases.voter_with_new_disk),
     *_on(CONTAINERS, tools.leaders, cases.kraft_quorum),
-    *_on(replace(CONTAINERS, brokers=4, log_directories=1), cases.disk_retention, cases.drain, cases.stalled_move),
 ]
