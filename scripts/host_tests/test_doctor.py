@@ -109,3 +109,12 @@ class DoctorTests(HostCase):
         self.assert_findings(report, "wrong", "'called'", "'taken'", "cannot write /etc/motd")
         self.assert_findings(report, "unknown", "'later', unless an earlier step")
         self.assertEqual(report["runbooks"], [{"runbook": "job", "grade": "wrong"}])
+
+    def test_zookeeper_mode_needs_no_tool_or_file_of_kraft(self) -> None:
+        cluster = {
+            "kafka_brokers": [{"name": "kafka1", "host": "web1", "id": 1}],
+            "zookeeper_nodes": [{"name": "zk", "host": "web1", "id": 1}],
+        }
+        site = {"cluster": cluster, "ssh": self.site.ssh_settings(), "services": {"kafka": "systemctl"}}
+        self.write("selfheal.yaml", site | {"watch": {"manual": ["builtin:replace_broker_disk"]}})
+        self.assert_findings(self.doctor(status=1), "wrong", "the service 'kafka' was not found")

@@ -64,10 +64,10 @@ package struct ReadinessReport: Sendable {
             return nil
         }
         let runbooks = Set(failures.flatMap(\.runbooks)).sorted()
-        let lines = failures.prefix(Self.warningLimit).map { "- \($0.subject): \($0.topic ?? $0.detail)" }
+        let sentences = failures.prefix(Self.warningLimit).map { "On \($0.subject): \($0.topic ?? $0.detail)." }
         let head =
             "\(runbooks.count.counted("runbook")) could fail in an incident: \(runbooks.joined(separator: ", "))."
-        return ([head] + lines + ["For all causes and their fixes: selfheal doctor"]).joined(separator: "\n")
+        return ([head] + sentences + ["For all causes and their fixes: selfheal doctor"]).joined(separator: " ")
     }
 
     /// One finding for each flaw of a node, and for each reason that checks were prevented there.

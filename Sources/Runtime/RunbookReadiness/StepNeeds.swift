@@ -10,6 +10,8 @@ import RunVocabulary
 struct StepNeeds {
     /// The settings that name a server's configuration file; a label of the same name overrides each.
     private static let fileSettings = ["server_config", "zookeeper_config"]
+    /// The tools that have no use in ZooKeeper mode.
+    private static let kraftTools: Set = ["kafka-storage", "kafka-metadata-quorum"]
 
     let step: PlanPreview.Step
     /// The settings of the runbook that has the step.
@@ -20,6 +22,10 @@ struct StepNeeds {
     let followsChange: Bool
 
     var all: [Need] {
+        // A runbook for both modes may decide by a probe, which a preview cannot follow.
+        if !Self.kraftTools.isDisjoint(with: self.step.state.uses ?? []), self.isZooKeeperMode {
+            return []
+        }
         let nodes = (self.step.targets?.candidates ?? []).compactMap { self.inventory[$0] }
         var commands: [NodeName: [(Action.Command, Action.Setting)]] = [:]
         for preview in self.step.commands {
@@ -38,6 +44,10 @@ struct StepNeeds {
 
     var mayCreateFiles: Bool {
         if case .service? = self.action?.command { false } else { self.action?.fullEffect.isMutating == true }
+    }
+
+    private var isZooKeeperMode: Bool {
+        !self.inventory.voters(of: .zookeeper).isEmpty && self.inventory.voters(of: .kraftController).isEmpty
     }
 
     private var action: RunAction? {
