@@ -43,6 +43,7 @@ LONG_JOBS = """
     deploy_tests.test_cruise_control
     deploy_tests.test_awx
     EngineSimulationTests
+    host_tests.test_systemd
     DiagnosisTests
     BackupTests
     ProbeZooKeeperTests
