@@ -7,7 +7,7 @@ import time
 from host_lab import wire
 from host_lab.cluster import GROUP, TOPIC
 from host_lab.daemon import Daemon
-from host_lab.setup import CONTROLLER_PORT, METADATA
+from host_lab.setup import METADATA
 from host_lab.support import pause, wait_for_kafka, wait_until
 
 from .case import Case, expect
@@ -282,7 +282,7 @@ def kraft_quorum(case: Case) -> None:
 
 def controllers_cut(case: Case) -> None:
     """No controller reaches another. From Kafka 4.0 the followers keep naming their last leader."""
-    lab, rule = case.lab, ("ipproto", "tcp", "dport", str(CONTROLLER_PORT), "blackhole")
+    lab, rule = case.lab, ("ipproto", "tcp", "dport", str(wire.CONTROLLER_PORT), "blackhole")
     hosts = [lab.servers[name].host for name in lab.setup.voters]
     for host in hosts:
         host.run("ip", "rule", "add", *rule)
