@@ -84,7 +84,9 @@ struct TansuTests {
         )
         let lag = try await LeaderLag(
             of: [
-                TopicPartition(topic: "orders", partition: 0): [.init(group: "audit", offset: 4), .init(group: "billing", offset: 2)],
+                TopicPartition(topic: "orders", partition: 0): [
+                    .init(group: "audit", offset: 4), .init(group: "billing", offset: 2),
+                ],
                 TopicPartition(topic: "orders", partition: 1): [.init(group: "billing", offset: 1)],
             ],
             now: now,

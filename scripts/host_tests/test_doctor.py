@@ -49,6 +49,12 @@ class DoctorTests(HostCase):
 
         self.wait_for(broker, "broker.log", "the broker listens", listens)
 
+    def test_a_missing_manual_runbook_is_a_finding(self) -> None:
+        self.configure("systemctl")
+        self.write("selfheal.yaml", json.loads(self.read("selfheal.yaml")) | {"watch": {"manual": ["typo.yaml"]}})
+        wrong = [each["says"] for each in self.doctor(status=1)["findings"] if each["grade"] == "wrong"]
+        self.assertIn("typo.yaml", " ".join(wrong))
+
     def test_init_and_the_printed_fixes_make_the_runbooks_work(self) -> None:
         self.start_broker()
         process = self.host.unit_property("broker", "MainPID")

@@ -142,13 +142,18 @@ package enum WatchRules {
         return unknown.map { .unknownFixedRunbook($0, known: known) }
     }
 
-    /// Returns the reasons why monitored runbooks cannot work with this configuration, for `doctor`.
+    /// Returns the reasons why watched or manual runbooks cannot work with this configuration, for `doctor`.
     package static func findings(
         ofWatching configuration: SelfhealConfiguration,
         _ incomplete: [IncompleteChannel]
     ) -> [Finding] {
-        configuration.watchedRunbooks.flatMap { self.diagnostics(ofWatching: $0, configuration, incomplete) }
-            .filter { $0.severity == .error || $0.code == .unmetNeed }
+        let watched = configuration.watchedRunbooks.flatMap {
+            self.diagnostics(ofWatching: $0, configuration, incomplete)
+        }
+        let manual = configuration.manualRunbooks.flatMap {
+            self.firstError(of: RunbookFile.load($0.value).diagnostics, in: $0)
+        }
+        return (watched + manual).filter { $0.severity == .error || $0.code == .unmetNeed }
             .map { Finding("runbook", .wrong, $0.message, remedy: $0.help) }
             + self.omissions(configuration, incomplete).map { Finding("runbook", .note, $0) }
     }

@@ -16,7 +16,7 @@ extension NodeTrial {
         var flaw = Verdict.Flaw(summary: "", cause: problem.detail, remedy: problem.remedy)
         if facts["state"] == .string(ServiceState.missing.rawValue) {
             flaw.summary = "the service '\(name)' was not found"
-            flaw.cause = facts["cause"]?.text.printable ?? ""
+            flaw.cause = facts["cause"]?.text.split(separator: ": ", maxSplits: 1).last?.printable ?? ""
             flaw.remedy = "correct 'services.\(name)'"
             if let service = self.inventory.service(name, on: self.node), service.driver?.unit == nil,
                 service.usesSudo != true
