@@ -50,5 +50,13 @@ class HostCase(Case):
         self.write("job.yaml", {"runbook": "job", "targets": {"web": {"role": "web"}}, "steps": steps})
         return " ".join(self.selfheal("run", "job.yaml", status=status).split())
 
-    def do(self, verb: str, status: int = 0, **keys: object) -> str:
-        return self.run_steps({"run": {"targets": "web", "service": "web", "do": verb}} | keys, status=status)
+    def do(self, verb: str, status: int = 0) -> str:
+        return self.run_steps({"run": {"targets": "web", "service": "web", "do": verb}}, status=status)
+
+    def do_until_doubt(self, verb: str) -> None:
+        """Sends a command that does not end, and fails unless its timeout leaves it in doubt."""
+        self.run_steps(
+            {"run": {"targets": "web", "service": "web", "do": verb}, "timeout": "3s", "if_in_doubt": "doubt"},
+            {"finish": {"outcome": "failed"}},
+            {"id": "doubt", "finish": {"outcome": "not_needed"}},
+        )

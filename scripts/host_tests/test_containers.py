@@ -7,14 +7,32 @@ from .support import HostCase
 
 
 class Containers(HostCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.host.import_image()
+
     def is_running(self) -> bool:
         return self.host.run("podman", "inspect", "--format={{.State.Running}}", "web").strip() == "true"
+
+    def test_a_restart_outlives_the_timeout(self) -> None:
+        self.configure({"podman": "slow", "sudo": True})
+        self.host.set_sudoers("selfheal ALL=(root) NOPASSWD: /usr/bin/podman")
+        self.host.run("podman", "run", "--detach", "--stop-timeout=3600", "--name=slow", IMAGE, "sleep", "86400")
+
+        def inspect(field: str) -> str:
+            return self.host.run("podman", "inspect", f"--format={{{{.State.{field}}}}}", "slow").strip()
+
+        first = inspect("Pid")
+        self.do_until_doubt("restart")
+        wait_until("the stop begins", lambda: inspect("Status") == "stopping")
+        self.host.run("kill", "-KILL", first)
+        wait_until("a new process runs", lambda: inspect("Status") == "running" and inspect("Pid") != first)
 
     def test_a_kill_is_a_crash_and_a_stop_is_not(self) -> None:
         self.configure({"podman": "web", "sudo": True})
         self.host.set_sudoers(self.probe("--arg=rights=true")["sudoers"])
         self.assertEqual(self.probe()["state"], "missing")
-        self.host.import_image()
         # As the first process of its container, `sleep` ignores SIGTERM, so every stop ends with a kill.
         script = "echo ERROR last words; exec sleep 86400"
         self.host.run("podman", "run", "--detach", "--stop-timeout=0", "--name=web", IMAGE, "sh", "-c", script)

@@ -94,7 +94,7 @@ class States(UnitCase):
 class Commands(UnitCase):
     def test_the_printed_sudoers_line_allows_every_verb(self) -> None:
         self.unit(SLEEP, "ExecReload=/bin/touch /run/reloaded")
-        self.assertIn("sudo: a password is required", self.do("start", status=1))
+        self.assertIn("not sent: sudo: a password is required", self.do("restart", status=1))
         self.grant()
         facts = self.probe("--arg=rights=true")
         self.assertEqual((facts["controllable"], facts["sudoers"], self.show("ActiveState")), (True, "", "inactive"))
@@ -157,11 +157,6 @@ class Commands(UnitCase):
         self.unit("Type=notify", SLEEP, "TimeoutStartSec=infinity")
         self.grant()
         self.systemctl("start", "--no-block")
-        start = {"run": {"targets": "web", "service": "web", "do": "start"}, "timeout": "3s", "if_in_doubt": "doubt"}
-        self.run_steps(
-            start,
-            {"finish": {"outcome": "failed"}},
-            {"id": "doubt", "finish": {"outcome": "not_needed"}},
-        )
+        self.do_until_doubt("start")
         self.assertNotEqual(self.show("Job"), "")
         self.assertEqual(self.probe()["state"], "starting")

@@ -13,6 +13,9 @@ struct ServiceCommands: CommandRunner {
     private static let readingTime = Duration.seconds(10)
     /// systemd's refusals without and with polkit.
     private static let denials = ["Access denied", "nteractive authentication"]
+    private static let sudoRefusals = [
+        "sudo: a password is required", "is not allowed to execute", "not in the sudoers",
+    ]
 
     /// Runs its arguments with the verb `$1` and the unit `$2`, after clearing the start limit of a failed unit.
     ///
@@ -35,6 +38,15 @@ struct ServiceCommands: CommandRunner {
         case $status:$errors in [1-9]*'\#(denials[0])'* | [1-9]*'\#(denials[1])'*) exec sudo -n "$@" ;; esac
         [ -z "$errors" ] || printf '%s\n' "$errors" >&2
         exit "$status"
+        """#
+
+    /// Runs its arguments where a timeout does not kill them, and waits for their exit status.
+    ///
+    /// Podman has no daemon. If it is killed during a stop, the container can no longer be started or restarted.
+    private static let detach = #"""
+        exec 3>&1
+        status=$(setsid sh -c '"$@" >&3 3>&-; echo "$?"' service "$@" &)
+        exit "${status:-125}"
         """#
 
     let base: any CommandRunner
@@ -77,13 +89,15 @@ struct ServiceCommands: CommandRunner {
     }
 
     private func complete(_ act: Action) -> Action {
-        guard let (service, verb, node) = self.subject(of: act), let unit = service.driver?.unit else {
+        guard let (service, verb, node) = self.subject(of: act), case .arguments(var words) = act.command else {
             return act
         }
-        var words =
-            ["sh", "-c", Self.send, "service", verb.rawValue, unit] + service.prefix(for: verb, on: node) + [
-                "systemctl"
-            ]
+        if let unit = service.driver?.unit {
+            let program = service.prefix(for: verb, on: node) + ["systemctl"]
+            words = ["sh", "-c", Self.send, "service", verb.rawValue, unit] + program
+        } else {
+            words = ["sh", "-c", Self.detach, "service"] + words
+        }
         if service.privilege(for: verb, on: node) == .sudoIfDenied, act.setting.become == nil {
             words = ["sh", "-c", Self.repeatAsRoot, "service"] + words
         }
@@ -108,7 +122,9 @@ struct ServiceCommands: CommandRunner {
                 ?? "may still be running the job"
             report.ending = .inDoubt(reason: "\(end), and \(name) \(job)", mayStillRun: hasJob != false)
         case .exited(let status) where !act.isDone(with: status):
-            if let cause = await self.cause(of: report, act) {
+            if let refusal = self.refusal(in: report, of: act) {
+                report.ending = .notSent(reason: refusal)
+            } else if let cause = await self.cause(of: report, act) {
                 report.standardError += (report.standardError.last?.isNewline == false ? "\n" : "") + cause + "\n"
             }
         case .exited, .signalled, .notSent, .inDoubt: break
@@ -116,16 +132,26 @@ struct ServiceCommands: CommandRunner {
         return report
     }
 
+    /// Returns the refusal of systemd or sudo, after which the service is as it was.
+    private func refusal(in report: CommandReport, of act: Action) -> String? {
+        guard let service = self.subject(of: act)?.service, let line = report.causeLine else {
+            return nil
+        }
+        if service.driver?.unit != nil, Self.denials.contains(where: { line.contains($0) }) {
+            return "\(line); set 'sudo: true' on the service"
+        }
+        return Self.sudoRefusals.contains { line.contains($0) }
+            ? "\(line); 'selfheal doctor' prints the missing sudoers line" : nil
+    }
+
     /// Returns a line that says more about a failure than the command did.
     private func cause(of report: CommandReport, _ act: Action) async -> String? {
         guard let reader = self.reader(of: act), let line = report.causeLine else {
             return nil
         }
-        if Self.denials.contains(where: { line.contains($0) }) {
-            return "\(line.prefix(140)); set 'sudo: true' on the service"
-        }
-        if line.hasPrefix("sudo:") || line.contains("is not allowed to execute") {
-            return "\(line.prefix(140)); 'selfheal doctor' prints the missing sudoers line"
+        // A container engine can print warnings after its error.
+        if let error = report.standardError.split(whereSeparator: \.isNewline).last(where: { $0.hasPrefix("Error") }) {
+            return error.hasPrefix(line) ? nil : String(error)
         }
         // systemd says only that the job failed.
         guard line.hasPrefix("Job for ") else {

@@ -317,7 +317,9 @@ package struct Preflight {
                 { "there is no command to \(verb.rawValue) '\(name)' on \($0)" },
                 nodes.contains(where: isPod)
                     ? "a pod can be started and restarted, but not stopped or reloaded"
-                    : "define the service in the configuration; \(known)",
+                    : services.contains(name) && verb == .reload
+                        ? "give the service a 'reload' command"
+                        : "define the service in the configuration; \(known)",
                 word: name
             )
         }
