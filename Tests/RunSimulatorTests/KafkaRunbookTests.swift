@@ -146,7 +146,7 @@ import Testing
             "have no leader"
         ),
         ("answer: grant", "answer: deny", "denied by"),
-        ("missed-by-all,", "missed-by-all, exit_status: 3,", "'That broker was found' failed"),
+        ("missed-by-all,", "missed-by-all, exit_status: 3,", "out of sync was not found"),
         ("from: 12m", "from: 2m", "is fully replicated again"),
         ("people:", "timeline: [{ at: 10s, kill: [kafka2, kafka3] }]\npeople:", "Use runbook cascade_failure"),
         ("people:", "timeline: [{ at: 10s, cut: kafka2 }]\npeople:", "no clear result"),

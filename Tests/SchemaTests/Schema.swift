@@ -122,6 +122,7 @@ struct Schema {
             return problem(unless: !broken)
         case "oneOf": return problem(unless: try list.count { try self.isValid(value, $0) } == 1)
         case "anyOf": return problem(unless: try list.contains { try self.isValid(value, $0) })
+        case "not": return problem(unless: try !self.isValid(value, argument))
         case "allOf": return try list.flatMap { try self.problems(with: value, by: $0, at: path) }
         default: throw UnknownKeyword(keyword: keyword)
         }

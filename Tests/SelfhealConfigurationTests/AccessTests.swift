@@ -137,7 +137,7 @@ import Testing
             services:
               a: ❶systemd❶
               b: { start: ❷systemctl start b❷ }
-              c: { start: ❸[]❸, ❹reload❹: [x] }
+              c: { start: ❸[]❸, ❹enable❹: [x] }
             """
         )
         let source = loaded.source

@@ -73,8 +73,10 @@ import Testing
         let problems = checked.diagnostics.map { checked.file.render($0) }.joined(separator: "\n")
         #expect(checked.diagnostics == [], "\(problems)")
         #expect(checked.plan != nil)
-        // The purpose of these two is an unclean election and a format, each after an approval.
-        let mayAllow = ["recover_offline_partitions.yaml", "replace_broker_disk.yaml"].contains(name)
+        // These run an unclean election, a format, and moves that keep their throttle, each after an approval.
+        let mayAllow = ["recover_offline_partitions.yaml", "replace_broker_disk.yaml", "drain_broker.yaml"].contains(
+            name
+        )
         #expect(file.text.contains("# selfheal: allow") == mayAllow, "other runbooks must not silence a warning")
     }
 }

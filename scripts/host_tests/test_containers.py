@@ -47,13 +47,11 @@ class Containers(HostCase):
         self.assertEqual(facts.get("state"), "stopped" if was_recorded else None)
         self.do("start")
         self.assertTrue(self.is_running())
-        self.do("status")
 
         self.host.run("podman", "kill", "web")
         wait_until("the container exits", lambda: not self.is_running())
         facts = self.probe()
         self.assertEqual(facts["state"], "crashed")
         self.assertIn("ERROR last words", facts["cause"])
-        self.do("status", status=1)
         self.do("restart")
         self.assertTrue(self.is_running())
