@@ -76,19 +76,9 @@ package final class CurlRequestRunner: RequestRunner {
         } catch {
             return Self.report(TransferError(.badRequest, error.message), of: act, isRepeated: isRepeated)
         }
-        let task = Task { [transfer = self.transfer, http] in
-            do throws(TransferError) {
-                return Self.report(try await transfer.performWithLogin(http), keeping: act.outputLimit)
-            } catch {
-                return Self.report(error, of: act, isRepeated: isRepeated)
-            }
-        }
-        let isStoppedAlready = self.state.withLock { state in
-            state.inProgress[act.effect] = task
-            return state.stopped.contains(act.effect)
-        }
-        if isStoppedAlready {
-            task.cancel()
+        guard let task = self.start(http, for: act, isRepeated: isRepeated) else {
+            let error = TransferError(.cancelled, "the request was cancelled")
+            return Self.stopped(Self.report(error, of: act, isRepeated: isRepeated))
         }
         let report = await withTaskCancellationHandler {
             await task.value
@@ -100,6 +90,26 @@ package final class CurlRequestRunner: RequestRunner {
             return state.stopped.remove(act.effect) != nil
         }
         return RunSecrets(masking: used).mask(response: wasStopped ? Self.stopped(report) : report)
+    }
+
+    /// Starts the transfer, unless the request has been stopped.
+    ///
+    /// A task that is started and cancelled at once may still send its request.
+    private func start(_ http: HTTPRequest, for act: Action, isRepeated: Bool) -> Task<CommandReport, Never>? {
+        self.state.withLock { state in
+            guard state.stopped.remove(act.effect) == nil, !Task.isCancelled else {
+                return nil
+            }
+            let task = Task { [transfer = self.transfer] in
+                do throws(TransferError) {
+                    return Self.report(try await transfer.performWithLogin(http), keeping: act.outputLimit)
+                } catch {
+                    return Self.report(error, of: act, isRepeated: isRepeated)
+                }
+            }
+            state.inProgress[act.effect] = task
+            return task
+        }
     }
 
     private static func http(_ request: Action.Request, of act: Action) -> HTTPRequest {
