@@ -132,7 +132,7 @@ extension Diagnostic {
         Self(
             code: Code(522),
             severity: .error,
-            message: "'\(key)' and '\(other)' are two names for the same setting",
+            message: "'\(key)' and '\(other)' cannot both be given",
             span: span,
             notes: [Note(message: "'\(other)' is here", span: first)],
             help: "keep one of them"

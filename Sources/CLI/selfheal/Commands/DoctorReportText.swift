@@ -105,13 +105,21 @@ struct DoctorReportText {
         }
         let fixes =
             self.blocks(of: self.examination.fixes(\.sudoers), "add with 'visudo -f /etc/sudoers.d/selfheal'")
-            + self.blocks(of: self.examination.fixes(\.command), "run as root")
+            + self.rootWarning + self.blocks(of: self.examination.fixes(\.command), "run as root")
         lines += fixes.isEmpty ? [] : fixes + [""]
         let unknown = self.examination.findings.count { $0.grade == .unknown }
         let count = self.examination.problems.count
         let verdict = count == 0 ? "no problems found" : count == 1 ? "1 problem found" : "\(count) problems found"
         let rest = unknown == 0 ? "" : "; \(unknown.counted("check")) incomplete"
         return (lines + [verdict + rest]).joined(separator: "\n")
+    }
+
+    /// A warning if a proposed sudoers line allows more than it seems to.
+    private var rootWarning: [String] {
+        let entries = self.examination.findings.compactMap(\.sudoers).filter { $0.contains("=(root)") }
+            .flatMap { $0.split(separator: ",") }
+        return ["sh", "docker", "podman"].filter { name in entries.contains { $0.hasSuffix("/\(name)") } }
+            .flatMap { ["", "The right to run '\($0)' as root gives full control of the host."] }
     }
 
     /// Returns text to paste, once for all nodes that need the same.
