@@ -11,7 +11,7 @@ description: |
 
 parameters:
   group: { type: string, description: The consumer group }
-  unit: { type: string, default: consumer.service, description: The systemd unit to ask if the service 'consumer' has no status command }
+  unit: { type: string, default: consumer.service, description: The systemd unit to ask. The default applies only if the service 'consumer' has no status command }
   most: { type: int, default: 100000, description: "The highest acceptable total lag, in records" }
   remaining_percent:
     type: int

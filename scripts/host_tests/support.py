@@ -53,10 +53,11 @@ class HostCase(Case):
     def do(self, verb: str, status: int = 0) -> str:
         return self.run_steps({"run": {"targets": "web", "service": "web", "do": verb}}, status=status)
 
-    def do_until_doubt(self, verb: str) -> None:
+    def do_until_doubt(self, verb: str, command: list[str] | None = None) -> None:
         """Sends a command that does not end, and fails unless its timeout leaves it in doubt."""
+        action = {"command": command, "effect": f"{verb}s"} if command else {"service": "web", "do": verb}
         self.run_steps(
-            {"run": {"targets": "web", "service": "web", "do": verb}, "timeout": "3s", "if_in_doubt": "doubt"},
+            {"run": {"targets": "web", **action}, "timeout": "3s", "if_in_doubt": "doubt"},
             {"finish": {"outcome": "failed"}},
             {"id": "doubt", "finish": {"outcome": "not_needed"}},
         )

@@ -16,7 +16,7 @@ class Containers(HostCase):
         return self.host.run("podman", "inspect", "--format={{.State.Running}}", "web").strip() == "true"
 
     def test_a_restart_outlives_the_timeout(self) -> None:
-        self.configure({"podman": "slow", "sudo": True})
+        self.configure({"podman": "web", "sudo": True})
         self.host.set_sudoers("selfheal ALL=(root) NOPASSWD: /usr/bin/podman")
         self.host.run("podman", "run", "--detach", "--stop-timeout=3600", "--name=slow", IMAGE, "sleep", "86400")
 
@@ -24,7 +24,7 @@ class Containers(HostCase):
             return self.host.run("podman", "inspect", f"--format={{{{.State.{field}}}}}", "slow").strip()
 
         first = inspect("Pid")
-        self.do_until_doubt("restart")
+        self.do_until_doubt("restart", ["sudo", "-n", "podman", "restart", "slow"])
         wait_until("the stop begins", lambda: inspect("Status") == "stopping")
         self.host.run("kill", "-KILL", first)
         wait_until("a new process runs", lambda: inspect("Status") == "running" and inspect("Pid") != first)
@@ -39,6 +39,9 @@ class Containers(HostCase):
         facts = self.probe("--arg=rights=true")
         self.assertEqual((facts["state"], facts["controllable"], "uptime" in facts), ("running", True, True))
 
+        self.assertEqual(self.probe("--arg=unit=web.service")["state"], "running")
+        self.assertEqual(self.probe("--arg=unit=other.service")["state"], "missing")
+
         self.host.run("podman", "stop", "web")
         facts = self.probe()
         self.assertIs(facts["running"], False)
@@ -47,11 +50,13 @@ class Containers(HostCase):
         self.assertEqual(facts.get("state"), "stopped" if was_recorded else None)
         self.do("start")
         self.assertTrue(self.is_running())
+        self.do("status")
 
         self.host.run("podman", "kill", "web")
         wait_until("the container exits", lambda: not self.is_running())
         facts = self.probe()
         self.assertEqual(facts["state"], "crashed")
         self.assertIn("ERROR last words", facts["cause"])
+        self.do("status", status=1)
         self.do("restart")
         self.assertTrue(self.is_running())

@@ -69,10 +69,10 @@ struct ServiceCommands: CommandRunner {
         await self.base.stop(effect)
     }
 
-    /// Returns the configured service that the action changes through its driver.
+    /// Returns the configured service that the action controls through its driver.
     private func subject(of act: Action) -> (service: Service, verb: ServiceVerb, node: Node)? {
-        guard Self.manager(of: act) != nil, let node = act.target.flatMap({ self.inventory[$0] }),
-            let (name, verb) = act.services(in: self.inventory).first, verb != .status,
+        guard let node = act.target.flatMap({ self.inventory[$0] }),
+            let (name, verb) = act.services(in: self.inventory).first, verb == .status || Self.manager(of: act) != nil,
             let service = self.inventory.service(name, on: node), service.driver(for: verb) != nil
         else {
             return nil
@@ -89,17 +89,21 @@ struct ServiceCommands: CommandRunner {
     }
 
     private func complete(_ act: Action) -> Action {
-        guard let (service, verb, node) = self.subject(of: act), case .arguments(var words) = act.command else {
+        guard case .arguments(var words) = act.command else {
             return act
         }
-        if let unit = service.driver?.unit {
-            let program = service.prefix(for: verb, on: node) + ["systemctl"]
-            words = ["sh", "-c", Self.send, "service", verb.rawValue, unit] + program
-        } else {
+        if case .container? = Self.manager(of: act) {
             words = ["sh", "-c", Self.detach, "service"] + words
-        }
-        if service.privilege(for: verb, on: node) == .sudoIfDenied, act.setting.become == nil {
-            words = ["sh", "-c", Self.repeatAsRoot, "service"] + words
+        } else if let (service, verb, node) = self.subject(of: act), let driver = service.driver {
+            if verb == .status {
+                words = driver.statusWrapper + words
+            } else if let unit = driver.unit {
+                let program = service.prefix(for: verb, on: node) + ["systemctl"]
+                words = ["sh", "-c", Self.send, "service", verb.rawValue, unit] + program
+            }
+            if service.privilege(for: verb, on: node) == .sudoIfDenied, act.setting.become == nil {
+                words = ["sh", "-c", Self.repeatAsRoot, "service"] + words
+            }
         }
         var act = act
         act.command = .arguments(words)
@@ -121,7 +125,7 @@ struct ServiceCommands: CommandRunner {
                 hasJob.map { $0 ? "is still running the job" : "has ended the job since" }
                 ?? "may still be running the job"
             report.ending = .inDoubt(reason: "\(end), and \(name) \(job)", mayStillRun: hasJob != false)
-        case .exited(let status) where !act.isDone(with: status):
+        case .exited(let status) where !act.isDone(with: status) && act.effectClass.isMutating:
             if let refusal = self.refusal(in: report, of: act) {
                 report.ending = .notSent(reason: refusal)
             } else if let cause = await self.cause(of: report, act) {

@@ -34,10 +34,16 @@ package enum ServiceDriver: Hashable, Sendable, Codable {
         switch (self, verb) {
         case (.systemd(let unit), _): ["systemctl", verb.rawValue, unit]
         case (.container, .reload): nil
-        // Unlike `inspect`, this fails if the container is not running.
-        case (.container(let engine, let name), .status): [engine.rawValue, "top", name]
+        case (.container(let engine, let name), .status):
+            [engine.rawValue, "container", "inspect", "--format={{.State.Status}}", name]
         case (.container(let engine, let name), _): [engine.rawValue, verb.rawValue, name]
         }
+    }
+
+    /// The words before the status command that make it exit with 3 for a service that is not running, like `systemctl`.
+    package var statusWrapper: [String] {
+        let script = #"state=$("$@") || exit; echo "$state"; [ "$state" = running ] || exit 3"#
+        return self.unit == nil ? ["sh", "-c", script, "status"] : []
     }
 
     /// The command that prints the end of the log.

@@ -23,8 +23,9 @@ extension LiveProbeRunner {
             return ["problem": .string("the service '\(name)' is a pod; use the probe 'kubernetes'")]
         }
         var service = inventory.service(name, on: node)
-        if service?.commands[ServiceVerb.status.rawValue] == nil, let unit = call["unit"], !unit.isEmpty,
-            !unit.hasPrefix("-")
+        // A runbook passes NAME.service as its default, which must not hide a container or a status command.
+        if let unit = call["unit"], !unit.isEmpty, !unit.hasPrefix("-"),
+            unit != "\(name).service" || service?.commands[ServiceVerb.status.rawValue] == nil
         {
             service = Service(name: name, driver: .systemd(unit: unit))
         }

@@ -118,8 +118,9 @@ package struct ServiceReader: Sendable {
         guard let command = self.service.commands[ServiceVerb.status.rawValue] else {
             return ServiceReading(isRunning: nil, "has no status command, so its state is unknown")
         }
+        let wrapper = self.service.driver(for: .status)?.statusWrapper ?? []
         let reply = try await self.run(
-            self.service.prefix(for: .status, on: self.node) + command,
+            wrapper + self.service.prefix(for: .status, on: self.node) + command,
             on: self.readingLogin(for: .status)
         )
         switch reply.status {

@@ -25,7 +25,11 @@ extension ProbeDescriptor {
         summary: "Reads the state of a service over SSH, from systemd, its container engine or its status command.",
         arguments: [
             ProbeArgument("name", .text, "the service under 'services', in place of that of the target's role"),
-            ProbeArgument("unit", .text, "the systemd unit to ask if the service has no status command"),
+            ProbeArgument(
+                "unit",
+                .text,
+                "the systemd unit to ask instead; NAME.service applies only without a status command"
+            ),
             ProbeArgument("rights", .choice(["true", "false"]), "whether to check the right to control the service"),
         ],
         fields: [
