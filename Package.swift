@@ -570,7 +570,7 @@ let package = Package(
             ["Failover", "LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "ServerFixtures", "TestSupport"]
         ),
         tests("ProbeZooKeeperTests", ["ProbeZooKeeper", "Probes", "RunVocabulary", "ServerFixtures", "TestSupport"]),
-        tests("ProbesTests", ["Probes", "RunVocabulary", "SystemIO", "TestSupport"]),
+        tests("ProbesTests", ["Probes", "RunVocabulary", "ServerFixtures", "SystemIO", "TestSupport"]),
         tests(
             "RunCoreTests",
             [

@@ -286,12 +286,15 @@ import Testing
         let machine = try Machine()
         var timeLimit = ReceiptCommandRunner.RetrySettings()
         timeLimit.start = .milliseconds(300)
-        let engine = try machine.engine(timeLimit: timeLimit)
+        // Only the command that cannot start gets the short limit.
+        let shared = LocalSupervisor()
+        let impatient = try machine.engine(supervisor: shared, timeLimit: timeLimit)
+        let engine = try machine.engine(supervisor: shared)
         let first = machine.act(["sh", "-c", "echo $PPID"])
         let supervisor = try #require(pid_t(await engine.run(first, on: nil) { _ in }.standardOutput.dropLast()))
         kill(supervisor, SIGSTOP)
         defer { kill(supervisor, SIGCONT) }
-        let held = await engine.run(machine.act(["true"], as: "run.step.here.2.0"), on: nil) { _ in }
+        let held = await impatient.run(machine.act(["true"], as: "run.step.here.2.0"), on: nil) { _ in }
         guard case .notSent(let reason) = held.ending else {
             Issue.record("\(held)")
             return

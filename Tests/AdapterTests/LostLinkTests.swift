@@ -18,8 +18,11 @@ import Testing
     private let directory = "/tmp/selfheal-link-\(UUID().uuidString.prefix(8))"
     private let server: TestServer
     private let node: Node
+    private let client: SSHClient
+    private let memory = FakeIncarnations(isFresh: true)
 
     init() async throws {
+        self.client = try SSHClient()
         try FileManager.default.createDirectory(atPath: self.directory, withIntermediateDirectories: true)
         self.server = try await TestServer(home: self.directory)
         var node = Node(name: "alpha", host: "127.0.0.1", roles: [])
@@ -33,16 +36,16 @@ import Testing
         self.node = node
     }
 
-    private func runner(stop: Duration = .seconds(60), slack: Duration = .seconds(60)) throws -> ReceiptCommandRunner {
+    private func runner(stop: Duration = .seconds(60), slack: Duration = .seconds(60)) -> ReceiptCommandRunner {
         var timeLimit = ReceiptCommandRunner.RetrySettings()
         timeLimit.stop = stop
         timeLimit.slack = slack
         return ReceiptCommandRunner(
-            client: try SSHClient(),
+            client: self.client,
             term: Term(1),
             family: "link",
             localDirectory: "\(self.directory)/local",
-            memory: FakeIncarnations(),
+            memory: self.memory,
             timeLimit: timeLimit
         )
     }
@@ -63,7 +66,10 @@ import Testing
     }
 
     /// Logs in and prepares the receipts, so that a short timeout is not used up before its command begins.
-    private func connect(_ runner: ReceiptCommandRunner) async throws {
+    ///
+    /// It uses a runner of its own, because `slack` also limits the login.
+    private func connect() async throws {
+        let runner = self.runner()
         var act = self.act(timeout: .minutes(2))
         (act.effect, act.command) = ("run.connect.alpha.1.0", .arguments(["true"]))
         try #require(await runner.run(act, on: self.node) { _ in }.ending == .exited(status: 0))
@@ -87,7 +93,7 @@ import Testing
 
     @Test func `a stop is retried while the link is down, and confirmed when it is back`() async throws {
         defer { self.clean() }
-        let runner = try self.runner()
+        let runner = self.runner()
         let act = self.act(timeout: .minutes(10))
         async let report = runner.run(act, on: self.node) { _ in }
         let pid = try await self.pid()
@@ -103,7 +109,7 @@ import Testing
 
     @Test func `a stop is in doubt if the link stays down, and warns that the command may run`() async throws {
         defer { self.clean() }
-        let runner = try self.runner(stop: .seconds(3))
+        let runner = self.runner(stop: .seconds(3))
         let act = self.act(timeout: .minutes(10))
         async let report = runner.run(act, on: self.node) { _ in }
         let pid = try await self.pid()
@@ -122,8 +128,8 @@ import Testing
         async throws
     {
         defer { self.clean() }
-        let runner = try self.runner()
-        try await self.connect(runner)
+        let runner = self.runner()
+        try await self.connect()
         let act = self.act(timeout: .seconds(8))
         async let report = runner.run(act, on: self.node) { _ in }
         let pid = try await self.pid()
@@ -140,8 +146,8 @@ import Testing
 
     @Test func `a timeout is in doubt if the link stays down`() async throws {
         defer { self.clean() }
-        let runner = try self.runner(stop: .seconds(1), slack: .seconds(1))
-        try await self.connect(runner)
+        let runner = self.runner(stop: .seconds(1), slack: .seconds(1))
+        try await self.connect()
         let act = self.act(timeout: .seconds(8))
         async let report = runner.run(act, on: self.node) { _ in }
         _ = try await self.pid()

@@ -26,7 +26,10 @@ import Testing
         inventory.vantage = ["nobody"]
         let (prober, client, transfer) = (try SocketProber(), try SSHClient(), CurlTransfer())
         let runner = LiveProbeRunner(prober: prober, client: client, transfer: transfer)
-        let facts = await runner.healthCheck(at: node.name, by: "", in: inventory).facts
+        // On the prober's thread, the timeout cannot pass while that thread waits to be woken.
+        let facts = await Task(executorPreference: prober.executor) { [node, inventory] in
+            await runner.healthCheck(at: node.name, by: "", in: inventory).facts
+        }.value
         await transfer.shutdown()
         await client.shutDown()
         await prober.shutdown()

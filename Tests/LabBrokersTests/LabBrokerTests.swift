@@ -21,30 +21,17 @@ import Testing
         LabBroker.Setting(id: id, clusterID: "-practice", directory: self.directory, places: places)
     }
 
-    /// Starts brokers with IDs from 1, choosing new ports if another process takes them first.
+    /// Starts brokers with IDs from 1, on ports that stay reserved while a broker is stopped.
     private func start(_ count: Int32) throws -> (brokers: [Int32: LabBroker], places: [Int32: KafkaListenerAddress]) {
-        for _ in 0..<20 {
-            let listeners = try (1...count).map { _ in try ScriptedServer { _, _ in } }
-            let places = Dictionary(
-                uniqueKeysWithValues: zip(1...count, listeners).map {
-                    ($0, KafkaListenerAddress(host: "127.0.0.1", port: $1.port))
-                }
-            )
-            for listener in listeners {
-                listener.stop()
-            }
-            var brokers: [Int32: LabBroker] = [:]
-            for id in 1...count {
-                brokers[id] = try? LabBroker(self.setting(id, places))
-            }
-            if brokers.count == Int(count) {
-                return (brokers, places)
-            }
-            for broker in brokers.values {
-                broker.stop()
-            }
+        var places: [Int32: KafkaListenerAddress] = [:]
+        for id in 1...count {
+            places[id] = KafkaListenerAddress(host: "127.0.0.1", port: try ClosedPort.reserve())
         }
-        throw BrokerRegistry.Refusal(description: "no free ports were found")
+        var brokers: [Int32: LabBroker] = [:]
+        for id in 1...count {
+            brokers[id] = try LabBroker(self.setting(id, places))
+        }
+        return (brokers, places)
     }
 
     private func ask(_ id: Int32, _ places: [Int32: KafkaListenerAddress]) async throws -> KafkaReport {

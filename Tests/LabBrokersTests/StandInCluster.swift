@@ -115,16 +115,14 @@ final class StandInCluster {
     /// Sends one request and closes the connection after the first `count` bytes of the response's body, or at the timeout.
     func send(_ request: Request, to id: Int32, count: Int = 1, timeout: Duration = .seconds(30)) async -> [UInt8]? {
         let place = self.place(id)
-        let reply = await self.prober.exchange(
-            SocketExchange(
-                address: place.host,
-                port: place.port,
-                send: request.frame,
-                until: .bytes(8 + count),
-                timeout: timeout
-            )
-        )
-        return reply.outcome == .completed ? Array(reply.bytes.dropFirst(8).prefix(count)) : nil
+        // The timeout starts on an open connection, so the request is sent however short it is.
+        do {
+            var connection = try await self.prober.connect(to: place.host, port: place.port, timeout: .seconds(30))
+            let reply = try await connection.exchange(request.frame, receiving: 8 + count, timeout: timeout)
+            return Array(reply.dropFirst(8))
+        } catch {
+            return nil
+        }
     }
 
     /// Polls until the condition holds; the suite's time limit ends a wait that fails.

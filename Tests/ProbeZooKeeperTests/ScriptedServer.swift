@@ -33,7 +33,12 @@ final class ScriptedServer: Sendable {
         }
         self.listener = descriptor
         self.port = UInt16(bigEndian: address.sin_port)
-        Thread.detachNewThread { Self.serve(descriptor, steps) }
+        // The thread may start after this server is gone, when another one has the descriptor's number.
+        let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0)
+        Thread.detachNewThread {
+            Self.serve(copy, steps)
+            close(copy)
+        }
     }
 
     deinit {

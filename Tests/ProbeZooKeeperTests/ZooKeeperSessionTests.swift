@@ -84,10 +84,11 @@ import Testing
             try await self.reasonForNoSession([.write([0xFF, 0xFF, 0xFF, 0xFF]), .readToEnd])
                 == .malformedReply("a frame of 4294967295 bytes")
         )
-        #expect(
+        // On the prober's thread, the timeout cannot pass while that thread waits to be woken.
+        let silence = try await Task(executorPreference: self.prober.executor) {
             try await self.reasonForNoSession([.readToEnd], timeout: .milliseconds(100))
-                == .connection(.timedOut(phase: .reply))
-        )
+        }.value
+        #expect(silence == .connection(.timedOut(phase: .reply)))
     }
 
     @Test func `a refused connection is reported as such`() async throws {
@@ -111,7 +112,8 @@ import Testing
         let server = try ScriptedServer([
             .read(Self.connectLength), .write(Self.session), .read(12), .write(answer), .readToEnd,
         ])
-        var session = try await self.open(server, timeout: timeout)
+        var session = try await self.open(server)
+        session.timeout = timeout
         do {
             try await session.ping()
             return nil

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ServerFixtures
 import Testing
 
 @testable import Probes
@@ -94,21 +95,6 @@ import Testing
         )
     }
 
-    @Test func `an answer of known length counts even if the server does not close`() async throws {
-        let server = try LoopbackServer(handling: .threadEach) { connection in
-            _ = Self.readRequest(from: connection)
-            writeBytes("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok".bytes, to: connection)
-            readToEnd(of: connection)
-        }
-        defer { server.stop() }
-        let probe = HTTPProbe(address: "127.0.0.1", port: server.port, timeout: .milliseconds(200))
-        guard case .answered(let response) = await probe.get(using: self.prober) else {
-            Issue.record("no answer")
-            return
-        }
-        #expect(response.body == "ok".bytes)
-    }
-
     @Test(arguments: ["x", "/a b", "/a\r\nHost: evil", "/ä"])
     func `a path that would change the request is not sent`(path: String) async {
         let probe = HTTPProbe(address: "127.0.0.1", port: 1, path: path, timeout: .seconds(20))
@@ -122,6 +108,7 @@ import Testing
         (SocketReply.Outcome.tooLong, "HTTP/1.1 200 OK\r\nContent-Length: 9000000\r\n\r\nok"),
         (.tooLong, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\no\r\nffff\r\nk"),
         (.completed, "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\nHTTP/1.1 200 OK\r\n\r\nok"),
+        (.timedOut(phase: .reply), "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"),
         (.timedOut(phase: .reply), "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n"),
     ])
     func `a long body, an interim response or an open connection does not hide the status`(
@@ -137,7 +124,7 @@ import Testing
     }
 
     @Test func `a refused port stays a refusal`() async throws {
-        let probe = HTTPProbe(address: "127.0.0.1", port: try LoopbackServer.closedPort(), timeout: .seconds(20))
+        let probe = HTTPProbe(address: "127.0.0.1", port: try ClosedPort.reserve(), timeout: .seconds(20))
         #expect(await probe.get(using: self.prober) == .failed(.refused))
     }
 

@@ -54,6 +54,10 @@ final class LoopbackServer: Sendable {
 
     func stop() {
         shutdown(self.listener, Int32(SHUT_RDWR))
+    }
+
+    deinit {
+        // The accepting thread has ended, so it cannot take connections from a server that reuses the descriptor.
         close(self.listener)
     }
 
@@ -77,13 +81,6 @@ final class LoopbackServer: Sendable {
             return waiters
         }
         for waiter in waiters { waiter.resume() }
-    }
-
-    /// Returns a port on which nothing is currently listening.
-    static func closedPort() throws -> UInt16 {
-        let (listener, port) = try self.listen(on: "127.0.0.1", backlog: 1)
-        close(listener)
-        return port
     }
 
     private static func listen(on text: String, backlog: Int32) throws -> (descriptor: Int32, port: UInt16) {

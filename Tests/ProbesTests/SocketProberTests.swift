@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import ServerFixtures
 import Synchronization
 import SystemIO
 import Testing
@@ -57,7 +58,7 @@ import Testing
 
     @Test(arguments: ["127.0.0.1", "localhost"])
     func `a closed port is refused, by address and by name`(address: String) async throws {
-        let reply = await self.ask(try LoopbackServer.closedPort(), address: address)
+        let reply = await self.ask(try ClosedPort.reserve(), address: address)
         #expect(reply.outcome == .refused)
         #expect(reply.connectDuration == nil)
     }
@@ -68,7 +69,10 @@ import Testing
         defer { server.stop() }
         let reply = try await withThrowingTaskGroup(of: SocketReply.self) { group in
             for _ in 0..<8 {
-                group.addTask { await self.ask(server.port, timeout: .milliseconds(300)) }
+                // On the prober's thread, the timeout cannot pass while that thread waits to be woken.
+                group.addTask(executorPreference: self.prober.executor) {
+                    await self.ask(server.port, timeout: .milliseconds(300))
+                }
             }
             return try #require(
                 await group.reduce(into: [SocketReply]()) { $0.append($1) }
@@ -343,10 +347,12 @@ import Testing
     }
 
     @Test func `a self-connected socket is not mistaken for a server`() throws {
-        let port = try LoopbackServer.closedPort()
+        let port = try ClosedPort.reserve()
         let address = try #require(SocketAddress(numeric: "127.0.0.1", port: port))
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(descriptor) }
+        var isReusable: Int32 = 1
+        setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &isReusable, socklen_t(MemoryLayout<Int32>.size))
         #expect(!address.isLocalEnd(of: descriptor))
         #expect(address.bind(descriptor) == 0)
         #expect(address.connect(descriptor) == 0)
@@ -383,7 +389,7 @@ import Testing
     }
 
     @Test func `a refused connection throws with the peer's name`() async throws {
-        let port = try LoopbackServer.closedPort()
+        let port = try ClosedPort.reserve()
         await #expect(throws: SocketFailure(outcome: .refused, peer: "127.0.0.1:\(port)")) {
             _ = try await self.prober.connect(to: "127.0.0.1", port: port, timeout: .seconds(20))
         }
@@ -449,7 +455,7 @@ import Testing
 
     @Test func `tasks on the prober's executor finish after shutdown`() async throws {
         let prober = try SocketProber()
-        let port = try LoopbackServer.closedPort()
+        let port = try ClosedPort.reserve()
         let tasks = (0..<20).map { _ in
             Task(executorPreference: prober.executor) {
                 let exchange = SocketExchange(address: "127.0.0.1", port: port, timeout: .seconds(20))

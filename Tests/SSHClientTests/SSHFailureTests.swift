@@ -20,6 +20,8 @@ import Testing
         var configuration = SSHClient.Configuration()
         configuration.closeGrace = .seconds(600)
         let client = try SSHClient(configuration)
+        // Log in first, so that the login does not use up the timeout.
+        try #require(try await client.run("true", on: host, timeout: .seconds(30)).succeeded)
         let error = await sshError { () throws(SSHError) in
             try await client.run("exec sleep 600", on: host, timeout: .seconds(5))
         }

@@ -67,7 +67,8 @@ package struct ZooKeeperSession: ~Copyable {
     private static let sessionTimeoutMilliseconds: Int32 = 10_000
 
     private var connection: ZooKeeperLink
-    private let timeout: Duration
+    /// The time limit of each request.
+    var timeout: Duration
     private var lastNumber: Int32 = 0
     private var hasEnded = false
     package let peer: String
