@@ -60,7 +60,10 @@ extension ConfigurationReader {
             self.sink.report(.sameMeaning(second.key.text, pair.key.text, at: second.key.span, first: pair.key.span))
         }
         let engine = ContainerEngine(rawValue: pair.key.text)
-        guard let name = reader.text(pair.key.text).flatMap({ self.name($0, engine == nil ? "unit" : "container") })
+        guard
+            let name = reader.text(pair.key.text).flatMap({
+                self.name($0, engine == nil ? "systemd unit" : "container")
+            })
         else {
             return nil
         }
