@@ -37,9 +37,9 @@ steps:
 }
 
 
-def query(expression: str) -> list[dict[str, Any]]:
+def query(expression: str, **options: str) -> list[dict[str, Any]]:
     """Returns the series that have a number."""
-    answer = get("http://127.0.0.1:9090/api/v1/query?" + urlencode({"query": expression}))
+    answer = get("http://127.0.0.1:9090/api/v1/query?" + urlencode({"query": expression} | options))
     return [series for series in json.loads(answer)["data"]["result"] if series["value"][1] != "NaN"] if answer else []
 
 
@@ -77,7 +77,11 @@ class MonitoringTests(RunbookCase):
             wait_until("every query has data", have_data)
         except AssertionError:
             self.fail("these queries return no data:\n" + "\n".join(sorted(empty)))
-        self.assertEqual([name for name in ALERTS if name not in raised and query(ALERTS[name])], [])
+        # On a busy machine a scrape or a probe can time out, which rightly meets the condition of an alert.
+        healthy = "timestamp(up) and up == 1 and on () kafka_healing_node_health_status == 1"
+        moment = wait_until("a scrape finds the node up", lambda: query(healthy))[0]["value"][1]
+        self.assertTrue(query(ALERTS["SelfhealFrozen"], time=moment))
+        self.assertEqual([name for name in ALERTS if name not in raised and query(ALERTS[name], time=moment)], [])
 
     def start_servers(self) -> None:
         for name, text in RUNBOOKS.items():
