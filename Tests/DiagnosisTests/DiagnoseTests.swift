@@ -123,9 +123,9 @@ import Testing
         let daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
         let token = try await site.token(for: "lin")
+        try await waitUntil("the diagnosis to reach the peer") { isWaiting.withLock { $0 } }
         let (run, detail) = try await Self.waitingRun(in: site, as: token)
         #expect(detail["diagnosis"]?["nodes"]?.arrayValue?.isEmpty == true, "the diagnosis should be running")
-        try await waitUntil("the diagnosis to reach the peer") { isWaiting.withLock { $0 } }
         let digest = try #require(detail["gates"]?[0]?["digest"]?.stringValue)
         let vote = try await site.call("/runs/\(run)/approve", ["digest": .string(digest)], as: token)
         #expect(vote.status == 200, "\(vote)")

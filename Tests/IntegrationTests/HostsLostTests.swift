@@ -110,7 +110,8 @@ extension IntegrationTests {
                 }
                 let tree = try await lab.zooKeeperShell(on: "zk1", "create /written-to-new", "ls /")
                 #expect(tree.contains("brokers") && tree.contains("written-to-new, zookeeper]"), "\(tree)")
-                #expect(try await lab.probe(["zk2"])[0]["serving"] as? Bool == false)
+                let answers = try await lab.probe(["zk2"]) { $0[0]["serving"] as? Bool != nil }
+                #expect(answers[0]["serving"] as? Bool == false)
 
                 try await self.expectFence(of: ["zk2"], in: lab, configuration)
                 let loss = try await Selfheal.run(

@@ -44,7 +44,7 @@ extension IntegrationTests {
                 try await self.waitUntilRegistered(brokers: 1)
                 let old = try await self.run(
                     "Tests/Fixtures/KafkaOutages/runbooks/cascade_failure.yaml",
-                    Self.shortWaits + ["validation_timeout=8s"]
+                    Self.shortWaits + (outcome == "escalated" ? ["validation_timeout=8s"] : [])
                 )
                 #expect(old.result.output.hasSuffix(" \(outcome)\n") && old.commands == commands, "\(old)")
                 guard minISR == 1 else {

@@ -56,7 +56,7 @@ struct SteeringTests {
             try self.set("b.wait", true)
             let run = try Running(self.project.arguments(["run", "work.yaml"]))
             try await waitUntil("the second command") { self.ledger == "a b" }
-            return (run, try Self.id(in: run.complaint))
+            return (run, try await Self.id(of: run))
         }
 
         /// Returns the id of a run that has failed at `b`, which then works.
@@ -69,6 +69,12 @@ struct SteeringTests {
             #expect(run.complaint.contains("left behind: not undone: a"))
             try self.set("b.fail", false)
             return id
+        }
+
+        /// Waits for the first step's line, because the output can arrive later than the ledger's entries.
+        static func id(of run: Running) async throws -> String {
+            try await run.says("▶ a")
+            return try self.id(in: run.complaint)
         }
 
         static func id(in text: String) throws -> String {
@@ -164,7 +170,7 @@ struct SteeringTests {
         let run = try Running(site.project.arguments(["run", "work.yaml"]))
         defer { run.signal(SIGKILL) }
         try await waitUntil("the second command") { site.ledger == "a b" }
-        let id = try Site.id(in: run.complaint)
+        let id = try await Site.id(of: run)
         let answer = try await site.project.run("cancel", id, "--undo")
         #expect(answer.output.contains(hasFailed ? "is paused" : "cancelled without a rollback"), "\(answer)")
         try site.set("b.wait", false)
@@ -231,7 +237,7 @@ struct SteeringTests {
         try site.write(["a"], more: "  - { id: b, \(never) }\n  - { id: c, \(site.command("c")) }")
         let run = try Running(site.project.arguments(["run", "work.yaml"]))
         try await waitUntil("the second command") { site.ledger == "a b" }
-        let id = try Site.id(in: run.complaint)
+        let id = try await Site.id(of: run)
         run.signal(SIGKILL)
         try site.set("b.wait", false)
         _ = try await run.end()

@@ -49,8 +49,9 @@ extension LabTests {
             options.brokers = 2
             try await Lab.with(options) { cluster in
                 #expect(try await cluster.breakNow(.broker).hosts == ["kafka2"])
-                let broken = try await cluster.wait(for: .degraded) { $0.brokers.map(\.accepts) == [true, false] }
-                #expect(broken.serving.count == 3)
+                try await cluster.wait(for: .degraded) {
+                    $0.brokers.map(\.accepts) == [true, false] && $0.serving.count == 3
+                }
                 try await cluster.heal()
                 try await cluster.wait(for: .healthy)
             }

@@ -73,6 +73,7 @@ import Testing
             }
             #expect(outcomes.allSatisfy { $0.exitStatus == 0 })
             #expect(outcomes.count { $0.output.contains("started") } == 1)
+            try await Lab.untilRunning("sleep\0600", in: host.layout.directory)
             #expect(Lab.processes(of: host.layout.directory).count == 1)
         }
     }

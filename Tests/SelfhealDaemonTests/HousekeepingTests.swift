@@ -56,6 +56,7 @@ import Testing
         let service = try await Service(directory)
         service.change { throw Service.EventNotLogged(description: "it is wrong") }
         #expect(try await service.logs("configuration_kept").contains("run 'selfheal config check'"))
+        _ = try await service.logs("notice")
         service.change { (try Service.configuration(directory), [try Service.runbook(directory)]) }
         _ = try await service.logs("configuration")
         let lines = service.lines.filter { $0.message.contains("the previous one stays in use") }

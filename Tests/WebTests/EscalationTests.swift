@@ -55,6 +55,7 @@ import Testing
             mail = try await sink.next()
         }
         let later = { try await Self.pending(in: site).filter { $0 != "vic@example.com" } }
+        try await waitUntil("the first pages are recorded as delivered") { try await later().count <= 3 }
         #expect(try await later() == ["ada@example.com", "lin@example.com", "oli@example.com"])
         let vote: JSON = ["digest": .string(digest)]
         #expect(try await site.call("/runs/\(run)/approve", vote, as: site.token(for: "lin")).status == 200)

@@ -127,6 +127,9 @@ import Testing
     @Test func `doctor reports an expiring certificate, and the daemon does not start without its key`() async throws {
         let site = try await Self.site(Site.people)
         try await site.certify("server", by: "ca", days: 3)
+        // In the second of its issue, the certificate still has three whole days.
+        let issued = Int(Date.now.timeIntervalSince1970)
+        try await waitUntil("the next second") { Int(Date.now.timeIntervalSince1970) > issued }
         let report = try await site.project.run("doctor", "--timeout", "1s", "--format", "json")
         #expect(report.status == 1 && report.output.contains("server.pem' expires in 2 days"), "\(report)")
         try FileManager.default.removeItem(atPath: site.file("server.key"))

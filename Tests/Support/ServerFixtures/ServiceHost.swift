@@ -11,7 +11,7 @@ import Testing
 package final class ServiceHost {
     private static let manager = #"""
         cd "${0%/*}" || exit 1
-        echo "$1 $2" >>ledger
+        [ "$3" = unrecorded ] || echo "$1 $2" >>ledger
         runs() { [ -f "$1.pid" ] && grep -qs . /proc/"$(cat "$1.pid")"/task/*/cmdline; }
         if [ "$1" != start ]; then
             ! runs "$2" || kill "$(cat "$2.pid")"
@@ -112,9 +112,7 @@ package final class ServiceHost {
 
     /// Starts or stops a node's process, without an entry in the ledger.
     package func control(_ verb: String, _ node: String) async throws {
-        let ledger = self.text(of: "ledger")
-        try #require(try await runProgram("/bin/sh", ["\(self.directory)/service", verb, node]) == 0)
-        _ = try Selfheal.write(ledger, "ledger", in: self.directory)
+        try #require(try await runProgram("/bin/sh", ["\(self.directory)/service", verb, node, "unrecorded"]) == 0)
     }
 
     /// Writes the configuration, with more sections.
