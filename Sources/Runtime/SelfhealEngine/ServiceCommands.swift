@@ -136,7 +136,7 @@ struct ServiceCommands: CommandRunner {
         return report
     }
 
-    /// Returns the refusal of systemd or sudo, after which the service is as it was.
+    /// Returns the refusal of systemd, Docker or sudo, after which the service is as it was.
     private func refusal(in report: CommandReport, of act: Action) -> String? {
         guard let service = self.subject(of: act)?.service, let line = report.causeLine else {
             return nil
@@ -144,8 +144,24 @@ struct ServiceCommands: CommandRunner {
         if service.driver?.unit != nil, Self.denials.contains(where: { line.contains($0) }) {
             return "\(line); set 'sudo: true' on the service"
         }
+        if Self.isDeniedByDocker(report.standardError) {
+            return "permission denied for Docker's socket; set 'sudo: true' on the service"
+        }
         return Self.sudoRefusals.contains { line.contains($0) }
             ? "\(line); 'selfheal doctor' prints the missing sudoers line" : nil
+    }
+
+    static func isDeniedByDocker(_ errors: String) -> Bool {
+        errors.contains("permission denied while trying to connect to the Docker daemon")
+    }
+
+    /// Returns the line in which a container engine explains its failure.
+    ///
+    /// Podman can print warnings after it, and `docker start` adds a line that only names the container.
+    static func engineError(in errors: String) -> Substring? {
+        let lines = errors.split(whereSeparator: \.isNewline)
+        return lines.last?.contains("failed to start containers: ") == true
+            ? lines.dropLast().last : lines.last { $0.hasPrefix("Error") }
     }
 
     /// Returns a line that says more about a failure than the command did.
@@ -153,8 +169,7 @@ struct ServiceCommands: CommandRunner {
         guard let reader = self.reader(of: act), let line = report.causeLine else {
             return nil
         }
-        // A container engine can print warnings after its error.
-        if let error = report.standardError.split(whereSeparator: \.isNewline).last(where: { $0.hasPrefix("Error") }) {
+        if let error = Self.engineError(in: report.standardError) {
             return error.hasPrefix(line) ? nil : String(error)
         }
         // systemd says only that the job failed.

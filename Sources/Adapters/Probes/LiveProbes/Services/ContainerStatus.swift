@@ -9,7 +9,7 @@ import RunVocabulary
 struct ContainerStatus {
     /// Leaves out the container's configuration, whose variables often hold secrets.
     static func command(inspecting name: String, with engine: ContainerEngine) -> [String] {
-        [engine.rawValue, "container", "inspect", "--format=[{{json .State}},{{.RestartCount}}]", name]
+        [engine.rawValue, "container", "inspect", "--format=[{{json .State}},{{.RestartCount}},{{json .ID}}]", name]
     }
 
     /// The seconds before an exit in which a signal counts as its cause.
@@ -17,6 +17,7 @@ struct ContainerStatus {
 
     private let state: JSON
     private let restarts: Int64?
+    private let id: String?
 
     init?(line: Substring) {
         guard let json = try? JSON(parsing: Array(line.utf8)), let state = json[0] else {
@@ -24,6 +25,7 @@ struct ContainerStatus {
         }
         self.state = state
         self.restarts = json[1]?.intValue
+        self.id = json[2]?.stringValue
     }
 
     private var status: String { self.state["Status"]?.stringValue ?? "" }
@@ -43,9 +45,12 @@ struct ContainerStatus {
         else {
             return nil
         }
-        return [engine.rawValue, "events", "--since=\(end.seconds - Self.signalLead)", "--filter=container=\(name)"]
-            + (engine == .docker
-                ? ["--until=0s", "--format={{.Action}}"] : ["--stream=false", "--format={{.Status}}"])
+        let events = [engine.rawValue, "events", "--since=\(end.seconds - Self.signalLead)"]
+        switch engine {
+        // Docker matches a name as a prefix. It rounds the end down to a whole second, so that is one second ahead.
+        case .docker: return events + ["--filter=container=\(self.id ?? name)", "--until=-1s", "--format={{.Action}}"]
+        case .podman: return events + ["--filter=container=\(name)", "--stream=false", "--format={{.Status}}"]
+        }
     }
 
     /// Returns `nil` for an unknown status.

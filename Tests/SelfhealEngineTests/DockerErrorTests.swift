@@ -1,0 +1,29 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Testing
+
+@testable import SelfhealEngine
+
+/// The output is that of Docker 20.10.
+@Suite struct DockerErrorTests {
+    private static let missing = """
+        Error response from daemon: No such container: none
+        Error: failed to start containers: none
+
+        """
+
+    @Test func `a failed start is explained by the line before the last`() {
+        #expect(ServiceCommands.engineError(in: Self.missing) == "Error response from daemon: No such container: none")
+    }
+
+    @Test func `only a denied socket is a refusal`() {
+        let denied = """
+            permission denied while trying to connect to the Docker daemon socket at unix:///var/run/docker.sock: \
+            Post "http://%2Fvar%2Frun%2Fdocker.sock/v1.24/containers/web/stop": \
+            dial unix /var/run/docker.sock: connect: permission denied
+            """
+        #expect(ServiceCommands.isDeniedByDocker(denied))
+        #expect(!ServiceCommands.isDeniedByDocker(Self.missing))
+    }
+}
