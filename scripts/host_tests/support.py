@@ -55,9 +55,10 @@ class HostCase(Case):
 
     def do_until_doubt(self, verb: str, command: list[str] | None = None) -> None:
         """Sends a command that does not end, and fails unless its timeout leaves it in doubt."""
-        action = {"command": command, "effect": f"{verb}s"} if command else {"service": "web", "do": verb}
+        action: dict[str, object] = {"targets": "web"}
+        action.update({"command": command, "effect": f"{verb}s"} if command else {"service": "web", "do": verb})
         self.run_steps(
-            {"run": {"targets": "web", **action}, "timeout": "3s", "if_in_doubt": "doubt"},
+            {"run": action, "timeout": "3s", "if_in_doubt": "doubt"},
             {"finish": {"outcome": "failed"}},
             {"id": "doubt", "finish": {"outcome": "not_needed"}},
         )
