@@ -120,6 +120,10 @@ extension OnKubernetes {
             )
             let healers = "/apis/kafkahealing.io/v1/namespaces/default/kafkahealers"
             try await server.kubectl("wait", "--for", "condition=established", "crd/kafkahealers.kafkahealing.io")
+            // The first request for a new resource starts its cache, and watches get status 429 until that is filled.
+            try await waitUntil("the server to accept watches") {
+                (try? await server.kubectl("get", "--raw", "\(healers)?watch=1&timeoutSeconds=1")) != nil
+            }
             let version = try await client.list(healers).version
             #expect(try await client.watch(healers, since: version, seconds: 1) == .timedOut)
             #expect(try await client.watch(healers, since: "1", seconds: 60) == .expired)
