@@ -251,7 +251,7 @@ cases:
     timeline: [{ at: 1s, hang: kafka3 }]
     expect:
       outcome: succeeded
-      path: [..., look_at_brokers, ..., does_the_broker_serve, ..., keep_evidence, ..., ask_about_broker, restart_broker, ..., broker_still_serves, ...]
+      path: [..., look_at_brokers, ..., does_the_broker_serve, ..., keep_evidence, ..., ask_about_broker, ..., restart_broker, ..., broker_still_serves, ...]
       commands: [{ kafka3: script }, { kafka3: restart kafka }]
       ends_after: 5m
 
@@ -292,7 +292,7 @@ cases:
   - case: a broker that fails between two probes needs an approval
     parameters: { node: kafka3 }
     timeline: [{ at: 10s15ms, kill: kafka3 }]
-    expect: { outcome: succeeded, path: [..., keep_evidence, ..., ask_about_broker, restart_broker, ...] }
+    expect: { outcome: succeeded, path: [..., keep_evidence, ..., ask_about_broker, ..., restart_broker, ...] }
 
   - case: a broker that responds is not restarted
     parameters: { node: kafka3 }
@@ -314,6 +314,11 @@ cases:
         commands: [{ on: kafka3, do: restart, hangs: always }]
         expect: { path: [..., restart_broker, escalate] }
     expect: { outcome: escalated }
+
+  - case: a broker that recovers during the approval is not restarted
+    parameters: { node: kafka3 }
+    timeline: [{ at: 1s, hang: kafka3 }, { at: 1m, heal: kafka3 }]
+    expect: { outcome: not_needed, path: [..., ask_about_broker, check_broker_again, ...], commands: [{ kafka3: script }] }
 
   - case: a start is in doubt, and no operator settles it
     timeline: [{ at: 1s, kill: zk3 }, { at: 10s900ms, cut: zk3 }]
@@ -339,7 +344,7 @@ cases:
     table:
       - row: is restarted after an approval if it hangs
         answers: [{ kafka: { hung: true }, on: kafka2 }]
-        expect: { outcome: succeeded, path: [..., does_it_hang, ..., ask_about_broker, restart_broker, ...] }
+        expect: { outcome: succeeded, path: [..., does_it_hang, ..., ask_about_broker, ..., restart_broker, ...] }
       - row: is left alone while the cluster lists it
         answers: [{ kafka: { hung: false }, on: kafka2 }]
         expect: { outcome: escalated, commands: [] }

@@ -334,6 +334,15 @@ steps:
           timeout: 30m
           on_timeout: refused
           channels: [oncall]
+      - id: check_broker_again
+        title: Read its state again, because it may have recovered during the wait
+        probe: { targets: broker, kafka: { ask: [metadata] } }
+        timeout: 10s
+      - title: Has the broker recovered?
+        if: steps.check_broker_again.results.all(r, r.serving)
+        then:
+          - finish: { outcome: not_needed, severity: info, message: "${{ chosen }} has recovered, and was not restarted." }
+        if_unknown: continue
       - id: restart_broker
         title: Restart the broker
         run: { targets: broker, service: kafka, do: restart }
