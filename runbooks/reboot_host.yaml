@@ -52,7 +52,11 @@ steps:
 
   - id: reboot
     title: Reboot the host
-    run: { targets: parameters.node, command: [sh, -c, "${{ settings.reboot_command }}"], effect: restarts }
+    run:
+      targets: parameters.node
+      command: [sh, -c, "${{ settings.reboot_command }}"]
+      effect: restarts
+      whole_machine: true
     timeout: 15m
     verify:
       ssh: *boot_id

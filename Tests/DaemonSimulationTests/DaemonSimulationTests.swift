@@ -35,6 +35,8 @@ import Testing
 
     @Test(arguments: [
         (History.Fault.holdsNothingForRuns, "has stopped"), (.hidesLeftovers, "stopped, and does not say so"),
+        (.trustsExitStatus, "is not back"),
+        (.ignoresHoldsInManualRuns, "a manual run changes"),
     ])
     func `a planted fault in holds or leftovers is found`(fault: History.Fault, words: String) throws {
         #expect(Self.violations(0..<300, try Site(), fault, isOperated: true).contains { $0.contains(words) })

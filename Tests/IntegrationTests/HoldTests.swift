@@ -22,6 +22,14 @@ import Testing
         targets: { web: { role: web } }
         steps: [{ id: restart, run: { targets: web, service: web, do: restart } }]
         """,
+        "gated.yaml": """
+        runbook: gated
+        targets: { web: { role: web } }
+        steps:
+          - { id: ask, approve: { from: ["role:sre"], message: Go?, timeout: 15m, on_timeout: refused } }
+          - { id: stop, run: { targets: web, service: web, do: stop } }
+          - { id: start, run: { targets: web, service: web, do: start } }
+        """,
         "heal.yaml": """
         runbook: heal
         parameters: { node: { type: string } }
@@ -122,6 +130,41 @@ import Testing
                 try await host.project.run("maintenance", "list").output.hasPrefix("no node is held")
             }
             #expect(host.ledger == ["stop web1"])
+        }
+    }
+
+    @Test func `a run under way pauses at a node that another run has stopped, and goes on when it is back`()
+        async throws
+    {
+        try await Self.withSite { host in
+            let daemon = try await Self.serve(host)
+            defer { daemon.signal(SIGKILL) }
+            let gated = try Running(host.project.arguments(["run", "gated.yaml"]))
+            try await gated.says("--digest ")
+            let (swap, run) = try await Self.swap(on: host)
+            try await host.approve(gated)
+            try await gated.says("web1 is held by run \(run)")
+            #expect(host.ledger == ["stop web1"])
+
+            #expect(try await host.project.run("approve", run).status == 0)
+            let (first, second) = (try await swap.end(), try await gated.end())
+            #expect(first.status == 0 && second.status == 0, "\(gated.complaint)")
+            #expect(host.ledger == ["stop web1", "start web1", "stop web1", "stop web2", "start web1", "start web2"])
+        }
+    }
+
+    @Test func `a run can leave out the held nodes, and refuses to leave out an unknown one`() async throws {
+        try await Self.withSite { host in
+            try #require(
+                try await host.project.run("maintenance", "start", "web1", "--for", "1h", "--reason", "disk").status
+                    == 0
+            )
+            let unknown = try await host.project.run("run", "gated.yaml", "--exclude", "web9")
+            #expect(unknown.status == 2 && "\(unknown)".contains("has no node 'web9'"), "\(unknown)")
+            let run = try Running(host.project.arguments(["run", "gated.yaml", "--skip-held"]))
+            try await host.approve(run)
+            #expect(try await run.end().status == 0 && run.complaint.contains("left out: web1"), "\(run.complaint)")
+            #expect(host.ledger == ["stop web2", "start web2"])
         }
     }
 

@@ -223,7 +223,7 @@ import Testing
 
     @Test func `a retry takes over the holds of the run that it continues`() throws {
         let now = Instant(milliseconds: 5)
-        var ledger = HoldLedger(stored: [Self.runHold("n1", endedAt: now)])
+        var records = NodeRecords(stored: [Self.runHold("n1", endedAt: now)])
         var retry = RunBinding(
             run: "retry",
             plan: try Self.healer(),
@@ -232,22 +232,22 @@ import Testing
             requestedBy: "ada"
         )
         retry.retry = EarlierWork(run: "manual")
-        #expect(HoldRules(retry, isTriggered: false).refusalToStart(under: ledger.holds(at: now), at: now) == nil)
-        ledger.follow(.started(at: now), causing: [], of: retry)
-        #expect(ledger.holds(at: now).map { $0.text(at: now) } == ["n1 is held by run retry of 'heal'"])
-        #expect(throws: HoldLedger.Refusal.self) { try ledger.release(["n1"], at: now) }
-        ledger.follow(.clockReached(at: now), causing: [.note(.returned("n1"))], of: retry)
-        #expect(ledger == HoldLedger())
+        #expect(HoldRules(retry, isTriggered: false).refusalToStart(under: records.holds(at: now), at: now) == nil)
+        records.follow(.started(at: now), causing: [], of: retry)
+        #expect(records.holds(at: now).map { $0.text(at: now) } == ["n1 is held by run retry of 'heal'"])
+        #expect(throws: NodeRecords.Refusal.self) { try records.release(["n1"], at: now) }
+        records.follow(.clockReached(at: now), causing: [.note(.returned("n1"))], of: retry)
+        #expect(records.stored == [] && records.holds(at: now) == [])
     }
 
     @Test func `the number of holds is limited`() throws {
-        var ledger = HoldLedger()
-        for number in 1...HoldLedger.holdLimit {
-            try ledger.place(Self.hold([NodeName("n\(number)")]))
+        var records = NodeRecords()
+        for number in 1...NodeRecords.holdLimit {
+            try records.place(Self.hold([NodeName("n\(number)")]))
         }
-        let full = ledger
-        #expect(throws: HoldLedger.Refusal.self) { try ledger.place(Self.hold(["another"])) }
-        #expect(ledger == full)
+        let full = records.stored
+        #expect(throws: NodeRecords.Refusal.self) { try records.place(Self.hold(["another"])) }
+        #expect(records.stored == full)
     }
 
     @Test(arguments: [("lin", true), ("ada", false)] as [(PersonName, Bool)])
@@ -267,13 +267,15 @@ import Testing
         let now = Instant(milliseconds: 0)
         var machine = RunMachine(binding: binding)
         let acts = try machine.handle(.started(at: now)).compactMap { if case .act(let act) = $0 { act } else { nil } }
-        var (admission, ledger) = (Admission(binding, isUnattended: false, panicThreshold: 40), ChangeLedger())
-        var ticket = ledger.announce(try #require(acts.first), in: inventory, at: now)
+        var (admission, records) = (
+            Admission(binding, isUnattended: false, panicThreshold: 40), NodeRecords(stored: [Self.hold(["n1"])])
+        )
+        var ticket = records.announce(try #require(acts.first), in: inventory, at: now)
         var seen = Admission.Observations()
         seen.monitored = inventory.nodes.map { ProbeReport(target: $0.name, facts: Self.up) }
-        var evidence = Admission.Evidence(now: now, limits: BlastRadiusLimits(), observations: seen)
-        evidence.holds = [Self.hold(["n1"])]
-        let refusal = admission.admit(&ticket, given: evidence, ledger: &ledger)
+        let evidence = Admission.Evidence(now: now, limits: BlastRadiusLimits(), observations: seen)
+
+        let refusal = admission.admit(&ticket, given: evidence, records: &records)
         #expect(isRefused ? refusal?.contains("n1 is held, and so counts as down") == true : refusal == nil)
     }
 }

@@ -36,8 +36,10 @@ import Testing
         #expect(life.hosts.ledger.map(\.summary) == ["act"])
     }
 
-    @Test func `a resolved trigger is journaled compatibly, and the run continues`() async throws {
-        let life = EngineIncarnation(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
+    @Test func `a resolved trigger is journaled compatibly, and a run of a released version continues`() async throws {
+        var binding = try PlanFixture.binding(Sample.gate, nodes: 1)
+        binding.ruleVersion = .second
+        let life = EngineIncarnation(binding, clock: ManualClock())
         async let outcome = life.run()
         let gate = try await self.openGate(life)
         #expect(await life.submit { .triggerCleared(what: "alert Down", at: $0) })

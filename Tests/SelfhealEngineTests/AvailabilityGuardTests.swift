@@ -77,13 +77,13 @@ import Testing
         _ inventory: Inventory,
         kept: Int? = nil,
         threshold: Int? = nil,
-        ledger: SharedLedger = SharedLedger()
+        records: SharedRecords = SharedRecords()
     ) throws -> AdmissionGuard {
         let plan = try PlanFixture.plan("{ runbook: one, steps: [{ id: rest, pause: 1s }] }")
         let binding = RunBinding(run: "r", plan: plan, parameters: [:], inventory: inventory, requestedBy: "ada")
         return AdmissionGuard(
             Admission(binding, isUnattended: threshold != nil, panicThreshold: threshold ?? 0),
-            ledger: ledger,
+            records: records,
             probes: AdmissionProbes(runner: probeRunner, inventory: inventory) { _ in kept }
         )
     }
@@ -127,7 +127,7 @@ import Testing
         threshold: Int?
     ) async throws -> CommandReport.Ending {
         let margins = try Self.guardRails(ProbeSources(serving: serving), inventory, threshold: threshold)
-        let commands = GuardedCommands(base: BlockingRunner(), guardRails: margins)
+        let commands = ActionPipeline([margins], commands: BlockingRunner())
         return await commands.run(try Self.act(effect, on: inventory), on: inventory["zk1"]) { _ in }.ending
     }
 
@@ -149,7 +149,7 @@ import Testing
             } else {
                 sources.facts["synced_voters"] = synced.map { .int($0) }
             }
-            let commands = GuardedCommands(base: BlockingRunner(), guardRails: try Self.guardRails(sources, inventory))
+            let commands = ActionPipeline([try Self.guardRails(sources, inventory)], commands: BlockingRunner())
             let report = await commands.run(try Self.act("restarts", on: inventory), on: inventory["zk1"]) { _ in }
             let isExplained = "\(report.ending)".contains("has \(size) voters, but the inventory lists only \(listed)")
             #expect(isSent ? report.ending == Self.done : isExplained, "\(listed) of \(size): \(report.ending)")
@@ -204,9 +204,9 @@ import Testing
     @Test func `the second of two concurrent actions counts the first one's target as down`() async throws {
         let inventory = Self.members(3)
         let hand = BlockingRunner(isSlow: true)
-        let commands = GuardedCommands(
-            base: hand,
-            guardRails: try Self.guardRails(ProbeSources(serving: ["zk1": true, "zk2": true, "zk3": true]), inventory)
+        let commands = ActionPipeline(
+            [try Self.guardRails(ProbeSources(serving: ["zk1": true, "zk2": true, "zk3": true]), inventory)],
+            commands: hand
         )
         let act = try Self.act("restarts", on: inventory)
         async let first = commands.run(act, on: inventory["zk1"]) { _ in }
@@ -268,13 +268,10 @@ import Testing
         for index in inventory.nodes.indices {
             inventory.nodes[index].monitor = .tcp(port: "broker")
         }
-        let commands = GuardedCommands(
-            base: BlockingRunner(),
-            guardRails: try Self.guardRails(
-                ProbeSources(serving: ["zk1": true, "zk2": true, "zk3": true]),
-                inventory,
-                threshold: 40
-            )
+        let probes = ProbeSources(serving: ["zk1": true, "zk2": true, "zk3": true])
+        let commands = ActionPipeline(
+            [try Self.guardRails(probes, inventory, threshold: 40)],
+            commands: BlockingRunner()
         )
         let stop = try Self.act("stops", on: inventory)
         var sent: [Bool] = []
@@ -301,9 +298,9 @@ import Testing
     @Test(arguments: [(nil, true), (0, true), (12, false)] as [(Int?, Bool)])
     func `a broker is not stopped if partitions need it for writes`(kept: Int?, isSent: Bool) async throws {
         let inventory = Self.brokers()
-        let commands = GuardedCommands(
-            base: BlockingRunner(),
-            guardRails: try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: kept)
+        let commands = ActionPipeline(
+            [try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: kept)],
+            commands: BlockingRunner()
         )
         let ending = await commands.run(try Self.act("restarts", on: inventory), on: inventory["zk1"]) { _ in }.ending
         #expect((ending == Self.done) == isSent)
@@ -314,9 +311,9 @@ import Testing
 
     @Test func `the second of two concurrent broker actions is not sent`() async throws {
         let inventory = Self.brokers()
-        let ledger = SharedLedger()
-        let first = try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: 0, ledger: ledger)
-        let second = try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: 0, ledger: ledger)
+        let records = SharedRecords()
+        let first = try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: 0, records: records)
+        let second = try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: 0, records: records)
         let act = try Self.act("restarts", on: inventory)
         let report = await first.send(act.sent(to: "zk2")) {
             #expect(await second.send(act) { CommandReport(Self.done) }.wasNeverSent)
@@ -346,7 +343,8 @@ import Testing
         let margins = try Self.guardRails(probeRunner, inventory)
         #expect(await margins.send(act) { CommandReport(Self.done) }.wasNeverSent)
         // Querying a request's outcome would resend it.
-        let ending = await GuardedRequests(base: Server(), guardRails: margins).inquire(act).ending
+        let ending = await ActionPipeline([margins], commands: FakeHosts(), requests: Server()).requests.inquire(act)
+            .ending
         #expect({ if case .inDoubt = ending { true } else { false } }())
     }
 }

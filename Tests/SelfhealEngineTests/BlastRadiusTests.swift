@@ -69,12 +69,12 @@ import Testing
         _ limits: @escaping @autoclosure @Sendable () -> BlastRadiusLimits,
         for binding: RunBinding,
         after changes: [BegunChange] = [],
-        ledger: SharedLedger = SharedLedger(),
+        records: SharedRecords = SharedRecords(),
         at now: Instant = Instant(milliseconds: 1_000)
     ) -> AdmissionGuard {
         AdmissionGuard(
             Admission(binding, isUnattended: false, panicThreshold: 40, after: changes.map(\.act)),
-            ledger: ledger,
+            records: records,
             probes: AdmissionProbes(runner: NoProbes(), inventory: binding.inventory) { _ in nil },
             limits: limits,
             clock: ManualClock(now)
@@ -104,12 +104,12 @@ import Testing
         _ binding: RunBinding,
         _ limits: BlastRadiusLimits,
         stoppingAfter count: Int = .max,
-        ledger: SharedLedger = SharedLedger(),
+        records: SharedRecords = SharedRecords(),
         at now: Instant = Instant(milliseconds: 1_000)
     ) async throws -> (sent: [NodeName], refused: [String], events: [RunEvent]) {
         let recorder = Recorder()
-        let touched = Self.guardRails(limits, for: binding, ledger: ledger, at: now)
-        let commands = GuardedCommands(base: recorder, guardRails: touched)
+        let touched = Self.guardRails(limits, for: binding, records: records, at: now)
+        let commands = ActionPipeline([touched], commands: recorder)
         var machine = RunMachine(binding: binding)
         var (events, refused, sent): ([RunEvent], [String], Int) = ([.started(at: now)], [], 0)
         var effects = try machine.handle(events[0])
@@ -200,7 +200,7 @@ import Testing
             act.effectClass = effect
             let guardRails = AdmissionGuard(
                 Admission(binding, isUnattended: true, panicThreshold: 40, after: hasActed ? [act] : []),
-                ledger: SharedLedger(),
+                records: SharedRecords(),
                 probes: AdmissionProbes(runner: NoProbes(), inventory: binding.inventory) { _ in nil },
                 connectivityProblem: { "blind" }
             )
@@ -232,7 +232,7 @@ import Testing
         binding.plan = plan
         let now = Instant(milliseconds: 1_000)
         let touched = Self.guardRails(BlastRadiusLimits(perRun: 2), for: binding)
-        let requests = GuardedRequests(base: Answerer(), guardRails: touched)
+        let requests = ActionPipeline([touched], commands: FakeHosts(), requests: Answerer()).requests
         var machine = RunMachine(binding: binding)
         var events: [RunEvent] = [.started(at: now)]
         var effects = try machine.handle(events[0])
@@ -275,17 +275,17 @@ import Testing
     private static let two = BlastRadiusLimits(together: SharedBlastRadiusLimits(targets: 2, window: .minutes(10)))
 
     @Test func `all runs share a limit that resets after its window`() async throws {
-        let ledger = SharedLedger()
+        let records = SharedRecords()
         let binding = try Self.binding()
-        let first = try await self.drive(binding, Self.two, stoppingAfter: 1, ledger: ledger)
+        let first = try await self.drive(binding, Self.two, stoppingAfter: 1, records: records)
         #expect(first.sent == ["n1"])
         let now = Instant(milliseconds: 61_000)
-        let second = try await self.drive(binding, Self.two, ledger: ledger, at: now)
+        let second = try await self.drive(binding, Self.two, records: records, at: now)
         #expect(second.sent == ["n1", "n2"])
         let reason =
             "runs have changed 2 targets within 10m, and the blast-radius limit is 2; the next change is allowed in 10m"
         #expect(second.refused == [reason])
-        let later = try await self.drive(binding, Self.two, ledger: ledger, at: Instant(milliseconds: 700_000))
+        let later = try await self.drive(binding, Self.two, records: records, at: Instant(milliseconds: 700_000))
         #expect(later.sent == ["n1", "n2"])
     }
 

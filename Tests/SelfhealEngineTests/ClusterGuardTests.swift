@@ -58,10 +58,10 @@ import Testing
         observations.monitored = binding.inventory.nodes.map { node in
             ProbeReport(target: node.name, facts: ["serving": .bool(!down.contains(node.name.text))])
         }
-        var ledger = ChangeLedger()
-        var ticket = ledger.announce(act, in: binding.inventory, at: Self.now)
+        var records = NodeRecords()
+        var ticket = records.announce(act, in: binding.inventory, at: Self.now)
         let evidence = Admission.Evidence(now: Self.now, limits: BlastRadiusLimits(), observations: observations)
-        let refusal = admission.admit(&ticket, given: evidence, ledger: &ledger)
+        let refusal = admission.admit(&ticket, given: evidence, records: &records)
         #expect((refusal == nil) == isAdmitted)
     }
 
@@ -79,10 +79,10 @@ import Testing
         observations.monitored = binding.inventory.nodes.map { node in
             ProbeReport(target: node.name, facts: ["serving": .bool(!down.contains(node.name.text))])
         }
-        var ledger = ChangeLedger()
-        var ticket = ledger.announce(act, in: binding.inventory, at: Self.now)
+        var records = NodeRecords()
+        var ticket = records.announce(act, in: binding.inventory, at: Self.now)
         let evidence = Admission.Evidence(now: Self.now, limits: BlastRadiusLimits(), observations: observations)
-        let refusal = admission.admit(&ticket, given: evidence, ledger: &ledger)
+        let refusal = admission.admit(&ticket, given: evidence, records: &records)
         #expect((refusal == nil) == isAdmitted)
         #expect(admission.checks(for: act).monitored == ["a1", "a2", "a3"])
     }
@@ -92,13 +92,13 @@ import Testing
         let binding = try Self.run("targets: a1").binding
         var admission = Admission(binding, isUnattended: false, panicThreshold: 40)
         admission.nodesElsewhere = ["c1"]
-        var ledger = ChangeLedger()
-        ledger.add(["c1": Self.now])
+        var records = NodeRecords()
+        records.add(["c1": Self.now])
         var admitted: [Bool] = []
         for target in ["a1", "b1", "a2"] {
-            var ticket = ledger.announce(try Self.run("targets: \(target)").act, in: binding.inventory, at: Self.now)
+            var ticket = records.announce(try Self.run("targets: \(target)").act, in: binding.inventory, at: Self.now)
             let evidence = Admission.Evidence(now: Self.now, limits: limits, observations: nil)
-            admitted.append(admission.admit(&ticket, given: evidence, ledger: &ledger) == nil)
+            admitted.append(admission.admit(&ticket, given: evidence, records: &records) == nil)
         }
         #expect(admitted == [true, true, false])
     }

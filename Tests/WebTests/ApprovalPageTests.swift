@@ -47,6 +47,8 @@ import Testing
             triggers: [{ condition: "web.exists(n, n.health == 'down')", for: 1s }]
             autonomy: automatic
             steps:
+              # Without this change, the recovery would withdraw the question.
+              - { id: begin, run: { local: true, command: ["true"], effect: changes } }
               - { id: ask, approve: { message: Go?, from: [role:sre], timeout: 30m, on_timeout: refused } }
               - id: start
                 run: { targets: "web.filter(n, n.health == 'down')", command: ["true"], effect: starts }

@@ -10,14 +10,18 @@ import Testing
 
 /// Tests maintenance on every route, with a real daemon and a real Alertmanager.
 @Suite struct MaintenanceTests {
-    private static func site(watch: String = "") throws -> Site {
+    private static let token = "example-token-0123456789"
+
+    private static func site(watch: String = "", triggers: String = #"[{ cron: "0 0 29 2 *" }]"#) throws -> Site {
         let site = try Site(files: [
+            "token": self.token,
             "heal.yaml": """
             runbook: heal
             targets: { web: { role: web } }
-            triggers: [{ cron: "0 0 29 2 *" }]
+            parameters: { node: { type: node, default: web2 } }
+            triggers: \(triggers)
             steps: [{ id: start, run: { local: true, command: ["true"], effect: changes } }]
-            """
+            """,
         ])
         let text = """
             cluster:
@@ -25,7 +29,7 @@ import Testing
               nodes:
                 - { name: web1, host: web1.invalid, roles: [web], labels: { rack: r1 } }
                 - { name: web2, host: web2.invalid, roles: [web], labels: { rack: r2 } }
-            http: { listen: "127.0.0.1:\(site.port)" }
+            http: { listen: "127.0.0.1:\(site.port)", alertmanager: { token: "${file:token}" } }
             watch: { runbooks: [heal.yaml], ask: { from: ["role:sre"] }, \(watch) }
             \(Site.people)
             security: { rbac: { permissions: { sre: ["*:*"], starter: ["read:*", "maintain:heal"], viewer: ["read:greet"] } } }
@@ -130,27 +134,10 @@ import Testing
             try await site.project.run("status").output.contains("Alerts of held nodes may page")
         }
 
-        let file = try Selfheal.write(
-            "route: { receiver: none }\nreceivers: [{ name: none }]\n",
-            "am.yml",
-            in: site.project.directory
-        )
-        let manager = try Running(
-            [
-                "--config.file=\(file)", "--storage.path=\(site.project.directory)/am",
-                "--web.listen-address=127.0.0.1:\(port.port)", "--cluster.listen-address=",
-            ],
-            program: "/usr/bin/prometheus-alertmanager"
-        )
+        let manager = try Self.alertmanager(at: port.port, for: site)
         defer { manager.signal(SIGKILL) }
         func call(_ path: String, _ body: JSON? = nil) async throws -> JSON {
-            let request = HTTPRequest(
-                method: body == nil ? "GET" : "POST",
-                url: "\(url)/api/v2/\(path)",
-                headers: [HTTPHeader("Content-Type", "application/json")],
-                body: body?.bytes
-            )
-            return (try? JSON(parsing: try await transfer.perform(request).body)) ?? .null
+            try await Self.call("\(url)/api/v2/\(path)", body, over: transfer)
         }
         func silenced() async throws -> [String] {
             let alerts = try await call("alerts?active=false").arrayValue ?? []
@@ -175,5 +162,72 @@ import Testing
         #expect(try await site.project.run("maintenance", "end", "web1").status == 0)
         #expect(try await silenced() == ["web2.invalid"])
         await transfer.shutdown()
+    }
+
+    @Test func `an alert that recovers under our silence starts no run when the hold ends`() async throws {
+        let (port, transfer) = (try ClosedPort(), CurlTransfer())
+        let alerts = "http://127.0.0.1:\(port.port)/api/v2/alerts"
+        let site = try Self.site(
+            watch: "alertmanager: { url: 'http://127.0.0.1:\(port.port)' }",
+            triggers: "[{ alert: Down, parameters: { node: instance } }]"
+        )
+        let manager = try Self.alertmanager(at: port.port, for: site)
+        defer { manager.signal(SIGKILL) }
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        try await waitUntil("Alertmanager is ready") { try await Self.call(alerts, over: transfer).arrayValue != nil }
+
+        let labels: JSON = ["alertname": "Down", "instance": "web1.invalid:9100"]
+        let firing: JSON = [["labels": labels, "startsAt": "2020-01-01T00:00:00.123456Z"]]
+        _ = try await Self.call(alerts, firing, over: transfer)
+        #expect(
+            try await site.project.run("maintenance", "start", "web1", "--for", "1h", "--reason", "disk").status == 0
+        )
+        _ = try await Self.call("http://127.0.0.1:\(site.port)/alertmanager", firing, over: transfer, token: Self.token)
+        try await waitUntil("the alert waits") {
+            try await site.project.run("why", "heal").output.contains("web1 is held")
+        }
+
+        let ended: JSON = [
+            ["labels": labels, "startsAt": "2020-01-01T00:00:00.123456Z", "endsAt": "2020-01-02T00:00:00Z"]
+        ]
+        _ = try await Self.call(alerts, ended, over: transfer)
+        try await waitUntil("the alert is gone") { try await Self.call(alerts, over: transfer) == [] }
+        #expect(try await site.project.run("maintenance", "end", "web1").status == 0)
+        try await daemon.writes("resolved before a run started")
+        #expect(try await site.project.run("runs", "--format", "json").output.hasPrefix("[]"))
+        await transfer.shutdown()
+    }
+
+    private static func alertmanager(at port: UInt16, for site: Site) throws -> Running {
+        let directory = site.project.directory
+        let file = try Selfheal.write(
+            "route: { receiver: none }\nreceivers: [{ name: none }]\n",
+            "am.yml",
+            in: directory
+        )
+        return try Running(
+            [
+                "--config.file=\(file)", "--storage.path=\(directory)/am", "--web.listen-address=127.0.0.1:\(port)",
+                "--cluster.listen-address=",
+            ],
+            program: "/usr/bin/prometheus-alertmanager"
+        )
+    }
+
+    private static func call(
+        _ url: String,
+        _ body: JSON? = nil,
+        over transfer: CurlTransfer,
+        token: String? = nil
+    ) async throws -> JSON {
+        let request = HTTPRequest(
+            method: body == nil ? "GET" : "POST",
+            url: url,
+            headers: [HTTPHeader("Content-Type", "application/json")]
+                + (token.map { [HTTPHeader("Authorization", "Bearer \($0)")] } ?? []),
+            body: body?.bytes
+        )
+        return (try? JSON(parsing: try await transfer.perform(request).body)) ?? .null
     }
 }

@@ -128,6 +128,9 @@ package struct RunReport {
         if let gate = self.machine.openGates.first {
             return "waiting for \(gate.gate.kind.noun) at \(gate.gate.step)"
         }
+        if self.machine.runningSteps.isEmpty, case let nodes = self.machine.awaitedNodes, !nodes.isEmpty {
+            return "waiting for \(nodes.abbreviatedList) to be back"
+        }
         return "at \(self.machine.runningSteps.last.map(self.name) ?? "the start")"
     }
 

@@ -134,6 +134,12 @@ package struct Action: Hashable, Sendable {
     package var holdsSecrets = false
     /// The time at which the machine requested it, which is a lower bound on its start.
     package var requestedAt: Instant
+    /// Whether its effect applies to every node on the target's machine.
+    package var affectsMachine = false
+    /// The nodes that a local command or a request is known to be about.
+    package var subjects: [NodeName] = []
+    /// Set if it is the first change after a delay, and something must still be true for it.
+    package var premises: Premises?
 
     package init(
         effect: EffectID,

@@ -299,6 +299,9 @@ extension CommandReport {
         if self.isRefusedByGuardRail {
             writer.field("refused", true)
         }
+        if let nodes = self.servingBefore {
+            writer.field("serving_before", JSON.array(nodes.map { .string($0.text) }))
+        }
         if self.hasHostRebooted {
             writer.field("rebooted", true)
         }
@@ -337,6 +340,7 @@ extension CommandReport {
         self.hasHostRebooted = reader.body["rebooted"]?.boolValue ?? false
         self.deferredBy = reader.optionalText("deferred_by").flatMap(Pause.Cause.init)
         self.isRefusedByGuardRail = reader.body["refused"]?.boolValue ?? false
+        self.servingBefore = reader.body["serving_before"]?.arrayValue?.compactMap(\.stringValue).map { NodeName($0) }
     }
 }
 

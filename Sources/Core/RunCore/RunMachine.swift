@@ -67,7 +67,7 @@ package struct RunMachine: Hashable, Sendable {
         guard case .running(let runbook) = self.stage else {
             return nil
         }
-        var moments = [runbook.wakeAt].compactMap { $0 }
+        var moments = [runbook.wakeAt, self.context.returns?.value.wakeAt].compactMap { $0 }
         if let pause = self.context.pause {
             // No deadline passes during a pause.
             return moments.reduce(pause.value.wakeAt) { min($0, $1) }
@@ -92,6 +92,9 @@ package struct RunMachine: Hashable, Sendable {
     package mutating func handle(_ event: RunEvent) throws(ReplayError) -> [RunEffect] {
         // If the wall clock is set back, the run's time stands still until the clock catches up.
         self.context.now = max(self.context.now, event.moment)
+        if self.context.returns != nil, self.outcome == nil {
+            self.context.watchReturns(event)
+        }
         switch (self.stage, event) {
         case (.ready, .started):
             self.start()
@@ -116,8 +119,12 @@ package struct RunMachine: Hashable, Sendable {
             self.context.add(pause)
         case (.running, .continued): break
         case (.running, .triggerCleared):
-            // The runbook decides whether this matters. Only a pause reacts at once.
+            // A run that has begun its work decides itself whether this matters. Only a `pause` step reacts at once.
             self.context.isTriggerResolved = true
+            if self.isDelayed, self.context.dependsOnTrigger {
+                let reason = "its trigger resolved while it waited, and it has changed nothing"
+                self.cancel(by: self.binding.requestedBy, because: reason, undoing: false)
+            }
             if self.context.plan.states.contains(where: { $0.state.triggerGuardOfPause != nil }) {
                 self.move { $0.handle(.clockReached(at: $1.now), &$1) }
             }
@@ -130,9 +137,15 @@ package struct RunMachine: Hashable, Sendable {
         if self.context.isPaused {
             self.advancePause(after: event)
         }
-        while self.context.hasFreeTurn() {
-            // A lane that waited for a command to end may precede it in order, and so has missed the event.
+        while self.context.hasFreeTurn() || self.context.takeReturnNews() {
+            // A lane that waited for a command to end or a node to return may have missed the event.
             self.move { $0.handle(.clockReached(at: $1.now), &$1) }
+        }
+        if let obsolete = self.context.pause?.value.pauses.first(where: { $0.cause == .obsolete }) {
+            self.cancel(by: self.binding.requestedBy, because: obsolete.reason, undoing: false)
+        }
+        if self.context.returns != nil, self.outcome == nil {
+            self.context.probeReturns()
         }
         return self.context.takeEffects()
     }
@@ -145,6 +158,11 @@ package struct RunMachine: Hashable, Sendable {
         return try self.handle(event)
     }
 
+    /// Whether the main list is paused or waits for an approval.
+    private var isDelayed: Bool {
+        self.isInMain && (self.context.isPaused || self.openGates.contains { $0.gate.kind == .approval })
+    }
+
     /// Calls `body` with every running step, outer steps first.
     private func visit(_ body: (StepMachine) -> Void) {
         if case .running(let runbook) = self.stage {
@@ -155,6 +173,7 @@ package struct RunMachine: Hashable, Sendable {
     private mutating func start() {
         self.context.startedAt = self.context.now
         self.context.resolveSelections()
+        self.context.inheritMissingNodes()
         let runbook = RunbookMachine(self.context.plan.runbookRegions, startedAt: self.context.now)
         self.stage = .running(runbook)
         self.move { runbook, context in runbook.begin(&context) }
@@ -205,6 +224,7 @@ package struct RunMachine: Hashable, Sendable {
     private mutating func continueSteps(after ending: PauseMachine.Ending) {
         self.context.pause = nil
         self.context.note(.unpaused)
+
         self.context.work?.value.progress?.questions.close(with: ending.answer)
         // The cluster may have been changed manually during the pause.
         self.context.invalidateFacts()
@@ -224,6 +244,9 @@ package struct RunMachine: Hashable, Sendable {
             if let ending = self.endPause() {
                 self.continueSteps(after: ending)
             }
+        }
+        guard !runbook.awaitsReturns else {
+            return self.context.abandonReturns(by: person)
         }
         let isThird = self.binding.followsThirdRules
         guard !runbook.isCancelled || isThird && self.context.isRollingBack && !undoing else {
@@ -394,6 +417,22 @@ extension RunMachine {
         self.visit { step in
             if case .commanding(let command) = step.phase {
                 acts += command.inFlight
+            }
+        }
+        return acts
+    }
+
+    /// The nodes that the run has restarted and must still see back.
+    package var awaitedNodes: [NodeName] {
+        self.context.awaitedNodes
+    }
+
+    /// The commands that holds have deferred.
+    package var heldActions: [Action] {
+        var acts: [Action] = []
+        self.visit { step in
+            if case .commanding(let command) = step.phase {
+                acts += command.heldActions
             }
         }
         return acts

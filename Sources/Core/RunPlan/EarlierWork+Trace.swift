@@ -26,6 +26,8 @@ extension EarlierWork {
         package var changedNodes: [String: String] = [:]
         /// The value of `run.id`, if a completed command contains it; otherwise the retry uses its own.
         package var runID: RunID?
+        /// The nodes that the earlier run restarted and did not see back, or `nil` if there are none.
+        package var missingNodes: [NodeName]?
 
         package init() {}
 
@@ -40,6 +42,7 @@ extension EarlierWork {
             case addedSteps = "addedSteps"
             case changedNodes = "changedNodes"
             case runID = "runID"
+            case missingNodes = "missingNodes"
         }
     }
 

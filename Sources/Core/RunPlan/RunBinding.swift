@@ -45,6 +45,10 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var retry: EarlierWork?
     /// Whether the run pauses before each command; `nil` means `false`.
     package var isStepwise: Bool?
+    /// The time of a start with `--force`, which overrides the holds that had been placed by then.
+    package var forcedAt: Instant?
+    /// The sorted nodes that the run's commands, waits and loops pass over, or `nil` if there are none.
+    package var leftOut: [NodeName]?
 
     package init(
         run: RunID,
@@ -94,7 +98,9 @@ package struct RunBinding: Hashable, Sendable, Codable {
             ruleVersion: self.ruleVersion,
             incident: self.incident,
             retry: self.retry,
-            isStepwise: self.isStepwise
+            isStepwise: self.isStepwise,
+            forcedAt: self.forcedAt,
+            leftOut: self.leftOut
         )
         let values = try JSONEncoding.encode(rest).members ?? []
         var members = values.map { (name: $0.name, bytes: $0.value.canonicalBytes) }
@@ -124,6 +130,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let incident: String?
         let retry: EarlierWork?
         let isStepwise: Bool?
+        let forcedAt: Instant?
+        let leftOut: [NodeName]?
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -137,6 +145,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case incident = "incident"
             case retry = "retry"
             case isStepwise = "isStepwise"
+            case forcedAt = "forcedAt"
+            case leftOut = "leftOut"
         }
     }
 
@@ -162,6 +172,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case incident = "incident"
         case retry = "retry"
         case isStepwise = "isStepwise"
+        case forcedAt = "forcedAt"
+        case leftOut = "leftOut"
     }
 }
 
@@ -234,5 +246,14 @@ extension ContentDigest {
         } catch {
             preconditionFailure("plans and bindings hold nothing that JSON cannot say: \(error)")
         }
+    }
+}
+
+extension RunBinding {
+    /// The values of the parameters of type `node`.
+    package var parameterNodes: [NodeName] {
+        self.plan.parameters.filter { if case .node = $0.kind { true } else { false } }.compactMap {
+            self.parameters[$0.name]
+        }.map { NodeName($0.text) }
     }
 }

@@ -19,6 +19,10 @@ package struct AdHocOrder: Hashable, Sendable, Codable {
     package var timeout: String?
     /// Whether to start even if another ad-hoc command is unfinished or in doubt.
     package var force: Bool?
+    /// Whether to leave out the nodes that are held.
+    package var skipHeld: Bool?
+    /// The names of nodes to leave out.
+    package var exclude: [String]?
 
     package init(command: [String], effect: String) {
         self.command = command
@@ -37,5 +41,7 @@ package struct AdHocOrder: Hashable, Sendable, Codable {
         case maxFailures = "max_failures"
         case timeout = "timeout"
         case force = "force"
+        case skipHeld = "skip_held"
+        case exclude = "exclude"
     }
 }

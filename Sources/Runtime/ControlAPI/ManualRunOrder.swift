@@ -20,6 +20,7 @@ package struct ManualRunOrder: Hashable, Sendable, Codable {
     package var cluster: String?
     /// Whether the run pauses before each command.
     package var isStepwise = false
+    package var holds = HoldChoices()
     package var retry: RetryOrder?
     /// The digest of the preview that the caller has confirmed, if any.
     package var confirmation: String?
@@ -43,8 +44,8 @@ package struct ManualRunOrder: Hashable, Sendable, Codable {
 package enum RunProgress: Hashable, Sendable, Codable {
     /// The run was persisted and is starting.
     ///
-    /// `freeze` describes any active freeze and how to lift it.
-    case began(RunBinding, freeze: String?)
+    /// `notice` describes the holds that it overrides, and any active freeze with how to lift it.
+    case began(RunBinding, notice: String?)
     /// A journal event.
     ///
     /// The client derives its effects with its own copy of the machine.

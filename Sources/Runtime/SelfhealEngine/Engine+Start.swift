@@ -97,7 +97,7 @@ extension Engine {
     package func prepareLocalCommands() async {
         self.supervisor.prepare()
         _ = try? await self.family()
-        try? await self.completeLedger(for: self.configuration.watch.touch.unattended)
+        try? await self.completeRecords(for: self.configuration.watch.touch.unattended)
         await ReceiptCommandRunner.prepareReceipts(
             in: self.receiptDirectory,
             term: Term(self.store.term),

@@ -5,7 +5,6 @@ import AuditLog
 package import CurlTransfer
 import HTTPRequests
 import HostCommands
-import KubernetesAPI
 package import Leadership
 import LiveProbes
 import Monitoring
@@ -46,7 +45,7 @@ package final class Engine: Sendable {
     /// The lease of a shared store, which is checked before anything is sent.
     let lease: Lease?
     private let prober: SocketProber
-    private let client: SSHClient
+    let client: SSHClient
     package let transfer: CurlTransfer
     private let requests: RequestLedger
     let supervisor: LocalSupervisor
@@ -60,8 +59,8 @@ package final class Engine: Sendable {
     let diagnosing = Mutex<Set<RunID>>([])
     /// Orders the start of a run's driver and the direct writes to its journal.
     let journalTurns = RunTurns()
-    /// The recent and in-progress changes of all runs.
-    let ledger = SharedLedger()
+    /// The runs of this engine that a hold may have paused.
+    let heldRuns = Mutex<Set<RunID>>([])
     let encodingCache = EncodingCache()
     private let state = Mutex(State())
     /// The daemon holds the engine, so ``close()`` releases it.
@@ -107,7 +106,12 @@ package final class Engine: Sendable {
         }
         self.locks = LockManager(store: self.store, clock: self.clock)
         self.freezes = FreezeStore(store: self.store, audit: self.auditTrail)
-        self.holds = HoldStore(store: self.store, audit: self.auditTrail, clock: self.clock)
+        self.holds = HoldStore(
+            store: self.store,
+            inventory: configuration.spanningInventory,
+            audit: self.auditTrail,
+            clock: self.clock
+        )
         self.silences = SilenceKeeper(self.holds, of: self.store)
         self.transfer = CurlTransfer()
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
@@ -143,6 +147,7 @@ package final class Engine: Sendable {
             throw EngineError("\(error)")
         }
         self.settings.withLock { $0 = configuration }
+        self.holds.adopt(configuration.spanningInventory)
         self.debugControls.configure(configuration.logging)
         self.outbox.channels = self.debugControls.measuring(channels)
         let hidden = configuration.variables.union(self.traceExport.secretVariables)
@@ -347,7 +352,10 @@ package final class Engine: Sendable {
         }
         if isNew, !despiteDoubt, refusal == nil {
             refusal = try await self.holdAgainstStart(of: binding, hasLocks: true)
-                .map { binding.requestedBy == Self.daemonName ? $0 : "\($0); use --force to start it anyway" }
+                .map {
+                    binding.requestedBy == Self.daemonName
+                        ? $0 : "\($0); use --skip-held to leave out the held nodes, or --force to change them anyway"
+                }
         }
         return try await self.execute(
             binding,
@@ -371,48 +379,13 @@ package final class Engine: Sendable {
     ) async throws -> RunOutcome {
         let run = binding.run
         let clusters = RunClusters(of: binding)
-        // A slow connection can delay a command until after a freeze.
-        let objection: @Sendable (Action) -> String? = { act in
-            self.lease?.enforce()
-            let homes = clusters.homes(changedBy: act, in: binding.inventory)
-            guard act.effectClass.isMutating else {
-                return nil
-            }
-            let nodes = act.target.map { [$0] } ?? []
-            return self.freezes.known.blocking(homes)?.refusal
-                ?? binding.holdRules.refusalToChange(nodes, under: self.holds.known, at: self.clock.now)
-        }
-        let commands = ReceiptCommandRunner(
-            client: self.client,
-            term: Term(self.store.term),
-            family: try await self.family(),
-            localDirectory: self.receiptDirectory,
-            supervisor: self.supervisor,
-            memory: memory,
-            objection: objection
-        )
         let probes = self.probeRunner(for: binding)
-        let withServices = ServiceCommands(base: commands, inventory: binding.inventory, probes: probes)
-        let withPods = PodCommands(
-            base: KafkaCommands(base: withServices, inventory: binding.inventory),
-            client: binding.inventory.kubernetes.map {
-                KubernetesClient($0, transfer: self.transfer, secrets: self.configuration.secrets)
-            },
-            run: run,
-            store: self.store,
-            clock: self.clock,
-            objection: objection
-        )
-        let guardRails = try await self.guardRails(
+        let (pipeline, receipts) = try await self.pipeline(
             for: binding,
             clusters,
-            after: isFresh ? [] : self.store.events(of: run),
-            isRestored: isFresh ? false : self.store.awaitsResume(run)
-        )
-        let requests = CurlRequestRunner(
-            transfer: self.transfer,
-            inventory: binding.inventory,
-            secrets: self.configuration.secrets
+            isFresh: isFresh,
+            memory: memory,
+            probes: probes
         )
         let notices = self.notices(of: binding, source: observer as? any RunNoticeSource)
         #if DEBUG
@@ -420,23 +393,17 @@ package final class Engine: Sendable {
         #else
         let log = log.notifying(notices).holding(in: self.holds, for: binding)
         #endif
-        let lock = FailoverLock(of: binding, runner: probes, store: self.store)
-        let runners = Self.runners(
-            GuardedCommands(base: FailoverCommands(base: withPods, lock: lock), guardRails: guardRails),
-            GuardedRequests(base: FailoverRequests(base: requests, lock: lock), guardRails: guardRails),
-            after: isFresh ? nil : try await LostHistory(of: run, in: self.store, receipts: commands)
-        )
         self.outbox.start()
         if !isFresh {
             self.keepSilences()
         }
         let dependencies = RunDriver.Dependencies(
             log: log,
-            commands: runners.commands,
-            requests: runners.requests,
+            commands: pipeline,
+            requests: pipeline.requests,
             probes: probes,
             messenger: self.outbox,
-            observer: ThawObserver(base: observer, engine: self),
+            observer: PauseObserver(base: observer, engine: self),
             clock: self.clock,
             secrets: secrets
         )
@@ -449,6 +416,7 @@ package final class Engine: Sendable {
         }
         defer {
             self.state.withLock { $0.handles[run] = nil }
+            self.heldRuns.withLock { _ = $0.remove(run) }
             driver.handle.close()
         }
         // A run that has not started cannot have any operator events.
@@ -456,7 +424,7 @@ package final class Engine: Sendable {
         trace?.replay(history)
         let outcome = try await driver.run(history: history, refusal: refusal)
         try await self.locks.releaseLocks(binding.clusterLocks, of: run)
-        await commands.sweep(by: StoredSweeps(store: self.store), within: Self.sweepTimeout)
+        await receipts.sweep(by: StoredSweeps(store: self.store), within: Self.sweepTimeout)
         return outcome
     }
 

@@ -9,14 +9,17 @@ import RunVocabulary
 
 /// Lets operators hold nodes, and start, pause, cancel and retry runs that stop nodes.
 ///
-/// 3. No triggered run changes a node that an operator or another run holds.
-/// 4. A run that ends with a node stopped says so, and has not succeeded if it meant to start the node.
+/// 3. No run changes a node that another operator or another run holds.
+/// 4. A run that ends with a node stopped says so, and has not succeeded if it meant to start the node. A roll has one
+///    node down at a time.
 extension History {
     enum Operation {
         case hold(NodeName, for: Milliseconds)
         case release(NodeName)
         case silence(for: Milliseconds)
         case upgrade(NodeName)
+        /// Starts one of the runbooks without `verify`.
+        case maintain(NodeName)
         /// Pauses, cancels or undoes one of the unfinished runs.
         case interfere
         case resume(RunID)
@@ -45,6 +48,13 @@ extension History {
                 self.schedule(.operate(.upgrade(node)), after: start)
                 self.schedule(.operate(.interfere), after: start + self.span(upTo: .minutes(4)))
             }
+            // It begins a little earlier, and so is under way when the hold or the other run comes.
+            if self.chance(50) {
+                self.schedule(
+                    .operate(.maintain(node)),
+                    after: Milliseconds(max(start.count - self.span(upTo: .minutes(1)).count, 0))
+                )
+            }
         }
     }
 
@@ -70,6 +80,10 @@ extension History {
             self.request(
                 self.binding(of: self.site.upgrade, ["node": .string(node.text)], by: self.pick(["ada", "lin"]))
             )
+        case .maintain(let node):
+            let plan = self.pick([self.site.roll, self.site.roll, self.site.reboot, self.site.swap])
+            let parameters: [String: Fact] = plan.parameters.isEmpty ? [:] : ["node": .string(node.text)]
+            self.request(self.binding(of: plan, parameters, by: "lin"))
         case .interfere: self.interfere()
         case .resume(let run):
             self.note("ada resumes \(run)")
@@ -122,17 +136,43 @@ extension History {
 
     mutating func announceHolds() {
         self.schedule(work: .monitor(.holdsChanged(self.holds.holds(at: self.now), at: self.now)))
+        self.continueReleasedRuns()
+    }
+
+    mutating func continueReleasedRuns() {
+        for run in self.runs where run.machine.pause?.pauses.contains(where: { $0.cause == .hold }) == true {
+            let rules = run.admission.holdRules
+            if run.machine.heldActions.allSatisfy({ rules.isReleased($0, in: self.holds, at: self.now) }) {
+                self.schedule(work: .run(run.id) { .continued(Continuation(.release, by: "selfheal"), at: $0) })
+            }
+        }
+    }
+
+    /// Returns the report of a command that the holds keep from being sent.
+    mutating func objection(to action: Action, of run: SimulatedRun) -> CommandReport? {
+        guard self.fault != .ignoresHoldsInManualRuns || !run.isManual else {
+            return nil
+        }
+        var ticket = self.holds.announce(action, in: self.site.inventory, at: self.now)
+        let evidence = Admission.Evidence(now: self.now, limits: BlastRadiusLimits(), observations: nil)
+        let report =
+            run.admission.deferral(of: action, at: self.now, records: &self.holds)
+            ?? run.admission.admit(&ticket, given: evidence, records: &self.holds).map(CommandReport.refused)
+        run.admission.finish(ticket, wasSent: report == nil, at: self.now, records: &self.holds)
+        return report
     }
 
     /// Derives the holds of the unfinished runs from their journals, as a new engine does.
     mutating func restoreHolds() {
-        self.holds = HoldLedger(stored: self.holds.stored)
+        var loaded = NodeRecords(stored: self.holds.stored)
         for run in self.runs where run.ended == nil && self.fault != .holdsNothingForRuns {
             var machine = RunMachine(binding: run.machine.binding, digest: "digest")
             for event in run.journal {
-                self.holds.follow(event, causing: (try? machine.handle(event)) ?? [], of: machine.binding)
+                loaded.follow(event, causing: (try? machine.handle(event)) ?? [], of: machine.binding)
             }
         }
+        self.holds = NodeRecords()
+        self.holds.restore(from: loaded)
     }
 
     mutating func followHolds(_ event: RunEvent, causing effects: [RunEffect], of run: SimulatedRun) {
@@ -144,19 +184,48 @@ extension History {
         }
     }
 
+    // MARK: Restarts
+
+    /// Restarts the nodes of a command that has exited with 0: at once or some seconds later, and perhaps for good.
+    mutating func bounce(_ action: Action, of run: SimulatedRun) {
+        let delay = self.chance(50) ? .zero : self.span(upTo: .seconds(8))
+        for node in run.servingBefore[action.effect] ?? [] {
+            let span = self.chance(85) ? self.span(upTo: .seconds(40)) : .minutes(12)
+            self.schedule(.goDown(node, by: run.id, for: span, unlessRecoveredAfter: self.now), after: delay)
+        }
+    }
+
+    mutating func takeDown(_ node: NodeName, by id: RunID, for span: Milliseconds, sentAt moment: Instant) {
+        guard let run = self.run(id), !self.truth.isCalm, self.truth.endedAt[node.text].map({ $0 < moment }) ?? true,
+            self.truth.fail(node, .broken, at: self.now)
+        else {
+            return
+        }
+        self.note("\(id) restarts \(node)")
+        self.schedule(.recover(node, since: self.now), after: span)
+        if run.runbook == "roll", let other = self.nodesKeptDown(by: run).first {
+            self.violation = "\(id) takes \(node) down while \(other) is not back"
+        } else if run.machine.outcome == .succeeded {
+            self.violation = "\(id) has succeeded before its restart of \(node) began"
+        }
+        run.outages[node] = self.now
+    }
+
+    private func nodesKeptDown(by run: SimulatedRun) -> [NodeName] {
+        run.outages.filter { self.truth.failedSince($0.key) == $0.value }.keys.sorted()
+    }
+
     // MARK: Checks
 
     /// Checks a command that the guard rails have let through.
     mutating func checkChange(of node: NodeName, by run: SimulatedRun) {
-        guard !run.isManual else {
-            return
-        }
-        let stopper = self.truth.stoppedBy[node].flatMap(self.run)
-        if self.truth.maintenance[node]?.contains(self.now) == true {
-            self.violation = "a triggered run changes \(node), which an operator holds"
+        let stopper = self.truth.stoppedBy[node].flatMap(self.run).flatMap { $0.id == run.id ? nil : $0 }
+        let kind = run.isManual ? "manual" : "triggered"
+        if self.truth.maintenance[node]?.contains(self.now) == true, run.machine.binding.requestedBy != "ada" {
+            self.violation = "a \(kind) run changes \(node), which an operator holds"
         } else if let stopper, stopper.ended == nil {
-            self.violation = "a triggered run changes \(node), which \(stopper.id) has stopped"
-        } else if let stopper, !run.machine.binding.plan.hasEntryGate {
+            self.violation = "a \(kind) run changes \(node), which \(stopper.id) has stopped"
+        } else if let stopper, !run.isManual, !run.machine.binding.plan.hasEntryGate {
             self.violation = "a triggered run changes \(node) without approval, although \(stopper.id) left it down"
         }
     }
@@ -172,6 +241,9 @@ extension History {
             } else if outcome == .succeeded {
                 self.violation = "\(run.id) has succeeded, although it did not start \(node) again"
             }
+        }
+        if outcome == .succeeded, let node = self.nodesKeptDown(by: run).first {
+            self.violation = "\(run.id) has succeeded, although \(node) is not back"
         }
         if run.runbook == "upgrade", outcome.isEarly, !self.truth.isCalm, self.chance(60) {
             self.schedule(.operate(.retry(run.id)), after: self.span(upTo: .minutes(4)))

@@ -15,8 +15,13 @@ final class SimulatedRun {
     var failures: FailureWatch
     var remarks = RunRemarks()
     var changedNodes: Set<NodeName> = []
-    /// The nodes that it has really stopped and not started again.
+    /// The nodes that it has really stopped, until it starts them or they are up anyway.
     var stoppedNodes: Set<NodeName> = []
+    /// The start of the outage that its restart has caused on each node that was serving.
+    var outages: [NodeName: Instant] = [:]
+    /// The nodes that were serving when each of its commands was sent.
+    var servingBefore: [EffectID: [NodeName]] = [:]
+    var admission: Admission
     /// The results of its commands, as their receipts have them.
     var receipts: [EffectID: CommandReport] = [:]
     var alarm: Instant?
@@ -31,6 +36,7 @@ final class SimulatedRun {
 
     init(_ binding: RunBinding, alert: Alert?, subject: String?, routes: NoticeRoutes, at moment: Instant) {
         self.machine = RunMachine(binding: binding, digest: "digest")
+        self.admission = Admission(binding, isUnattended: binding.requestedBy == "selfheal", panicThreshold: 100)
         self.messages = RunMessages(of: binding, routes: routes)
         self.failures = FailureWatch(run: binding.run, runbook: binding.plan.runbook)
         (self.began, self.alert, self.subject) = (moment, alert, subject)
@@ -40,10 +46,15 @@ final class SimulatedRun {
     var runbook: String { self.machine.binding.plan.runbook }
     var isManual: Bool { self.machine.binding.requestedBy != "selfheal" }
 
+    /// Whether an operator has started it to take nodes down.
+    var isMaintenance: Bool {
+        ["upgrade", "roll", "reboot", "swap"].contains(self.runbook)
+    }
+
     /// Whether it has ended in a way that only an operator can clear.
     var hasLeftWork: Bool {
         self.machine.outcome.map {
-            $0 == .succeeded ? self.runbook == "promote" : self.remarks.hasActed || self.runbook == "upgrade"
+            $0 == .succeeded ? self.runbook == "promote" : self.remarks.hasActed || self.isMaintenance
         } ?? false
     }
 
@@ -126,6 +137,7 @@ extension History {
             ? Site.databases.filter { self.truth.failedSince($0) != nil && self.truth.failure(of: $0) != .unreachable }
                 .map(\.text)
             : binding.parameters.values.map(\.text)
+        run.concerns += (["roll": Site.webServers, "reboot": Site.neighbours][run.runbook] ?? []).map(\.text)
         self.runs.append(run)
         self.note("\(run.id) of \(run.runbook) begins for \(run.concerns)")
         self.advance(run.id, .started(at: self.now))
@@ -177,17 +189,15 @@ extension History {
         case .act(let action):
             _ = try? run.machine.handle(.began(action.effect, at: self.now))
             run.journal.append(.began(action.effect, at: self.now))
-            let nodes = action.target.map { [$0] } ?? []
-            if let refusal = HoldRules(run.machine.binding, isTriggered: !run.isManual)
-                .refusalToChange(nodes, under: self.holds.holds(at: self.now), at: self.now)
-            {
-                let report = CommandReport(.notSent(reason: refusal))
+            if let report = self.objection(to: action, of: run) {
                 run.receipts[action.effect] = report
                 return self.schedule(work: .run(run.id) { .ended(action.effect, report, at: $0) })
             }
-            for node in nodes {
-                self.checkChange(of: node, by: run)
+            for node in action.changedNodes(in: self.site.inventory) {
+                self.checkChange(of: node.name, by: run)
             }
+            run.servingBefore[action.effect] = run.admission.nodesToSeeBack(after: action)
+                .filter { self.truth.failure(of: $0) == nil }
             if let node = action.target, run.changedNodes.insert(node).inserted {
                 self.schedule(work: .monitor(.runChanged(run.id, node, at: self.now)))
             }
@@ -216,7 +226,12 @@ extension History {
         case .observe(let request, let nodes):
             let reports = nodes.map { ProbeReport(target: $0, facts: self.truth.facts(of: $0)) }
             self.schedule(work: .run(run.id) { .observed(request, reports: reports, at: $0) })
-        case .note(.paused): self.schedule(work: .monitor(.runWaits(run.id, true, at: self.now)))
+        case .note(.paused(let report)):
+            self.schedule(work: .monitor(.runWaits(run.id, true, at: self.now)))
+            if report.occasion == .began, report.pauses.last?.cause != .request {
+                self.schedule(.operate(.resume(run.id)), after: self.span(upTo: .minutes(6)))
+            }
+            self.continueReleasedRuns()
         case .note(.unpaused):
             self.schedule(work: .monitor(.runWaits(run.id, !run.machine.openGates.isEmpty, at: self.now)))
         case .probe, .stop, .note: break
@@ -232,22 +247,26 @@ extension History {
         case ("restart", let node?) where succeeds && self.truth.failure(of: node) == .crashed: self.recover(node)
         case ("stop", let node?) where succeeds && !self.truth.isCalm: _ = self.truth.fail(node, .crashed, at: self.now)
         case ("halt", let node?) where succeeds && action.effectClass == .stops:
-            run.stoppedNodes.insert(node)
             if !self.truth.isCalm, self.truth.fail(node, .crashed, at: self.now) {
                 self.note("\(id) stops \(node)")
                 self.truth.stoppedBy[node] = id
+            }
+            if self.truth.failure(of: node) != nil {
+                run.stoppedNodes.insert(node)
             }
         case (_, let node?) where succeeds && action.effectClass == .starts:
             run.stoppedNodes.remove(node)
             if self.truth.failure(of: node) == .crashed {
                 self.recover(node)
             }
+        case ("bounce", _) where succeeds: self.bounce(action, of: run)
         case ("drain", _) where succeeds && self.chance(70): run.concerns.first.map { self.endAlert($0) }
         default: break
         }
-        let report = CommandReport(.exited(status: succeeds ? 0 : 1))
+        var report = CommandReport(.exited(status: succeeds ? 0 : 1))
+        report.servingBefore = self.fault == .trustsExitStatus ? nil : run.servingBefore[action.effect]
         run.receipts[action.effect] = report
-        self.schedule(work: .run(id) { .ended(action.effect, report, at: $0) })
+        self.schedule(work: .run(id) { [report] in .ended(action.effect, report, at: $0) })
     }
 
     mutating func vote(at gate: Gate, of id: RunID) {

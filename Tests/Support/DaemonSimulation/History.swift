@@ -19,6 +19,8 @@ package struct History {
         case forgetsProblemsAtRestart
         case holdsNothingForRuns
         case hidesLeftovers
+        case trustsExitStatus
+        case ignoresHoldsInManualRuns
     }
 
     enum Event {
@@ -39,6 +41,8 @@ package struct History {
         case crash(for: Milliseconds)
         case start
         case endCommand(RunID, Action)
+        /// A restart takes effect, possibly after its command has ended.
+        case goDown(NodeName, by: RunID, for: Milliseconds, unlessRecoveredAfter: Instant)
         case vote(RunID, Gate)
         case calm
         case inspect
@@ -81,7 +85,7 @@ package struct History {
     var storedProblems: ProblemSnapshot?
     var storedConditions: [String: ConditionSnapshot] = [:]
     var freeze: Freeze?
-    var holds = HoldLedger()
+    var holds = NodeRecords()
 
     // The process.
     var daemon: SimulatedProcess?
@@ -184,6 +188,7 @@ package struct History {
         case .crash(let span): self.crash(for: span)
         case .start: self.startDaemon()
         case .endCommand(let run, let action): self.endCommand(action, of: run)
+        case .goDown(let node, let run, let span, let moment): self.takeDown(node, by: run, for: span, sentAt: moment)
         case .vote(let run, let gate): self.vote(at: gate, of: run)
         case .calm:
             self.truth.isCalm = true
@@ -203,6 +208,9 @@ package struct History {
     mutating func recover(_ node: NodeName) {
         if self.truth.recover(node, at: self.now) {
             self.note("\(node) recovers")
+            for run in self.runs {
+                run.stoppedNodes.remove(node)
+            }
         }
     }
 

@@ -14,6 +14,8 @@ package struct Site: Sendable {
     static let databases: [NodeName] = ["db1", "db2"]
     static let nodes = webServers + databases + ["cache1"]
     static let queues = ["orders", "mail"]
+    /// The two nodes that share a machine.
+    static let neighbours: [NodeName] = ["web4", "cache1"]
 
     let inventory: Inventory
     /// The runbook for web servers, with each autonomy.
@@ -21,6 +23,10 @@ package struct Site: Sendable {
     /// The same with a command that declares a restart, and so holds its node.
     let holdingRestart: [Plan]
     let upgrade: Plan
+    /// The manual runbooks without `verify`: a rolling restart, a reboot, and a stop around another service's restart.
+    let roll: Plan
+    let reboot: Plan
+    let swap: Plan
     let report: Plan
     let drain: Plan
     let promote: Plan
@@ -31,9 +37,14 @@ package struct Site: Sendable {
         let nodes = Self.nodes.map { name in
             var node = Node(name: name, host: name.text, roles: [String(name.text.dropLast())])
             node.monitor = .tcp(port: "app")
+            node.machine = Self.neighbours.contains(name) ? "shared" : nil
             return node
         }
-        self.inventory = Inventory(clusterName: "shop", clusterID: "", nodes: nodes, services: [])
+        let service = Service(name: "app", commands: ["start": ["boot"], "stop": ["halt"]])
+        self.inventory = Inventory(clusterName: "shop", clusterID: "", nodes: nodes, services: [service])
+        self.roll = try PlanFixture.plan(Self.roll)
+        self.reboot = try PlanFixture.plan(Self.reboot)
+        self.swap = try PlanFixture.plan(Self.swap)
         let autonomies = ["automatic", "approve", "observe"]
         self.restart = try autonomies.map { try PlanFixture.plan(Self.restart($0, effect: "changes")) }
         self.holdingRestart = try autonomies.map { try PlanFixture.plan(Self.restart($0, effect: "restarts")) }
@@ -90,6 +101,30 @@ package struct Site: Sendable {
           - { id: soak, pause: 2m }
           - { id: boot, run: { targets: chosen, command: [boot], effect: starts }, if_failed: done }
           - { id: done, finish: { outcome: succeeded } }
+        """
+
+    private static let roll = """
+        runbook: roll
+        targets: { web: { role: web } }
+        steps: [{ id: bounce, run: { targets: web, command: [bounce], effect: restarts } }]
+        """
+
+    private static let reboot = """
+        runbook: reboot
+        targets: { cache: { role: cache } }
+        steps: [{ id: bounce, run: { targets: cache, command: [reboot], effect: restarts } }]
+        """
+
+    private static let swap = """
+        runbook: swap
+        parameters: { node: { type: string } }
+        targets:
+          chosen: { nodes: ["${{ parameters.node }}"] }
+        steps:
+          - { id: halt, run: { targets: chosen, service: app, do: stop } }
+          - { id: exporter, run: { targets: chosen, command: [restart-exporter], effect: restarts } }
+          - { id: soak, pause: 2m }
+          - { id: boot, run: { targets: chosen, service: app, do: start } }
         """
 
     private static let report = """

@@ -21,8 +21,8 @@ extension Simulation {
     }
 
     /// Announces an action, and returns its ticket with the reason why it is refused, if it is.
-    mutating func admit(_ act: Action) -> (ticket: ChangeLedger.Ticket, refusal: String?) {
-        var ticket = self.ledger.announce(act, in: self.clusterState.inventory, at: self.now)
+    mutating func admit(_ act: Action) -> (ticket: NodeRecords.Ticket, refusal: String?) {
+        var ticket = self.records.announce(act, in: self.clusterState.inventory, at: self.now)
         guard self.scenario.guardRails.areApplied else {
             return (ticket, nil)
         }
@@ -39,15 +39,15 @@ extension Simulation {
             evidence.freeze = Freeze(by: "an operator", because: "set by the scenario", since: since).refusal
         }
         evidence.connectivityProblem = self.watch?.machine.connectivityProblem
-        let refusal = admission.admit(&ticket, given: evidence, ledger: &self.ledger)
+        let refusal = admission.admit(&ticket, given: evidence, records: &self.records)
         return (ticket, refusal)
     }
 
-    mutating func release(_ ticket: ChangeLedger.Ticket, wasSent: Bool) {
-        var ledger = self.ledger
+    mutating func release(_ ticket: NodeRecords.Ticket, wasSent: Bool) {
+        var records = self.records
         let now = self.now
-        self.admission?.finish(ticket, wasSent: wasSent, at: now, ledger: &ledger)
-        self.ledger = ledger
+        self.admission?.finish(ticket, wasSent: wasSent, at: now, records: &records)
+        self.records = records
     }
 
     private mutating func observations(_ checks: Admission.Checks) -> Admission.Observations {

@@ -84,7 +84,7 @@ package struct Simulation {
     var skipsIdleRounds = true
     var quiet = IdleFastForward()
     var admission: Admission?
-    var ledger = ChangeLedger()
+    var records = NodeRecords()
     var healthChecks: [RequestID: HealthCheck] = [:]
     var probeCounts: [ProbeSite: Int] = [:]
     /// The facts that `probe_results` last gave for each node's monitors.
@@ -138,7 +138,7 @@ package struct Simulation {
 
     struct RunningAction: Sendable {
         let act: Action
-        let ticket: ChangeLedger.Ticket
+        let ticket: NodeRecords.Ticket
         var report: CommandReport
         var happens: Bool
         var isRefused = false

@@ -69,8 +69,10 @@ struct Exec: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The time limit on each node. Defaults to 1m.", valueName: "duration"))
     var timeout: String?
 
-    @Flag(help: "Start even if another ad-hoc command is unfinished or in doubt.")
+    @Flag(help: "Start even if another ad-hoc command is unfinished or in doubt, and override the present holds.")
     var force = false
+
+    @OptionGroup var leftOut: LeftOutOptions
 
     @OptionGroup var configuration: ConfigurationOption
 
@@ -93,6 +95,7 @@ struct Exec: AsyncParsableCommand {
         order.labels = try self.labels.namedValues(of: "--label")
         (order.batch, order.pause, order.maxFailures) = (self.batch, self.pause, self.maxFailures)
         (order.timeout, order.force) = (self.timeout, self.force)
+        (order.skipHeld, order.exclude) = self.leftOut.fields
         if let client = try self.remote.client() {
             return try await client.exec(order)
         }
@@ -114,7 +117,7 @@ struct Exec: AsyncParsableCommand {
         if !run.isAnyway {
             try await session.refuseIfInterrupted(of: binding.plan.runbook, inCluster: binding.inventory.home)
         }
-        try await session.begin(binding, text: run.source)
+        try await session.begin(binding, text: run.source, holds: run.holds)
         try await session.finish(binding.run, despiteDoubt: run.isAnyway)
     }
 

@@ -5,6 +5,7 @@ import ArgumentParser
 import ControlAPI
 import ControlService
 import Glibc
+import Monitoring
 import ProjectFiles
 import RunCore
 import RunPlan
@@ -14,6 +15,7 @@ import RunbookCompiler
 import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
+import SystemIO
 
 struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -66,9 +68,12 @@ struct Run: AsyncParsableCommand {
 
     @Flag(
         name: [.customLong("force"), .customLong("anyway")],
-        help: "Start even if another run of this runbook is unfinished or has a command in doubt."
+        help:
+            "Start even if another run of this runbook is unfinished or has a command in doubt, and override the present holds."
     )
     var anyway = false
+
+    @OptionGroup var leftOut: LeftOutOptions
 
     @Flag(help: "Pause before each command, until you confirm it at the terminal or with 'selfheal resume RUN'.")
     var step = false
@@ -91,6 +96,7 @@ struct Run: AsyncParsableCommand {
             let parameters = try self.parameters.namedValues(of: "--param")
             var options = RunOptions(cluster: self.cluster.name, parameters: parameters, force: self.anyway)
             options.step = self.step ? true : nil
+            (options.skipHeld, options.exclude) = self.leftOut.fields
             return try await client.run(
                 self.file,
                 options,
@@ -127,19 +133,30 @@ struct Run: AsyncParsableCommand {
         if !self.anyway {
             try await session.refuseIfInterrupted(of: binding.plan.runbook, inCluster: binding.inventory.home)
         }
-        try await session.begin(binding, source: file)
+        try await session.begin(binding, text: TextFile.text(of: file), holds: self.holds)
         try await session.finish(binding.run, despiteDoubt: self.anyway)
+    }
+
+    private var holds: HoldChoices {
+        self.leftOut.choices(force: self.anyway)
     }
 
     /// Lets the store's daemon execute the run, and returns only if there is none.
     private func submit(_ binding: RunBinding, from file: String, _ configuration: SelfhealConfiguration) async throws {
         let session = RemoteSession(configuration, isQuiet: self.quiet, showsExpressions: self.expressions.isSet)
         try await self.configuration.refuseSettings(ignoredBy: session)
-        try await session.submitToDaemon(binding, source: TextFile.text(of: file), isAnyway: self.anyway)
+        try await session.submitToDaemon(binding, source: TextFile.text(of: file), holds: self.holds)
     }
 
     private func printDryRun(of binding: RunBinding, _ configuration: SelfhealConfiguration) async throws {
-        await StoreState(configuration: configuration).printFreezeNotice()
+        let (store, now) = (StoreState(configuration: configuration), SystemWallClock().now)
+        await store.printFreezeNotice()
+        var binding = binding
+        do {
+            binding = try await self.holds.applied(to: binding, under: store.nodeRecords().holds(at: now), at: now)
+        } catch {
+            try error.exit()
+        }
         let width = Terminal.width(of: STDERR_FILENO)
         let empty = DryRunReport(of: binding, width: width, showsExpressions: self.expressions.isSet)
         let dryRun = DryRun(binding: binding, configuration: configuration, runsReads: self.runReads)

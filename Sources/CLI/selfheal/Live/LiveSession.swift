@@ -103,17 +103,24 @@ struct LiveSession {
         throw ExitCode.askedWrongly
     }
 
-    func begin(_ binding: RunBinding, source: String) async throws {
-        try await self.begin(binding, text: TextFile.text(of: source))
-    }
-
-    func begin(_ binding: RunBinding, text: String) async throws {
+    /// Creates a run; `holds` is `nil` if the binding already has the operator's choices.
+    func begin(_ binding: RunBinding, text: String, holds: HoldChoices? = nil) async throws {
+        var binding = binding
         do {
+            if let holds {
+                binding = try await self.engine.binding(binding, under: holds)
+            }
             try await self.engine.create(binding, source: text)
+        } catch let failure as ControlFailure {
+            await self.control.close()
+            try failure.exit()
         } catch {
             try await self.fail(error)
         }
         Terminal.printMessage("run \(binding.run): \(binding.plan.title)")
+        for notice in await self.engine.overriddenHolds(of: binding) {
+            Terminal.printMessage(notice)
+        }
     }
 
     /// Returns the named run, or else the only unfinished run.

@@ -58,20 +58,21 @@ final class RemoteSession: Sendable {
     /// Returns without doing anything if no daemon is running.
     ///
     /// - Throws: The run's exit status.
-    func submitToDaemon(_ binding: RunBinding, source: String, isAnyway: Bool) async throws {
+    func submitToDaemon(_ binding: RunBinding, source: String, holds: HoldChoices) async throws {
         var order = ManualRunOrder(
             plan: binding.plan,
             parameters: binding.parameters,
             secrets: binding.secrets,
             source: source,
-            isAnyway: isAnyway
+            isAnyway: holds.overrides
         )
+        order.holds = holds
         order.cluster = binding.inventory.home
         order.isStepwise = binding.isStepwise ?? false
         try await self.submit(order)
     }
 
-    /// Submits an order and follows its run, as ``submitToDaemon(_:source:isAnyway:)`` does.
+    /// Submits an order and follows its run, as ``submitToDaemon(_:source:holds:)`` does.
     func submit(_ order: ManualRunOrder) async throws {
         try await self.submit(.carryOut(order))
     }
@@ -109,8 +110,8 @@ final class RemoteSession: Sendable {
     /// Handles an update, and returns whether the engine accepts runs.
     private func handleUpdate(_ update: RunProgress, _ viewerTasks: inout ViewerTasks) throws -> Bool {
         switch update {
-        case .began(let binding, let freeze):
-            self.began(binding, freeze)
+        case .began(let binding, let notice):
+            self.began(binding, notice)
             viewerTasks.interrupts = self.listenForInterrupts(binding.run)
             viewerTasks.asking = self.approvals(of: binding.run).start()
             viewerTasks.stepping = TerminalPauses(
@@ -148,14 +149,14 @@ final class RemoteSession: Sendable {
 
     // MARK: Updates
 
-    private func began(_ binding: RunBinding, _ freeze: String?) {
+    private func began(_ binding: RunBinding, _ notice: String?) {
         self.machine.withLock { $0 = RunMachine(binding: binding) }
         Terminal.printMessage("run \(binding.run): \(binding.plan.title)")
         Terminal.printMessage(
             "the daemon executes this run; Ctrl-C cancels it, and it continues if this terminal closes"
         )
-        if let freeze {
-            Terminal.printMessage(freeze)
+        if let notice {
+            Terminal.printMessage(notice)
         }
     }
 

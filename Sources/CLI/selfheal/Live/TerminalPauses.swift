@@ -38,7 +38,7 @@ struct TerminalPauses {
         guard let machine = await self.machine(), machine.openGates.isEmpty, let report = machine.pause else {
             return nil
         }
-        return report.pauses.allSatisfy { $0.cause == .step || $0.cause == .question } ? report : nil
+        return report.pauses.allSatisfy { $0.cause == .step || $0.isQuestion } ? report : nil
     }
 
     private func ask(_ question: PauseReport) async {

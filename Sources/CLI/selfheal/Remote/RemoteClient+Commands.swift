@@ -117,6 +117,7 @@ extension RemoteClient {
 
     /// Starts a run and follows it to its end; the run continues if this command is interrupted.
     func run(_ runbook: String, _ options: RunOptions, isQuiet: Bool, showsExpressions: Bool = false) async throws {
+        await self.printHolds(in: options.cluster, if: options.force)
         try await self.follow(
             self.post(["runbooks", Self.name(of: runbook), "start"], options),
             isQuiet: isQuiet,
@@ -126,7 +127,19 @@ extension RemoteClient {
 
     /// Starts an ad-hoc command, follows it, and prints each node's output at the end.
     func exec(_ order: AdHocOrder) async throws {
+        await self.printHolds(in: order.cluster, if: order.force)
         try await self.follow(self.post(["exec"], order), isQuiet: false, printsOutput: true)
+    }
+
+    /// Prints the holds that a forced run overrides, as far as the caller may read them.
+    private func printHolds(in cluster: String?, if isForced: Bool?) async {
+        guard isForced == true else {
+            return
+        }
+        let holds: [HoldEntry]? = try? await self.get(["maintenance"], query: ["cluster": cluster])
+        for hold in holds ?? [] where hold.state == "active" && !hold.nodes.isEmpty {
+            Terminal.printMessage("--force overrides this hold if the run reaches it: \(hold.summary.printable)")
+        }
     }
 
     /// Follows a run to its end; with `printsOutput`, the commands' output follows the timeline in place of its excerpts.

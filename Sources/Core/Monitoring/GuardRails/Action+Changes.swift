@@ -25,7 +25,10 @@ extension Action {
     /// If several nodes share a request's host, the intended one is ambiguous, so one node of each kind is returned.
     package func changedNodes(in inventory: Inventory) -> [Node] {
         guard case .request(let request) = self.command else {
-            return self.changedTarget(in: inventory).flatMap { inventory[$0] }.map { [$0] } ?? []
+            guard let target = self.changedTarget(in: inventory) else {
+                return []
+            }
+            return self.affectsMachine ? inventory.nodes(onMachineOf: target) : inventory[target].map { [$0] } ?? []
         }
         var kinds: Set<[String?]> = []
         let host = request.host
@@ -33,6 +36,11 @@ extension Action {
             node.host.lowercased() == host && kinds.insert([node.cluster] + node.roles.map(Optional.some)).inserted
         }
         return self.effectClass.isMutating ? nodes : []
+    }
+
+    /// Returns the nodes whose holds apply to it: those that it changes, and those that it is known to be about.
+    func concernedNodes(in inventory: Inventory) -> [NodeName] {
+        self.changedNodes(in: inventory).map(\.name) + self.subjects
     }
 }
 

@@ -8,8 +8,8 @@ package import RunVocabulary
 /// Decides whether the guard rails allow an action of one run.
 ///
 /// The live engine, the simulator and the dry run all follow the same steps: announce the action in the
-/// ``ChangeLedger``, execute its ``checks(for:)``, call ``admit(_:given:ledger:)``, and call
-/// ``finish(_:wasSent:at:ledger:)`` whether or not the action was sent.
+/// ``NodeRecords``, execute its ``checks(for:)``, call ``admit(_:given:records:)``, and call
+/// ``finish(_:wasSent:at:records:)`` whether or not the action was sent.
 package struct Admission: Sendable {
     /// The probes that must run right before an action.
     package struct Checks: Hashable, Sendable {
@@ -61,7 +61,6 @@ package struct Admission: Sendable {
         package var freeze: String?
         /// The reason why the daemon's own connectivity is suspect, or `nil`.
         package var connectivityProblem: String?
-        package var holds: [Hold] = []
 
         package init(now: Instant, limits: BlastRadiusLimits, observations: Observations?) {
             self.now = now
@@ -152,38 +151,91 @@ package struct Admission: Sendable {
 
     /// Counts the action against the blast-radius limits and returns `nil`, or returns the reason why it must not be sent.
     package mutating func admit(
-        _ ticket: inout ChangeLedger.Ticket,
+        _ ticket: inout NodeRecords.Ticket,
         given evidence: Evidence,
-        ledger: inout ChangeLedger
+        records: inout NodeRecords
     ) -> String? {
         guard ticket.act.effectClass.isMutating else {
             return nil
         }
         let target = ticket.act.changedTarget(in: self.inventory)
-        let held = self.holdRules.absentNodes(under: evidence.holds, at: evidence.now)
         let refusal =
-            self.holdRules.refusalToChange(ticket.nodes.map(\.name), under: evidence.holds, at: evidence.now)
-            ?? evidence.observations.flatMap { self.availabilityRefusal(ticket, $0, held: held) }
-            ?? target.flatMap { self.blastRadiusRefusal($0, evidence, ledger) }
+            self.holdRules.obstacle(to: ticket.act, in: records, at: evidence.now)?.text
+            ?? self.leftOutRefusal(ticket.act)
+            ?? evidence.observations.flatMap { self.availabilityRefusal(ticket, $0, records, at: evidence.now) }
+            ?? target.flatMap { self.blastRadiusRefusal($0, evidence, records) }
             ?? evidence.freeze
             ?? self.connectivityRefusal(ticket.act.effectClass, evidence.connectivityProblem)
-        if refusal == nil, let target {
-            self.changed[target, default: 0] += 1
-            ledger.count(&ticket, changing: target, at: evidence.now)
+        if refusal == nil {
+            self.count(&ticket, at: evidence.now, records: &records)
         }
         return refusal
+    }
+
+    /// Counts an action against the blast-radius limits without checking it, as for one that was already sent.
+    package mutating func count(_ ticket: inout NodeRecords.Ticket, at moment: Instant, records: inout NodeRecords) {
+        if let target = ticket.act.changedTarget(in: self.inventory) {
+            self.changed[target, default: 0] += 1
+            records.count(&ticket, changing: target, at: moment)
+        }
+    }
+
+    /// Returns the report with which the run pauses for a hold, or `nil` if no hold is in the way or the run fails at it.
+    ///
+    /// A triggered run pauses only to finish work that it has begun. Otherwise its trigger decides again after the hold.
+    package func deferral(of act: Action, at moment: Instant, records: inout NodeRecords) -> CommandReport? {
+        let binding = self.holdRules.binding
+        guard binding.followsThirdRules, self.hasActed || !self.holdRules.isTriggered,
+            let obstacle = self.holdRules.obstacle(to: act, in: records, at: moment), obstacle.hold.isActive(at: moment)
+        else {
+            return nil
+        }
+        let isMutual = obstacle.hold.run.map { records.wait(binding.run, for: $0) } ?? false
+        let remark = isMutual ? ", which in turn waits for this run, so one of them must be cancelled" : ""
+        return CommandReport(deferredBy: .hold, reason: obstacle.text + remark)
+    }
+
+    /// Returns the report for a change whose premises have lapsed: a question, or the end of a triggered run that has
+    /// changed nothing.
+    package func deferral(forLapse lapse: String) -> CommandReport {
+        let isObsolete = self.holdRules.isTriggered && !self.hasActed && self.changed.isEmpty
+        return CommandReport(deferredBy: isObsolete ? .obsolete : .changed, reason: lapse)
+    }
+
+    /// Returns the monitored nodes whose own service the action takes down, and which the run must then see back.
+    package func nodesToSeeBack(after act: Action) -> [NodeName] {
+        guard act.target != nil, act.effectOnNode(in: self.inventory).takesDown else {
+            return []
+        }
+        return act.changedNodes(in: self.inventory).filter { !$0.allMonitors.isEmpty }.map(\.name)
+    }
+
+    /// Whether a run has left a node down, so that this one takes over the duty to see it back.
+    ///
+    /// A voter is exempt, because it may serve only once the others have been restarted too.
+    package func inheritsOutage(of name: NodeName, in records: NodeRecords, at moment: Instant) -> Bool {
+        self.inventory[name].map(self.inventory.quorums)?.isEmpty == true
+            && records.holds(on: name, for: self.holdRules.binding, at: moment).contains {
+                $0.run != nil && $0.until != nil
+            }
+    }
+
+    /// A command for another target can still reach a node that is left out, through its machine or its URL.
+    private func leftOutRefusal(_ act: Action) -> String? {
+        self.holdRules.binding.leftOut.flatMap { act.concernedNodes(in: self.inventory).first(where: $0.contains) }
+            .map { "the command would change \($0), which is left out of this run" }
     }
 
     /// Ends an announced action.
     ///
     /// An action that was never sent does not count as a change.
     package mutating func finish(
-        _ ticket: ChangeLedger.Ticket,
+        _ ticket: NodeRecords.Ticket,
         wasSent: Bool,
         at moment: Instant,
-        ledger: inout ChangeLedger
+        records: inout NodeRecords
     ) {
-        ledger.close(ticket, wasSent: wasSent, at: moment)
+        records.close(ticket, wasSent: wasSent, at: moment)
         self.hasActed = self.hasActed || wasSent && ticket.act.effectClass.isMutating
         if !wasSent, let target = ticket.counted?.target {
             let left = (self.changed[target] ?? 1) - 1
@@ -192,11 +244,16 @@ package struct Admission: Sendable {
     }
 
     private func availabilityRefusal(
-        _ ticket: ChangeLedger.Ticket,
+        _ ticket: NodeRecords.Ticket,
         _ seen: Observations,
-        held: Set<NodeName>
+        _ records: NodeRecords,
+        at moment: Instant
     ) -> String? {
-        for node in ticket.act.effectClass.takesDown ? ticket.nodes : [] {
+        guard ticket.act.effectClass.takesDown else {
+            return nil
+        }
+        let held = self.holdRules.absentNodes(under: records.holds(at: moment), at: moment)
+        for node in ticket.nodes {
             let rules = self.rules(for: ticket.act, on: node)
             let absent = ticket.absent.subtracting([node.name])
             let quorumRefusals = rules.quorums.compactMap { margin in
@@ -239,13 +296,13 @@ package struct Admission: Sendable {
             + "accept writes (min.insync.replicas)"
     }
 
-    private func blastRadiusRefusal(_ target: NodeName, _ evidence: Evidence, _ ledger: ChangeLedger) -> String? {
+    private func blastRadiusRefusal(_ target: NodeName, _ evidence: Evidence, _ records: NodeRecords) -> String? {
         let limits = self.limits(evidence.limits)
         let changed = Set(self.changes(self.changed, inClusterOf: target).keys)
         if self.changed[target] == nil, let refusal = limits.refusal(of: target, after: changed, in: self.inventory) {
             return refusal
         }
-        let recent = self.changes(ledger.lastChanges, inClusterOf: target)
+        let recent = self.changes(records.lastChanges, inClusterOf: target)
         return limits.together?.refusal(of: target, after: recent, in: self.inventory, at: evidence.now)
     }
 

@@ -24,7 +24,7 @@ extension GuardRails {
         isForCondition: Bool,
         at moment: Instant
     ) -> Obstruction? {
-        guard !self.held.isEmpty, runbook.plan.autonomy != .observe else {
+        guard !self.held.isEmpty, runbook.plan.autonomy != .observe, runbook.plan.skipsHeld != true else {
             return nil
         }
         let binding = RunBinding(

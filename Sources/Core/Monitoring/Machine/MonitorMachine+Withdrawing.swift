@@ -68,6 +68,7 @@ extension MonitorMachine {
                     of: known,
                     "The trigger of run \(run) of '\(known.runbook)' has resolved: \(observation). The run continues; "
                         + "use 'selfheal cancel' to stop it."
+                        + (known.isWaiting ? " If it has changed nothing yet, it may cancel itself instead." : "")
                 )
             }
         }

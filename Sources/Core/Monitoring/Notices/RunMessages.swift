@@ -95,7 +95,8 @@ package struct RunMessages: Sendable {
         let run = self.binding.run
         let state: String
         switch report.occasion {
-        case .began where [.freeze, .question, .approval].contains(report.pauses.last?.cause): state = "is paused"
+        case .began where ![.request, .restore, .step, .obsolete].contains(report.pauses.last?.cause):
+            state = "is paused"
         case .reminder: state = "has been paused for \(moment.elapsed(since: report.since).rounded)"
         case .began, .repeated: return
         }

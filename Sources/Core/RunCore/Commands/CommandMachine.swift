@@ -115,6 +115,10 @@ struct CommandMachine: Hashable, Sendable {
         self.lanes.compactMap(\.inFlight)
     }
 
+    var heldActions: [Action] {
+        self.lanes.compactMap(\.heldAction)
+    }
+
     private func batch(of step: StepMachine) -> Batch {
         self.computedBatch?.value ?? step.planned.batch
     }

@@ -39,6 +39,12 @@ extension TargetCommandMachine {
         guard case .paused(let digest) = self.phase else {
             return
         }
+        if context.endedPause?.value.isAbandoned == true, self.heldAction != nil,
+            case .notSent(let reason)? = self.report?.value.ending
+        {
+            // A cancel does not stop a cleanup or `finally`, which would wait for the hold again.
+            return self.finish(.refused, reason: "not sent: \(reason)", step, &context)
+        }
         guard !self.isUndecidedRetry else {
             return self.begin(step, &context)
         }
@@ -51,7 +57,7 @@ extension TargetCommandMachine {
             self.released = digest
             context.work?.value.supersede(step.key, on: self.target)
             self.check(step, &context)
-        case .unfreeze, nil: self.attempt == 0 ? self.begin(step, &context) : self.check(step, &context)
+        case .unfreeze, .release, nil: self.attempt == 0 ? self.begin(step, &context) : self.check(step, &context)
         }
     }
 }

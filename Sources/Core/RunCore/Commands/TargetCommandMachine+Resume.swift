@@ -19,7 +19,8 @@ extension TargetCommandMachine {
             }
         case .acting(_, hasBegun: false) where self.isStopping:
             self.finish(.cancelled, reason: "stopped before it was sent", step, &context)
-        case .queued, .paused, .confirmingStop, .checking, .verifying, .betweenProofs, .resting, .undecided:
+        case .queued, .paused, .awaitingPeers, .confirmingStop, .checking, .verifying, .betweenProofs, .resting,
+            .undecided:
             self.isStopping ? self.stop(step, &context) : self.reportProgress(step, &context)
         case .acting, .idle, .over, .skippedByHalt: self.reportProgress(step, &context)
         }
@@ -42,7 +43,7 @@ extension TargetCommandMachine {
             } else {
                 self.noteWait(for: doubt, step, &context)
             }
-        case .queued: self.check(step, &context)
+        case .queued, .awaitingPeers: self.check(step, &context)
         case .confirmingStop: self.begin(step, &context)
         case .idle, .paused, .betweenProofs, .resting, .over, .skippedByHalt: break
         }

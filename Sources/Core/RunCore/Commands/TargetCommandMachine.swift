@@ -27,6 +27,8 @@ struct TargetCommandMachine: Hashable, Sendable {
         case queued
         /// Waits for the end of the run's pause, with the digest of the command if the pause asks about it.
         case paused(asking: String?)
+        /// Waits until the nodes of its role that the run has restarted are back.
+        case awaitingPeers
         /// Waits for the facts that show whether the earlier run's stop still holds.
         case confirmingStop(RequestID)
         /// Waits for the facts that `require` reads.
@@ -111,7 +113,8 @@ struct TargetCommandMachine: Hashable, Sendable {
     var isOver: Bool {
         switch self.phase {
         case .over, .skippedByHalt: true
-        case .idle, .queued, .paused, .confirmingStop, .checking, .acting, .verifying, .betweenProofs, .resting,
+        case .idle, .queued, .paused, .awaitingPeers, .confirmingStop, .checking, .acting, .verifying, .betweenProofs,
+            .resting,
             .undecided:
             false
         }
@@ -126,7 +129,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         if case .paused = self.phase {
             return self.attempt == self.unsent
         }
-        return self.attempt == 0 && (self.phase == .queued || self.phase == .skippedByHalt || self.phase == .idle)
+        return self.attempt == 0 && [.queued, .awaitingPeers, .skippedByHalt, .idle].contains(self.phase)
     }
 
     var outcome: Outcome? {
@@ -157,10 +160,16 @@ struct TargetCommandMachine: Hashable, Sendable {
         if case .acting(let act, hasBegun: true) = self.phase { act.value } else { nil }
     }
 
+    /// The command that a hold has deferred, while the lane waits to send it again.
+    var heldAction: Action? {
+        if case .paused = self.phase, self.report?.value.deferredBy == .hold { self.lastAct?.value } else { nil }
+    }
+
     var wakeAt: Instant? {
         switch self.phase {
         case .resting(let until), .betweenProofs(_, let until): until
-        case .idle, .queued, .paused, .confirmingStop, .checking, .acting, .verifying, .undecided, .over,
+        case .idle, .queued, .paused, .awaitingPeers, .confirmingStop, .checking, .acting, .verifying, .undecided,
+            .over,
             .skippedByHalt:
             nil
         }
@@ -179,7 +188,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         case .checking, .confirmingStop, .acting, .verifying, .betweenProofs, .undecided:
             context.place(self.name(step), .inProgress)
         case .queued: context.place(self.name(step), .queued)
-        case .idle, .paused, .resting, .over, .skippedByHalt: context.place(self.name(step), nil)
+        case .idle, .paused, .awaitingPeers, .resting, .over, .skippedByHalt: context.place(self.name(step), nil)
         }
     }
 
@@ -244,6 +253,7 @@ struct TargetCommandMachine: Hashable, Sendable {
             switch self.phase {
             case .betweenProofs(let proof, let until) where context.now >= until: self.prove(proof, step, &context)
             case .resting(let until) where context.now >= until: self.check(step, &context)
+            case .awaitingPeers: self.check(step, &context)
             default: break
             }
         case .settled(let key, let settlement, _):
@@ -300,7 +310,7 @@ struct TargetCommandMachine: Hashable, Sendable {
                 self.finish(.cancelled, reason: "stopped before it was verified", step, &context)
             }
         case .undecided(_, let doubt): self.finish(.inDoubt, reason: doubt.reason, step, &context)
-        case .idle, .queued, .paused, .confirmingStop, .checking, .resting:
+        case .idle, .queued, .paused, .awaitingPeers, .confirmingStop, .checking, .resting:
             self.finish(.cancelled, reason: nil, step, &context)
         case .over, .skippedByHalt: break
         }
@@ -312,7 +322,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         guard !self.waitsForPause(step, &context) else {
             return
         }
-        let act: Action
+        var act: Action
         switch self.nextAction(step, context) {
         case .action(let next): act = next
         case .refused(let reason):
@@ -325,6 +335,9 @@ struct TargetCommandMachine: Hashable, Sendable {
         guard !self.asksBeforeSending(act, step, &context) else {
             return
         }
+        act.affectsMachine = step.planned.state.action.affectsMachine
+        act.subjects = self.target == nil && step.planned.isMutating ? context.subjects : []
+        act.premises = context.premises(of: step)
         self.attempt += 1
         self.firstAt = self.firstAt ?? context.now
         let held = CopyOnWriteBox(act)
@@ -394,6 +407,12 @@ struct TargetCommandMachine: Hashable, Sendable {
         let act = held.value
         if act.effectClass.isMutating {
             context.invalidateFacts()
+        }
+        if !report.wasNeverSent {
+            context.standing.record(act)
+            if let serving = report.servingBefore {
+                context.record(serving: serving, before: act, of: step)
+            }
         }
         switch report.ending {
         case .exited(let status) where act.isDone(with: status):
@@ -532,7 +551,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         if !self.mayHaveRun, !self.wasDone {
             context.leaveAlone(self.target, by: step)
         }
-        context.settle(self.target, after: step, outcome, wasDone: self.wasDone)
+        context.settle(self, of: step, as: outcome)
         self.recordWork(step, &context)
         context.note(.targetEnded(step.key, self.target, outcome, reason: reason))
     }

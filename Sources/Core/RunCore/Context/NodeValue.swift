@@ -72,6 +72,11 @@ enum NodeValue {
         return names
     }
 
+    /// Returns the name of a value that is a node.
+    static func nodeName(of value: CELValue) -> NodeName? {
+        if case .record = value { self.name(in: value) } else { nil }
+    }
+
     /// Returns the first node that a value is or contains.
     static func name(in value: CELValue) -> NodeName? {
         if case .record(let record) = value {

@@ -7,6 +7,12 @@ import RunVocabulary
 
 /// Turns the values of node parameters into nodes with their current facts.
 extension RunContext {
+    /// The nodes that a local command or a request is about: those of the loops around it, or else the `node` parameters.
+    var subjects: [NodeName] {
+        let loops = self.scopes.compactMap(\.element)
+        return loops.isEmpty ? self.binding.parameterNodes : loops
+    }
+
     /// Returns a stored value as expressions see it.
     ///
     /// It is unknown if it names a node that the parameter cannot take.

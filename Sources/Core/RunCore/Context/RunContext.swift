@@ -47,6 +47,9 @@ struct RunContext: Hashable, Sendable {
     /// The steps whose cleanup did not succeed.
     var undoneCleanup: [StepKey] = []
     var stopped = StoppedNodes()
+    /// `nil` until the run has restarted a node that the engine probed before.
+    var returns: CopyOnWriteBox<ReturnWatch>?
+    var standing = StandingFacts()
     /// The loops that had no elements, at most one for each step of the plan.
     var emptyLoops: [EmptyLoop] = []
     /// The number of commands that a guard rail has refused, by which a loop notices one in any nested step.
@@ -245,6 +248,11 @@ struct RunContext: Hashable, Sendable {
         let asked = self.touched.close(request, orAt: self.now)
         self.observe(reports, asked: asked)
         return !self.touched.hasChanged(since: asked)
+    }
+
+    /// Closes a probe request whose facts no expression will read.
+    mutating func discardAnswer(to request: RequestID) {
+        _ = self.touched.close(request, orAt: self.now)
     }
 
     private mutating func observe(_ reports: [ProbeReport], asked: FactFreshness.Question) {

@@ -14,10 +14,13 @@ struct Scope: Hashable, Sendable {
     var approved: [StateID: [NodeName]] = [:]
     /// The number of iterations that share the output limit.
     var width = 1
+    /// The node of a loop's iteration, if its element is one.
+    var element: NodeName?
     /// Set at the root of a called runbook, where name lookup stops.
     var frame: CopyOnWriteBox<Frame>?
 
     init(variables: NamedValues = [:], width: Int = 1, frame: Frame? = nil) {
+
         self.variables = variables
         self.width = width
         self.frame = frame.map { CopyOnWriteBox($0) }

@@ -77,6 +77,11 @@ extension RunContext {
                 self.note(.cleanupStopped(first.step, reason: self.reason, channels: self.plan.failureChannels))
             }
         }
+        if !outcome.isEarly, self.returns != nil, let reason = self.closeReturns() {
+            let step = self.step(thatTookDown: self.awaitedNodes)
+            (outcome, self.reason, self.failedStep) = (.escalated, reason, step.text)
+            self.note(.cleanupStopped(step, reason: reason, channels: self.plan.failureChannels))
+        }
         if !outcome.isEarly, let first = self.inheritedCleanups.first {
             // A fresh condition or list has led the retry past the step.
             outcome = .escalated
@@ -91,6 +96,23 @@ extension RunContext {
             self.reason = "the retry did not reach \(work); finish that work manually, or retry with --start-over"
         }
         return outcome
+    }
+
+    /// Returns the step that has taken down the first of these nodes.
+    func step(thatTookDown nodes: [NodeName]) -> StepKey {
+        self.stopped.all.first { nodes.contains($0.node) }?.step ?? StepKey("")
+    }
+
+    /// Adds the nodes that were left out or not verified to the reason of a successful run.
+    mutating func reportOmissions() {
+        let lists = [("left out", self.binding.leftOut), ("not verified", self.returns?.value.unverified.sorted())]
+        let remark = lists.compactMap { label, nodes in
+            nodes?.isEmpty == false ? "\(label): \(nodes?.abbreviatedList ?? "")" : nil
+        }
+        .joined(separator: "; ")
+        if !remark.isEmpty {
+            self.reason = self.reason.isEmpty ? remark : "\(self.reason) (\(remark))"
+        }
     }
 
     mutating func noteLeftovers(after outcome: RunOutcome) {

@@ -16,6 +16,14 @@ package struct Pause: Hashable, Sendable {
         case question = "question"
         /// An approval that expired during the pause was not given again.
         case approval = "approval"
+        /// An operator or another run holds the node of the next command.
+        case hold = "hold"
+        /// A guard or a stop from before a delay no longer holds.
+        case changed = "changed"
+        /// A voter or a broker is serving, but nothing shows that it has restarted.
+        case unconfirmed = "unconfirmed"
+        /// A triggered run that has changed nothing has lost its reason during a delay, and cancels itself.
+        case obsolete = "obsolete"
     }
 
     package var cause: Cause
@@ -41,6 +49,16 @@ package struct Pause: Hashable, Sendable {
     var isAboutOneCommand: Bool {
         self.cause == .step || self.cause == .question
     }
+
+    /// Whether it asks an operator for a decision, which needs the permission to start the run.
+    package var isQuestion: Bool {
+        self.cause == .question || self.cause == .changed || self.cause == .unconfirmed
+    }
+
+    /// Whether the run waits for something else than an answer about the cluster's present state.
+    var isDelay: Bool {
+        [.request, .freeze, .hold, .restore].contains(self.cause)
+    }
 }
 
 /// The end of a pause.
@@ -52,6 +70,21 @@ package struct Continuation: Hashable, Sendable {
         case skip = "skip"
         /// The freeze that paused the run was lifted; other pauses remain.
         case unfreeze = "unfreeze"
+        /// The holds that paused the run have ended; other pauses remain.
+        case release = "release"
+
+        /// Whether an operator has asked for it.
+        package var isManual: Bool {
+            self == .resume || self == .skip
+        }
+
+        func lifts(_ cause: Pause.Cause) -> Bool {
+            switch self {
+            case .resume, .skip: cause != .freeze
+            case .unfreeze: cause == .freeze
+            case .release: cause == .hold
+            }
+        }
     }
 
     package var kind: Kind
@@ -67,6 +100,7 @@ package struct Continuation: Hashable, Sendable {
         case .resume: "continued by \(self.by)"
         case .skip: "continued by \(self.by), who skips the command"
         case .unfreeze: "the freeze was lifted"
+        case .release: "the hold has ended"
         }
     }
 }
@@ -114,6 +148,13 @@ package struct PauseReport: Hashable, Sendable {
     package func remedy(for run: RunID) -> String {
         guard !self.isOnlyFrozen else {
             return "It continues when the freeze is lifted"
+        }
+        guard !self.pauses.allSatisfy({ $0.cause == .hold || $0.cause == .freeze }) else {
+            return "It continues when the node is released, or after a lapsed hold with: selfheal resume \(run). "
+                + "To stop: selfheal cancel \(run)"
+        }
+        guard !self.pauses.contains(where: { $0.cause == .changed || $0.cause == .unconfirmed }) else {
+            return "Check that, and then go on with: selfheal resume \(run). To stop: selfheal cancel \(run)"
         }
         guard self.pauses.contains(where: { $0.cause == .question }) else {
             return "To continue: selfheal resume \(run)"

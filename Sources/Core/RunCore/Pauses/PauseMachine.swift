@@ -17,6 +17,8 @@ struct PauseMachine: Hashable, Sendable {
         let length: Milliseconds
         /// The operator's answer to the questions about single commands, or `nil` if they must be asked again.
         let answer: Continuation.Kind?
+        /// Whether a cancel has ended the pause.
+        var isAbandoned = false
     }
 
     private static let reminderInterval = Milliseconds.minutes(30)
@@ -55,6 +57,9 @@ struct PauseMachine: Hashable, Sendable {
     }
 
     mutating func add(_ pause: Pause, _ context: inout RunContext) {
+        if pause.isDelay {
+            context.standing.delay()
+        }
         if pause.isAboutOneCommand || !self.pauses.contains(where: { $0.cause == pause.cause }) {
             self.pauses.append(pause)
             self.note(.began, &context)
@@ -84,15 +89,20 @@ struct PauseMachine: Hashable, Sendable {
     /// Ends the pause because the run is being cancelled.
     mutating func abandon(_ context: inout RunContext) -> Ending {
         self.closeRenewals(&context)
-        return Ending(length: context.now.elapsed(since: self.since), answer: nil)
+        return Ending(length: context.now.elapsed(since: self.since), answer: nil, isAbandoned: true)
     }
 
     private mutating func lift(by continuation: Continuation, _ context: inout RunContext) {
-        let isUnfreeze = continuation.kind == .unfreeze
-        if !isUnfreeze, self.pauses.contains(where: \.isAboutOneCommand) {
-            self.answer = continuation.kind
+        let kind = continuation.kind
+        for pause in self.pauses where kind.lifts(pause.cause) {
+            switch pause.cause {
+            case .step, .question: self.answer = kind
+            case .changed: context.standing.accept()
+            case .unconfirmed: context.confirmRestarts()
+            case .request, .freeze, .restore, .approval, .hold, .obsolete: break
+            }
         }
-        self.pauses.removeAll { ($0.cause == .freeze) == isUnfreeze }
+        self.pauses.removeAll { kind.lifts($0.cause) }
         self.note(.repeated, &context)
     }
 

@@ -52,6 +52,10 @@ struct LoopMachine: Hashable, Sendable {
                 reason: context.wording("the list is empty", firstRelease: "there is nothing to do it for")
             )
         }
+        let leftOut = context.binding.leftOut == nil ? [] : self.elements.filter(context.isLeftOut)
+        if let refusal = context.refusal(toLeaveOut: leftOut.compactMap(NodeValue.nodeName(of:)), at: step) {
+            return refusal
+        }
         context.work?.value.name(iterationsOf: step.key, self.elements)
         return self.fill(step, &context)
     }
@@ -173,6 +177,11 @@ struct LoopMachine: Hashable, Sendable {
         let width = max(1, self.serial.resolved(of: self.elements.count))
         while self.running.count < width, self.mayBegin(action) {
             let index = self.next
+            guard !context.isLeftOut(self.elements[index]) else {
+                self.next += 1
+                self.outcomes[index] = .skipped
+                continue
+            }
             let block = context.work == nil ? nil : Block(iteration: index, of: step, element: self.elements[index])
             let answer = block.map { context.decide(about: $0) }
             guard answer != .pending else {
@@ -191,7 +200,8 @@ struct LoopMachine: Hashable, Sendable {
                 region: action.body,
                 prefix: "\(step.key)[\(index)]/",
                 variables: variables,
-                width: self.elements.count
+                width: self.elements.count,
+                element: NodeValue.nodeName(of: self.elements[index])
             )
             if let ending = sequence.enter(&context) {
                 self.end(index, ending, step, &context)
@@ -237,7 +247,7 @@ struct LoopMachine: Hashable, Sendable {
         else {
             return self.lastFailure
         }
-        let failed = self.outcomes.filter { $0.value != .succeeded && $0.value != .cancelled }.keys.sorted()
+        let failed = self.outcomes.filter { ![.succeeded, .cancelled, .skipped].contains($0.value) }.keys.sorted()
         let names = failed.prefix(Self.maxNamedElements).map { self.elements[$0].text.prefix(60) }
         let more = failed.count > names.count ? " and \(failed.count - names.count) more" : ""
         return "\(failed.count) of \(self.elements.count.counted("element")) failed "

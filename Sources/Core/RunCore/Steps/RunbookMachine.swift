@@ -15,6 +15,7 @@ import RunVocabulary
 /// *Undoing* is skipped unless `on_failure` has `undo: true`. A cancel with an undo passes through it, and not through
 /// `on_failure`. `finally` runs at every end and cannot be stopped. A caller never undoes these cleanup actions.
 /// The undos that must precede a cleanup have already run in *main* (``RollbackCauses``).
+/// Before it reports, a run waits for the nodes that it has restarted (``ReturnWatch``).
 /// *Reporting* is skipped without `report_to`. It comes last, so that it sends the final outcome.
 struct RunbookMachine: Hashable, Sendable {
     enum Move: Hashable, Sendable {
@@ -39,6 +40,8 @@ struct RunbookMachine: Hashable, Sendable {
         case undoing(CopyOnWriteBox<UndoMachine>)
         case onFailure(CopyOnWriteBox<SequenceMachine>)
         case finally(CopyOnWriteBox<SequenceMachine>)
+        /// The run's own runbook waits for the nodes that it has restarted.
+        case awaitingReturns
         indirect case reporting(Notice)
         case over
     }
@@ -154,7 +157,7 @@ struct RunbookMachine: Hashable, Sendable {
             self.stage = .ready
             sequence.value.markCancelling(context)
             self.stage = .onFailure(sequence)
-        case .ready, .finally, .reporting, .over: break
+        case .ready, .finally, .awaitingReturns, .reporting, .over: break
         }
     }
 
@@ -173,10 +176,14 @@ struct RunbookMachine: Hashable, Sendable {
         if case .undoing = self.stage { true } else { false }
     }
 
+    var awaitsReturns: Bool {
+        if case .awaitingReturns = self.stage { true } else { false }
+    }
+
     /// Whether only `finally` is left.
     var isFinalizing: Bool {
         switch self.stage {
-        case .finally, .reporting, .over: true
+        case .finally, .awaitingReturns, .reporting, .over: true
         case .ready, .main, .undoing, .onFailure: false
         }
     }
@@ -185,7 +192,7 @@ struct RunbookMachine: Hashable, Sendable {
     var isFailing: Bool {
         switch self.stage {
         case .undoing, .onFailure: true
-        case .ready, .main, .finally, .reporting, .over: false
+        case .ready, .main, .finally, .awaitingReturns, .reporting, .over: false
         }
     }
 
@@ -194,7 +201,7 @@ struct RunbookMachine: Hashable, Sendable {
         switch self.stage {
         case .main(let sequence), .onFailure(let sequence), .finally(let sequence): return sequence.value.wakeAt
         case .undoing(let undo): return undo.value.wakeAt
-        case .ready, .reporting, .over: return nil
+        case .ready, .awaitingReturns, .reporting, .over: return nil
         }
     }
 
@@ -202,7 +209,7 @@ struct RunbookMachine: Hashable, Sendable {
         switch self.stage {
         case .main(let sequence), .onFailure(let sequence), .finally(let sequence): sequence.value.visit(body)
         case .undoing(let undo): undo.value.visit(body)
-        case .ready, .reporting, .over: break
+        case .ready, .awaitingReturns, .reporting, .over: break
         }
     }
 
@@ -235,6 +242,8 @@ struct RunbookMachine: Hashable, Sendable {
             let ending = context.within(outer) { sequence.value.make(move, &$0) }
             self.stage = .finally(sequence)
             return ending.flatMap { self.endFinally($0, &context) }
+        case .awaitingReturns:
+            return context.verdict(onReturnOf: context.awaitedNodes) == .pending ? nil : self.report(&context)
         case .reporting(let notice):
             if case .resume = move {
                 context.ask(for: .notify(notice))
@@ -436,10 +445,25 @@ struct RunbookMachine: Hashable, Sendable {
         if context.reportUndoneCleanup(under: self.prefix) {
             self.verdict = .escalated
         }
+        guard self.prefix.isEmpty, context.beginsLastWait(after: self.verdict) else {
+            return self.report(&context)
+        }
+        self.stage = .awaitingReturns
+        let nodes = context.awaitedNodes
+        context.note(
+            .waiting(context.step(thatTookDown: nodes), nil, reason: "\(nodes.abbreviatedList) must be back first")
+        )
+        return nil
+    }
+
+    private mutating func report(_ context: inout RunContext) -> Ending? {
         if self.prefix.isEmpty {
             self.verdict = context.conclude(self.verdict)
         }
         context.reportEmptyLoops(after: self.verdict, under: self.prefix)
+        if self.prefix.isEmpty, !self.verdict.isEarly {
+            context.reportOmissions()
+        }
         guard let channels = self.regions.reportTo, self.wasAllowedToStart(context),
             let notice = context.report(self.verdict, after: self.finish, to: channels, prefix: self.prefix)
         else {
@@ -512,6 +536,7 @@ extension RunbookMachine {
             sequence.value.mix(into: &fingerprint, view, context, isOutermost: true)
         case .over: fingerprint.mix(5)
         case .reporting: fingerprint.mix(6)
+        case .awaitingReturns: fingerprint.mix(7)
         }
         fingerprint.mix(self.verdict.rawValue)
         fingerprint.mix(self.isInDoubt)
@@ -532,7 +557,7 @@ extension RunbookMachine {
     func ahead(_ view: PlanRelevance) -> PlanRelevance.Live {
         switch self.stage {
         case .main(let sequence), .onFailure(let sequence), .finally(let sequence): sequence.value.ahead(view)
-        case .undoing, .reporting: view.liveInCleanup
+        case .undoing, .awaitingReturns, .reporting: view.liveInCleanup
         case .ready, .over: view.liveAnywhere
         }
     }

@@ -44,12 +44,14 @@ struct SequenceMachine: Hashable, Sendable {
         prefix: String = "",
         name: String? = nil,
         variables: NamedValues = [:],
-        width: Int = 1
+        width: Int = 1,
+        element: NodeName? = nil
     ) {
         self.region = region
         self.prefix = prefix
         self.name = name
         self.scope = Scope(variables: variables, width: width)
+        self.scope.element = element
     }
 
     /// Its step results, for the scopes of later regions.

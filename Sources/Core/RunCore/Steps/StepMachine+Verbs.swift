@@ -60,7 +60,11 @@ extension StepMachine {
     ) -> StepCompletion? {
         switch Targeting.resolve(action.targets, context) {
         case .refused(let reason): return StepCompletion(.refused, reason: reason)
-        case .nodes(let nodes):
+        case .nodes(let targets):
+            let (nodes, early) = context.remaining(of: targets, at: self)
+            if let early {
+                return early
+            }
             guard
                 let order = ProbeRequest(
                     action.probe,
@@ -90,7 +94,11 @@ extension StepMachine {
     ) -> StepCompletion? {
         switch self.retriedTargets.map(Targeting.nodes) ?? Targeting.resolve(action.targets, context) {
         case .refused(let reason): return StepCompletion(.refused, reason: reason)
-        case .nodes(let nodes):
+        case .nodes(let targets):
+            let (nodes, early) = context.remaining(of: targets, at: self)
+            if let early {
+                return early
+            }
             if let reason = context.refusal(of: nodes, at: self.state) {
                 return StepCompletion(.refused, reason: reason)
             }
@@ -185,6 +193,9 @@ extension StepMachine {
             completion.next = branch.next
             completion.reason = context.values(of: branch.when)
             context.note(.chose(self.key, branch: self.planned.choices[0]))
+            if action.form == .ensure {
+                context.keepGuard(branch.when, of: self)
+            }
         case .fails:
             if action.form == .ensure {
                 completion = StepCompletion(.failed, reason: context.explanation(ofFalse: branch.when))

@@ -128,6 +128,8 @@ package struct Node: Hashable, Sendable, Codable {
     package var cluster: String?
     /// The pod that the node runs in, if its service is controlled through Kubernetes.
     package var pod: PodName?
+    /// The declared name of its machine, or `nil` if the SSH endpoint identifies the machine.
+    package var machine: String?
 
     package init(name: NodeName, host: String, roles: [String]) {
         self.name = name
@@ -171,6 +173,7 @@ package struct Node: Hashable, Sendable, Codable {
         case symptomMonitors = "symptomMonitors"
         case cluster = "cluster"
         case pod = "pod"
+        case machine = "machine"
     }
 }
 

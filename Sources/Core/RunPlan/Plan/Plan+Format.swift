@@ -6,11 +6,8 @@ import CELExpressions
 extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
-        guard !self.regions.contains(where: { $0.states.contains { $0.action.spreadsList || $0.action.reloads } })
+        guard self.skipsHeld == nil, !self.regions.contains(where: { $0.states.contains(where: \.needsThirdFormat) })
         else {
-            return 3
-        }
-        guard !self.regions.contains(where: { $0.states.contains { $0.uses != nil } }) else {
             return 3
         }
         let isSecond =
@@ -35,11 +32,11 @@ extension Plan {
 }
 
 extension PlanAction {
-    /// Whether its command or its probe has an argument `${{ ...list }}`.
     fileprivate var reloads: Bool {
         if case .run(let action) = self, case .service(_, .reload) = action.command { true } else { false }
     }
 
+    /// Whether its command or its probe has an argument `${{ ...list }}`.
     fileprivate var spreadsList: Bool {
         var words: [Template] = if case .ssh(let command, _)? = self.probe { command } else { [] }
         if case .run(let action) = self, case .command(let command) = action.command {
@@ -59,6 +56,10 @@ extension PlanProperty {
 }
 
 extension PlanState {
+    fileprivate var needsThirdFormat: Bool {
+        self.uses != nil || self.action.spreadsList || self.action.reloads || self.action.affectsMachine
+    }
+
     fileprivate var needsSecondFormat: Bool {
         if self.cleanup != nil || self.asks != nil || self.phases != nil || self.origin != nil {
             return true

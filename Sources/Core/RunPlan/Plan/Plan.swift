@@ -58,6 +58,8 @@ package struct Plan: Hashable, Sendable, Codable {
     package var finally: RegionID?
     /// The channels that receive the run's ending, or `nil` if there are none.
     package var reportTo: [String]?
+    /// `true` if a run leaves out the nodes that are held when it starts; otherwise `nil`.
+    package var skipsHeld: Bool?
 
     package init(runbook: String, title: String, severity: Severity, source: String, regions: [PlanRegion]) {
         self.runbook = runbook
@@ -130,6 +132,7 @@ package struct Plan: Hashable, Sendable, Codable {
         case undoesOnFailure = "undoesOnFailure"
         case finally = "finally"
         case reportTo = "reportTo"
+        case skipsHeld = "skipsHeld"
     }
 }
 

@@ -33,6 +33,8 @@ package struct RunAction: Hashable, Sendable, Codable {
     package var expected: [ClosedRange<Int>]?
     /// Set if the command is the script of a `file` step or of its undo.
     package var file: FileOperation?
+    /// `true` if the effect applies to every node on the target's machine, as that of a reboot does; otherwise `nil`.
+    package var affectsMachine: Bool?
 
     package init(
         targets: Targets?,
@@ -68,6 +70,7 @@ package struct RunAction: Hashable, Sendable, Codable {
         case input = "input"
         case expected = "expected"
         case file = "file"
+        case affectsMachine = "affectsMachine"
     }
 }
 

@@ -210,6 +210,8 @@ extension RunbookCompiler {
         scope.commands = syntax.knownCommands
         action.knownEffect = syntax.knownEffect(of: scope.commands)
         action.knownUnits = syntax.knownUnits(of: scope.commands)
+        let affectsMachine = syntax.affectsMachine || scope.commands.contains { $0.known?.affectsMachine == true }
+        action.affectsMachine = affectsMachine && !isLocal ? true : nil
         action.become = self.become(syntax.become, isLocal: isLocal)
         action.expected = syntax.expected.isEmpty ? nil : syntax.expected
         action.directory = syntax.directory.flatMap { self.template($0, in: types) }

@@ -146,6 +146,7 @@ package struct RunbookCompiler {
         let channels = syntax.reportTo.map(\.value).filter { reported.insert($0).inserted }
         plan.reportTo = channels.isEmpty ? nil : channels
         plan.isForMassFailure = syntax.isForMassFailure
+        plan.skipsHeld = syntax.skipsHeld ? true : nil
         plan.fresh = syntax.fresh?.value ?? plan.fresh
         plan.deadline = syntax.deadline?.value
         plan.parameters = syntax.parameters.compactMap { self.parameter($0) }

@@ -18,6 +18,11 @@ struct KnownCommand: Hashable, Sendable {
         self.argument.map { "\(self.program) \($0)" } ?? self.program
     }
 
+    /// Whether it reboots or shuts down its machine.
+    var affectsMachine: Bool {
+        ["reboot", "poweroff", "halt", "shutdown"].contains(self.program == "systemctl" ? self.argument : self.program)
+    }
+
     /// Whether the program may have a known effect.
     ///
     /// This quickly rules out most commands.

@@ -64,6 +64,12 @@ extension KeyTable {
             default: false,
             "Whether the runbook is written for a cluster that is mostly down. It must then act behind an approval, on one target at a time."
         ),
+        Key(
+            "skip_held",
+            .bool,
+            default: false,
+            "Whether a run leaves out the nodes that are held when it starts, instead of being refused or delayed."
+        ),
         Key("fresh", .duration, "The maximum age of a fact before it is probed again. Defaults to 10s."),
         Key("deadline", .duration, "The time limit of the whole run."),
         Key(

@@ -79,6 +79,12 @@ extension KeyTable {
                 "The effect on the targets, for guard rails, 'verify' and 'simulate'. 'do' implies it."
             ),
             Key(
+                "whole_machine",
+                .bool,
+                default: false,
+                "Whether the effect applies to every node on the target's machine. A known reboot or shutdown implies it."
+            ),
+            Key(
                 "repeat",
                 .word(of: RepeatPolicy.self),
                 "Whether the command may be sent again: 'guarded' by a receipt on the target (the default), 'safe' or 'never'."

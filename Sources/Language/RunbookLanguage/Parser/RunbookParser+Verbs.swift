@@ -214,6 +214,7 @@ extension RunbookParser {
         }
         run.effect = reader.word("effect")
         run.hasWrongEffect = run.effect == nil && reader.pair("effect") != nil
+        run.affectsMachine = reader.flag("whole_machine")
         run.repeating = reader.word("repeat")
         run.batch = reader.take("batch").flatMap(self.batch)
         run.become = reader.take("become").flatMap { self.become($0, reader) }

@@ -76,6 +76,7 @@ package struct RunbookParser {
         }
         syntax.autonomy = reader.text("autonomy")
         syntax.isForMassFailure = reader.flag("mass_failure")
+        syntax.skipsHeld = reader.flag("skip_held")
         syntax.fresh = reader.duration("fresh")
         syntax.deadline = reader.interval("deadline")
         syntax.locks = reader.elements("locks", "a list of locks")?.compactMap(self.lock) ?? []

@@ -27,6 +27,7 @@ package struct RunbookSyntax: Sendable {
     package var alerts: [AlertSyntax] = []
     package var autonomy: Spanned<String>?
     package var isForMassFailure = false
+    package var skipsHeld = false
     package var fresh: Spanned<Milliseconds>?
     package var deadline: Spanned<Milliseconds>?
     package var locks: [LockSyntax] = []

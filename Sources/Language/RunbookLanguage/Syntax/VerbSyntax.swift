@@ -71,6 +71,7 @@ package struct RunSyntax: Sendable {
     package var hasWrongEffect = false
     @OutOfLine package var repeating: Spanned<RepeatPolicy>?
     @OutOfLine package var batch: BatchSyntax?
+    package var affectsMachine = false
     @OutOfLine package var become: Spanned<BecomeSyntax>?
     package var directory: TemplateSyntax?
     package var input: TemplateSyntax?

@@ -48,6 +48,11 @@ extension KeyTable {
             Key("id", ValueType.int(0...Int(Int32.max)).orVariable, "The node's 'broker.id' or 'myid'."),
             Key("datacenter", .text, "The node's datacenter."),
             Key("rack", .text, "The node's failure domain within its datacenter."),
+            Key(
+                "machine",
+                .text,
+                "The name of the node's machine. By default, nodes with one SSH endpoint share a machine."
+            ),
             Key("voter", .flag, default: true, "Whether the node counts towards a quorum. False for an observer."),
             Key("data_dir", .text, "The data directory on the node. For ZooKeeper it has 'myid' and 'version-2'."),
             Key("log_dir", .text, "The directory of the transaction log, if it is not the data directory."),

@@ -123,6 +123,7 @@ extension ConfigurationReader {
         placed.node.id = id?.value
         placed.node.datacenter = reader.text("datacenter")?.value ?? ""
         placed.node.rack = reader.text("rack")?.value ?? ""
+        placed.node.machine = reader.text("machine")?.value
         placed.node.isVoter = reader.flag("voter")
         placed.node.dataDir = self.remoteDirectory("data_dir", &reader)
         placed.node.logDir = self.remoteDirectory("log_dir", &reader)

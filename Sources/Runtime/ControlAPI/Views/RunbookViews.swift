@@ -208,6 +208,10 @@ package struct RunOptions: Hashable, Sendable, Codable {
     package var parameters: [String: String]?
     /// Whether to start even if another run is unfinished or has a command in doubt.
     package var force: Bool?
+    /// Whether to leave out the nodes that are held.
+    package var skipHeld: Bool?
+    /// The names of nodes to leave out.
+    package var exclude: [String]?
     /// Whether the run pauses before each command.
     package var step: Bool?
     /// The `confirmation` of a plan; the start is refused if that plan has changed.
@@ -223,6 +227,8 @@ package struct RunOptions: Hashable, Sendable, Codable {
         case cluster = "cluster"
         case parameters = "parameters"
         case force = "force"
+        case skipHeld = "skip_held"
+        case exclude = "exclude"
         case confirmation = "confirmation"
         case step = "step"
     }

@@ -72,6 +72,11 @@ extension ManualRunOrder {
             isAnyway: order.force == true || !isMutating
         )
         self.cluster = configuration.inventory.home
+        self.holds = HoldChoices(
+            overrides: order.force ?? false,
+            skipsHeld: order.skipHeld ?? false,
+            excluded: order.exclude ?? []
+        )
     }
 
     private static func compile(_ source: String) throws(ControlFailure) -> Plan {

@@ -142,6 +142,9 @@ extension ControlService {
         }
         binding.isStepwise = order.isStepwise ? true : nil
         binding.retry = try await self.earlierWork(for: order, as: principal)
+        binding = try await ControlFailure.describing { [binding] in
+            try await self.engine.binding(binding, under: order.holds)
+        }
         let fit = Preflight(
             PlanPreview(of: binding),
             of: binding,
@@ -161,7 +164,11 @@ extension ControlService {
                 throw ControlFailure(.invalid, left.text, help: ControlFailure.anyway)
             }
             if !order.isAnyway, let refusal = try await self.engine.holdAgainstStart(of: binding, hasLocks: false) {
-                throw ControlFailure(.conflict, refusal, help: "use --force to start it anyway")
+                throw ControlFailure(
+                    .conflict,
+                    refusal,
+                    help: "use --skip-held to leave out the held nodes, or --force to change them anyway"
+                )
             }
         } catch {
             throw ControlFailure(describing: error)

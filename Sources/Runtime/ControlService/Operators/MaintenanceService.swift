@@ -31,7 +31,7 @@ struct MaintenanceService {
             case .start(let start): text = try await self.start(start, as: principal)
             case .end(let subject): text = try await self.end(subject, as: principal)
             }
-        } catch let refusal as HoldLedger.Refusal {
+        } catch let refusal as NodeRecords.Refusal {
             throw ControlFailure(.conflict, refusal.text)
         }
         let failure = await self.silences.update(under: self.configuration)
@@ -97,6 +97,7 @@ struct MaintenanceService {
         let others = try await self.holds.current().filter { $0.until == nil && !$0.nodes.isDisjoint(with: nodes) }
         var lines = ["maintenance started: \(hold.text(at: now))"]
         lines += others.map { "note: \($0.text(at: now))" }
+        lines += await self.holds.runs(meeting: hold).map { "note: \($0)" }
         if request.runbook != nil, self.watched == nil {
             lines.append("note: no daemon is running, so the name of the runbook was not checked")
         }
@@ -107,12 +108,16 @@ struct MaintenanceService {
         // A held node may have left the inventory.
         let held = Set(try await self.holds.current().flatMap(\.nodes))
         let (nodes, cluster) = try self.resolve(subject, besides: held, for: principal)
+        // An alert that has recovered under the hold's silence must not start a run once the hold is gone.
+        if self.silences.isWatchingAlerts {
+            await self.silences.update(under: self.configuration)
+        }
         let now = SystemWallClock().now
-        let ended = try await self.holds.end(by: principal.name) { ledger in
+        let ended = try await self.holds.end(by: principal.name) { records in
             guard let runbook = subject.runbook else {
-                return try ledger.release(nodes, at: now)
+                return try records.release(nodes, at: now)
             }
-            return try ledger.release(runbook: runbook, in: cluster, at: now)
+            return try records.release(runbook: runbook, in: cluster, at: now)
         }
         let released = Set(ended.flatMap(\.nodes)).sorted().abbreviatedList
         let change = subject.runbook.map { "'\($0)' is no longer silenced" } ?? "released \(released)"

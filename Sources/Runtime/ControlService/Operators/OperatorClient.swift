@@ -60,7 +60,11 @@ package struct OperatorClient: Sendable {
         return try await self.askStore(request) { log in
             let principal = self.configuration.localPrincipal
             if case .maintenance(let request) = request {
-                let holds = HoldStore(store: log.trail.store, audit: log.trail)
+                let holds = HoldStore(
+                    store: log.trail.store,
+                    inventory: self.configuration.spanningInventory,
+                    audit: log.trail
+                )
                 let silences = SilenceKeeper(holds, of: log.trail.store)
                 return try await MaintenanceService(
                     holds: holds,

@@ -57,8 +57,8 @@ extension ReachableRun {
                 "run \(self.id) does not ask about a command that may be skipped: \(report.text)"
             )
         }
-        if report.pauses.contains(where: { $0.cause == .question }) {
-            // The answer changes what the retry sends.
+        if report.pauses.contains(where: \.isQuestion) {
+            // The answer changes what the run sends.
             try principal.require(
                 .start,
                 on: machine.binding.plan.runbook,
@@ -69,7 +69,8 @@ extension ReachableRun {
         let effects = try machine.handle(.continued(continuation, at: SystemWallClock().now))
         try await self.require { .continued(continuation, at: $0) }
         guard !effects.contains(.note(.unpaused)) else {
-            return .continued(self.id, waitingFor: nil)
+            let isHeld = report.pauses.contains { $0.cause == .hold }
+            return .continued(self.id, waitingFor: isHeld ? "unless the hold is still active" : nil)
         }
         let obstacle =
             machine.pause == nil

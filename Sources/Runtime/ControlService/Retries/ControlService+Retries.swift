@@ -127,7 +127,7 @@ extension ControlService {
     private func previewedBinding(of order: ManualRunOrder, for principal: Principal) throws -> RunBinding {
         let configuration = try self.configuration.cluster(named: order.cluster)
         let plan = ResolvedPlan(order.plan, by: configuration).plan
-        let binding = RunBinding(
+        var binding = RunBinding(
             run: "NEW-RUN",
             plan: plan,
             parameters: order.parameters,
@@ -136,6 +136,7 @@ extension ControlService {
             requesterMayApprove: true,
             secrets: order.secrets
         )
+        binding.leaveOut(order.holds.excluded.map { NodeName($0) }, skippingHeld: false, under: [])
         try principal.require(.read, on: plan.runbook, inEach: configuration.clusterNames(of: binding))
         return binding
     }
@@ -188,6 +189,7 @@ extension RunBinding {
             isAnyway: false
         )
         order.cluster = self.inventory.home
+        order.holds.excluded = (self.leftOut ?? []).map(\.text)
         order.retry = RetryOrder(run: self.run.text, options: options)
         return order
     }

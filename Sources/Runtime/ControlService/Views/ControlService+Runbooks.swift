@@ -231,6 +231,11 @@ extension ControlService {
         )
         order.cluster = options.cluster ?? clusters.first
         order.isStepwise = options.step ?? false
+        order.holds = HoldChoices(
+            overrides: order.isAnyway,
+            skipsHeld: options.skipHeld ?? false,
+            excluded: options.exclude ?? []
+        )
         order.confirmation = options.confirmation
         return order
     }

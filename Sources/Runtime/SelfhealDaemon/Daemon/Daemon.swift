@@ -189,8 +189,9 @@ package struct Daemon: Sendable {
         for monitor in self.monitors {
             try await monitor.catchUp()
         }
-        try await self.engine.holds.announce()
         let routes = HTTPRoutes(daemon: self)
+        self.engine.silences.reportRecoveries { try await routes.take(recoveries: $0) }
+        try await self.engine.holds.announce()
         self.attachDebugging(routes)
         // The responder holds the engine, which would never be released.
         defer { self.control.attachDebugResponder(nil) }

@@ -28,7 +28,10 @@ extension ClusterMonitor {
                 "run \(run) of '\(runbook)' started, requested by \(person)",
                 self.about(run.text)
             )
-            manualRun.follower.began(manualRun.binding, freeze: freeze.map { $0.notice(after: $0.text) })
+            let notices =
+                await self.engine.overriddenHolds(of: manualRun.binding)
+                + (freeze.map { [$0.notice(after: $0.text)] } ?? [])
+            manualRun.follower.began(manualRun.binding, notice: notices.isEmpty ? nil : notices.joined(separator: "; "))
         } catch {
             let reason = EngineError(describing: error).message
             self.log(.error, "start_failed", "'\(runbook)' could not start for \(person): \(reason)")

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Logging
 import Monitoring
 import RunCore
@@ -29,10 +30,10 @@ extension ClusterMonitor {
             requesterMayApprove: configuration.requesterMayApprove
         )
         draft.incident = launch.incident
-        let binding = draft
         let isPersisted = Atomic(false)
         let observer = self.observer(of: run, name)
         do {
+            let binding = try await self.engine.binding(draft, under: HoldChoices())
             let outcome = try await self.engine.begin(
                 binding,
                 source: self.current.source(of: name),

@@ -130,6 +130,11 @@ extension HTTPRoutes {
         )
     }
 
+    /// Accepts the recoveries that our own silences have kept Alertmanager from sending.
+    func take(recoveries: [Alert]) async throws {
+        self.metrics.alerts(.resolved, try await self.resolve(recoveries, among: self.monitors.map(\.current.watched)))
+    }
+
     /// Applies recoveries to the store and the monitors.
     ///
     /// - Returns: The number of those that ended an alert which waited or had started a run.

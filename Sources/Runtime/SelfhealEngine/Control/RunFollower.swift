@@ -42,8 +42,8 @@ package final class RunFollower: RunObserver {
         self.publish(.printed(effect: output.effect, isError: output.isError, text: text))
     }
 
-    package func began(_ binding: RunBinding, freeze: String?) {
-        self.publish(.began(binding, freeze: freeze))
+    package func began(_ binding: RunBinding, notice: String?) {
+        self.publish(.began(binding, notice: notice))
     }
 
     /// Sends the final update.

@@ -15,8 +15,6 @@ import SelfhealConfiguration
 extension DebugControls {
     func attach(to dependencies: inout RunDriver.Dependencies, of run: RunID) {
         dependencies.log = MeasuredLog(base: dependencies.log, controls: self)
-        dependencies.commands = MeasuredCommands(base: dependencies.commands, runID: run, controls: self)
-        dependencies.requests = MeasuredRequests(base: dependencies.requests, runID: run, controls: self)
         dependencies.probes = MeasuredProbes(base: dependencies.probes, runID: run, controls: self)
     }
 
@@ -118,47 +116,15 @@ private struct MeasuredLog: RunLog {
     }
 }
 
-private struct MeasuredCommands: CommandRunner {
-    let base: any CommandRunner
-    let runID: RunID
+struct MeasuredActions: ActionStage {
+    let run: RunID
     let controls: DebugControls
 
-    func run(
-        _ act: Action,
-        on node: Node?,
-        onOutput: @escaping @Sendable (CommandOutput) -> Void
-    ) async -> CommandReport {
-        await self.controls.measure(act, of: self.runID, as: .commands, "sending") {
-            await self.base.run(act, on: node, onOutput: onOutput)
+    func perform(_ call: ActionCall, next: @escaping Next) async -> CommandReport {
+        let verb = call.isInquiry ? "checking" : "sending"
+        return await self.controls.measure(call.act, of: self.run, as: call.isRequest ? .requests : .commands, verb) {
+            await next(call)
         }
-    }
-
-    func inquire(_ act: Action, on node: Node?) async -> CommandReport {
-        await self.controls.measure(act, of: self.runID, as: .commands, "checking") {
-            await self.base.inquire(act, on: node)
-        }
-    }
-
-    func stop(_ effect: EffectID) async {
-        await self.base.stop(effect)
-    }
-}
-
-private struct MeasuredRequests: RequestRunner {
-    let base: any RequestRunner
-    let runID: RunID
-    let controls: DebugControls
-
-    func send(_ act: Action) async -> CommandReport {
-        await self.controls.measure(act, of: self.runID, as: .requests, "sending") { await self.base.send(act) }
-    }
-
-    func inquire(_ act: Action) async -> CommandReport {
-        await self.controls.measure(act, of: self.runID, as: .requests, "checking") { await self.base.inquire(act) }
-    }
-
-    func stop(_ effect: EffectID) async -> Bool {
-        await self.base.stop(effect)
     }
 }
 

@@ -55,9 +55,10 @@ package struct DryRun {
         driver.secrets = secrets
         driver.guardRails = await DryRunGuardRails(self.binding, self.configuration, probes: checks, now: clock.now)
         driver.files = FilePreview(probes: probeRunner, inventory: inventory, secrets: secrets)
+        let actions = EngineActions(registered: ["kafka": KafkaCommands(inventory: inventory)])
         driver.reader = DryRunReader(
             requests: CurlRequestRunner(transfer: transfer, inventory: inventory, secrets: configured),
-            commands: self.runsReads ? KafkaCommands(base: self.commands(through: client), inventory: inventory) : nil,
+            commands: self.runsReads ? ActionPipeline([actions], commands: self.commands(through: client)) : nil,
             inventory: inventory,
             secrets: secrets
         )

@@ -17,10 +17,10 @@ struct DryRunGuardRails {
     }
 
     private var admission: Admission
-    private var ledger = ChangeLedger()
+    private var records: NodeRecords
     private let limits: BlastRadiusLimits
     private let freezes: Freezes
-    private let holds: [Hold]
+
     private let clusters: RunClusters
     private let probes: AdmissionProbes
     /// The fixed current time, so that a node that the dry run would have stopped stays unavailable.
@@ -38,18 +38,18 @@ struct DryRunGuardRails {
         self.limits = watch.touch
         self.admission.nodesElsewhere = Set(configuration.nodes(outside: binding.inventory).map(\.name))
         self.freezes = await store.freezes()
-        self.holds = await store.read { try await HoldStore(store: $0).current() } ?? []
+        self.records = await store.nodeRecords()
         self.clusters = RunClusters(of: binding)
         self.probes = probes
         self.now = now
         if let window = watch.touch.together?.window {
-            self.ledger.add(await store.lastChanges(within: window, before: now))
+            self.records.add(await store.lastChanges(within: window, before: now))
         }
     }
 
     /// The reason that the holds of others would keep the run from starting, or `nil`.
     var refusalToStart: String? {
-        self.admission.holdRules.refusalToStart(under: self.holds, at: self.now)
+        self.admission.holdRules.refusalToStart(under: self.records.holds(at: self.now), at: self.now)
     }
 
     /// Records that the run would have waited or checked, so that the nodes that it restarted may be back.
@@ -84,7 +84,7 @@ struct DryRunGuardRails {
     }
 
     private mutating func admit(_ act: Action) async -> Verdict {
-        var ticket = self.ledger.announce(act, in: self.admission.inventory, at: self.now)
+        var ticket = self.records.announce(act, in: self.admission.inventory, at: self.now)
         let checks = self.admission.checks(for: act)
         // After an assumed start the probes would show too few nodes, and could cause a refusal that the real run would
         // not meet.
@@ -92,9 +92,9 @@ struct DryRunGuardRails {
         var evidence = Admission.Evidence(now: self.now, limits: self.limits, observations: observations)
         let homes = self.clusters.homes(changedBy: act, in: self.admission.inventory)
         evidence.freeze = self.freezes.blocking(homes)?.refusal
-        evidence.holds = self.holds
-        let refusal = self.admission.admit(&ticket, given: evidence, ledger: &self.ledger)
-        self.admission.finish(ticket, wasSent: refusal == nil, at: self.now, ledger: &self.ledger)
+
+        let refusal = self.admission.admit(&ticket, given: evidence, records: &self.records)
+        self.admission.finish(ticket, wasSent: refusal == nil, at: self.now, records: &self.records)
         if let refusal {
             return .refused(refusal)
         }

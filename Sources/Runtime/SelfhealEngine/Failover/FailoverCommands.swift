@@ -10,7 +10,7 @@ import RunStorage
 import RunVocabulary
 
 /// Checks the failover lock before each change of a run that has taken it.
-struct FailoverLock: Sendable {
+struct FailoverLock: ActionStage {
     let binding: RunBinding
     let runner: LiveProbeRunner
     let store: any Store
@@ -33,8 +33,15 @@ struct FailoverLock: Sendable {
         try FailoverSite(self.runner, in: self.binding.inventory, timeout: timeout)
     }
 
+    func perform(_ call: ActionCall, next: @escaping Next) async -> CommandReport {
+        if call.maySend, let refusal = await self.refusal(of: call.act) {
+            return refusal
+        }
+        return await next(call)
+    }
+
     /// Returns the report of a change that must not be sent.
-    func refusal(of act: Action) async -> CommandReport? {
+    private func refusal(of act: Action) async -> CommandReport? {
         guard act.effectClass.isMutating else { return nil }
         do {
             if try await self.store.value(for: self.key) != nil || self.binding.failoverLockHolder != self.binding.run {
@@ -49,48 +56,23 @@ struct FailoverLock: Sendable {
     }
 }
 
-/// Performs the local `selfheal failover` commands in the engine, and sends all other changes only under the lock.
+/// Performs the local `selfheal failover` commands in the engine.
 ///
 /// The operations need the store and the endpoints' credentials, which a process would not have. They leave no receipt,
 /// because each finds out by itself whether it has already been done.
-struct FailoverCommands: CommandRunner {
-    let base: any CommandRunner
-    let lock: FailoverLock?
+struct FailoverCommands: ActionStage {
+    let lock: FailoverLock
 
-    func run(
-        _ act: Action,
-        on node: Node?,
-        onOutput: @escaping @Sendable (CommandOutput) -> Void
-    ) async -> CommandReport {
-        if let report = await self.perform(act) {
-            let (output, error) = (report.standardOutput, report.standardError)
-            onOutput(CommandOutput(effect: act.effect, isError: output.isEmpty, text: output + error))
-            return report
-        }
-        if let refusal = await self.lock?.refusal(of: act) {
-            return refusal
-        }
-        return await self.base.run(act, on: node, onOutput: onOutput)
+    func perform(_ call: ActionCall, next: @escaping Next) async -> CommandReport {
+        let report = await self.execute(call.act)
+        let (output, error) = (report.standardOutput, report.standardError)
+        call.onOutput(CommandOutput(effect: call.act.effect, isError: output.isEmpty, text: output + error))
+        return report
     }
 
-    func inquire(_ act: Action, on node: Node?) async -> CommandReport {
-        if let report = await self.perform(act) {
-            return report
-        }
-        return await self.base.inquire(act, on: node)
-    }
-
-    func stop(_ effect: EffectID) async {
-        await self.base.stop(effect)
-    }
-
-    /// Returns `nil` for any other command.
-    private func perform(_ act: Action) async -> CommandReport? {
-        guard let lock = self.lock, act.target == nil, case .arguments(let words) = act.command,
-            words.starts(with: FailoverCommand.prefix)
-        else {
-            return nil
-        }
+    private func execute(_ act: Action) async -> CommandReport {
+        let lock = self.lock
+        let words: [String] = if case .arguments(let words) = act.command { words } else { [] }
         guard let command = FailoverCommand(Array(words.dropFirst(FailoverCommand.prefix.count))) else {
             return CommandReport(.notSent(reason: "'selfheal failover' takes one of: \(FailoverCommand.usage)"))
         }
@@ -106,30 +88,5 @@ struct FailoverCommands: CommandRunner {
             let reason = (error as? FailoverProblem)?.message ?? EngineError(describing: error).message
             return CommandReport(.exited(status: 1), standardError: "\(reason)\n")
         }
-    }
-}
-
-/// Sends the requests that change something only under the failover lock.
-struct FailoverRequests: RequestRunner {
-    let base: any RequestRunner
-    let lock: FailoverLock?
-
-    func send(_ act: Action) async -> CommandReport {
-        if let refusal = await self.lock?.refusal(of: act) {
-            return refusal
-        }
-        return await self.base.send(act)
-    }
-
-    /// Inquiring about a repeatable request sends it again.
-    func inquire(_ act: Action) async -> CommandReport {
-        if act.repeating != .never, let refusal = await self.lock?.refusal(of: act) {
-            return refusal
-        }
-        return await self.base.inquire(act)
-    }
-
-    func stop(_ effect: EffectID) async -> Bool {
-        await self.base.stop(effect)
     }
 }

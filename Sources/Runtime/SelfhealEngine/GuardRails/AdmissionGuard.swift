@@ -11,41 +11,57 @@ import Synchronization
 import SystemIO
 
 /// Applies ``Admission`` to the actions of one live run: gathers the evidence, and sends what is admitted.
-final class AdmissionGuard: Sendable {
+final class AdmissionGuard: ActionStage {
     private let admission: Mutex<Admission>
-    private let ledger: SharedLedger
+    private let records: SharedRecords
     private let probes: AdmissionProbes
     private let limits: @Sendable () -> BlastRadiusLimits
     private let freeze: @Sendable (Action) async throws -> Freeze?
     private let connectivityProblem: (@Sendable () async -> String?)?
-    private let holds: @Sendable () -> [Hold]
     /// Returns whether the run comes from a backup and no operator has continued it yet.
     private let awaitsResume: @Sendable () async -> Bool
     private let lease: Lease?
     private let clock: any WallClock
+    /// The latest check of premises, which the commands of one batch share.
+    private let premiseCheck = Mutex<(premises: Premises, lapse: Task<String?, Never>)?>(nil)
 
     init(
         _ admission: Admission,
-        ledger: SharedLedger,
+        records: SharedRecords,
         probes: AdmissionProbes,
         limits: @escaping @Sendable () -> BlastRadiusLimits = { BlastRadiusLimits() },
         freeze: @escaping @Sendable (Action) async throws -> Freeze? = { _ in nil },
         connectivityProblem: (@Sendable () async -> String?)? = nil,
-        holds: @escaping @Sendable () -> [Hold] = { [] },
         awaitsResume: @escaping @Sendable () async -> Bool = { false },
         lease: Lease? = nil,
         clock: any WallClock = SystemWallClock()
     ) {
         self.admission = Mutex(admission)
-        self.ledger = ledger
+        self.records = records
         self.probes = probes
         self.limits = limits
         self.freeze = freeze
         self.connectivityProblem = connectivityProblem
-        self.holds = holds
         self.awaitsResume = awaitsResume
         self.lease = lease
         self.clock = clock
+    }
+
+    func perform(_ call: ActionCall, next: @escaping Next) async -> CommandReport {
+        guard call.maySend else {
+            // The engine that sent it knew which nodes were serving, and any of them may have been.
+            var report = await next(call)
+            let nodes = self.admission.withLock { $0.nodesToSeeBack(after: call.act) }
+            report.servingBefore = nodes.isEmpty ? nil : nodes
+            return report
+        }
+        let report = await self.send(call.act) { await next(call) }
+        guard call.isInquiry, case .notSent(let reason) = report.ending else {
+            return report
+        }
+        return CommandReport(
+            .inDoubt(reason: "the engine stopped while sending it, and it is not sent again: \(reason)")
+        )
     }
 
     /// Lets `body` send the action, or reports it as not sent, with the reason.
@@ -60,24 +76,52 @@ final class AdmissionGuard: Sendable {
             )
         }
         var ticket = self.update { $1.announce(act, in: $0.inventory, at: self.clock.now) }
-        let (evidence, freeze) = await self.evidence(for: act)
+        let watched = self.admission.withLock { $0.nodesToSeeBack(after: act) }
+        let lapse = await self.lapse(of: act.premises)
+        let (evidence, freeze) = await self.evidence(for: act, watching: watched)
         await self.lease?.enforceAfterHandover()
-        let report =
-            if let reason = self.update({ $0.admit(&ticket, given: evidence, ledger: &$1) }) {
-                CommandReport.refused(because: reason)
-            } else {
-                await body()
-            }
-        self.update { $0.finish(ticket, wasSent: !report.wasNeverSent, at: self.clock.now, ledger: &$1) }
+        let objection = self.update { admission, records in
+            admission.deferral(of: act, at: evidence.now, records: &records)
+                ?? lapse.map(admission.deferral(forLapse:))
+                ?? admission.admit(&ticket, given: evidence, records: &records).map(CommandReport.refused)
+        }
+        var report = if let objection { objection } else { await body() }
+        self.update { $0.finish(ticket, wasSent: !report.wasNeverSent, at: self.clock.now, records: &$1) }
         guard report.wasNeverSent else {
+            let serving = evidence.observations?.monitored.filter { $0.facts["serving"] == .bool(true) }.map(\.target)
+            let isTakedown = act.target != nil && act.effectClass.takesDown
+            let owed = self.update { admission, records in
+                watched.filter {
+                    serving?.contains($0) == true || admission.inheritsOutage(of: $0, in: records, at: evidence.now)
+                }
+            }
+            report.servingBefore = isTakedown ? owed : nil
             return report
         }
-        // A freeze may also have begun while the connection was opened.
+        // A freeze or a hold may also have begun while the connection was opened.
         let blocking = if freeze == nil { try? await self.freeze(act) } else { freeze }
-        guard let blocking, blocking.pausesRuns else {
-            return report
+        if let blocking, blocking.pausesRuns {
+            return CommandReport(deferredBy: .freeze, reason: blocking.text)
         }
-        return CommandReport(deferredBy: .freeze, reason: blocking.text)
+        return objection ?? self.update { $0.deferral(of: act, at: self.clock.now, records: &$1) } ?? report
+    }
+
+    /// Probes the premises of a change after a delay, and describes those that no longer hold.
+    private func lapse(of premises: Premises?) async -> String? {
+        guard let premises else {
+            return nil
+        }
+        let check = self.premiseCheck.withLock { [probes = self.probes] check in
+            if let check, check.premises == premises {
+                return check.lapse
+            }
+            let lapse = Task {
+                premises.lapse(given: await probes.runner.observe(premises.nodes, in: probes.inventory))
+            }
+            check = (premises, lapse)
+            return lapse
+        }
+        return await check.value
     }
 
     /// Counts an action that was already sent as a change, while `body` finds its result.
@@ -85,26 +129,28 @@ final class AdmissionGuard: Sendable {
         guard act.effectClass.isMutating else {
             return await body()
         }
-        var ticket = self.update { $1.announce(act, in: $0.inventory, at: self.clock.now) }
-        let evidence = Admission.Evidence(now: self.clock.now, limits: BlastRadiusLimits(), observations: nil)
-        _ = self.update { $0.admit(&ticket, given: evidence, ledger: &$1) }
+        let ticket = self.update { admission, records in
+            var ticket = records.announce(act, in: admission.inventory, at: self.clock.now)
+            admission.count(&ticket, at: self.clock.now, records: &records)
+            return ticket
+        }
         let report = await body()
-        self.update { $0.finish(ticket, wasSent: !report.wasNeverSent, at: self.clock.now, ledger: &$1) }
+        self.update { $0.finish(ticket, wasSent: !report.wasNeverSent, at: self.clock.now, records: &$1) }
         return report
     }
 
     /// The probes and the first health checks can take seconds, so the freeze is read last.
     ///
     /// A freeze that cannot be read applies.
-    private func evidence(for act: Action) async -> (Admission.Evidence, Freeze?) {
-        let (checks, dependsOnConnectivity) = self.admission.withLock {
+    private func evidence(for act: Action, watching nodes: [NodeName]) async -> (Admission.Evidence, Freeze?) {
+        var (checks, dependsOnConnectivity) = self.admission.withLock {
             ($0.checks(for: act), $0.dependsOnConnectivity(act.effectClass))
         }
+        checks.monitored = Set(checks.monitored).union(nodes).sorted()
         let observations = await self.probes.run(checks)
         let connectivityProblem = dependsOnConnectivity ? await self.connectivityProblem?() : nil
         var evidence = Admission.Evidence(now: self.clock.now, limits: self.limits(), observations: observations)
         evidence.connectivityProblem = connectivityProblem
-        evidence.holds = self.holds()
         do {
             let freeze = try await self.freeze(act)
             evidence.freeze = freeze?.refusal
@@ -115,39 +161,8 @@ final class AdmissionGuard: Sendable {
         }
     }
 
-    private func update<Value: Sendable>(_ body: (inout Admission, inout ChangeLedger) -> Value) -> Value {
-        self.admission.withLock { admission in self.ledger.update { body(&admission, &$0) } }
-    }
-}
-
-/// The ``ChangeLedger`` that all runs of one engine share.
-final class SharedLedger: Sendable {
-    private let ledger = Mutex(ChangeLedger())
-    private let reading = Mutex<Task<Void, any Error>?>(nil)
-
-    func add(_ changes: [NodeName: Instant]) {
-        self.ledger.withLock { $0.add(changes) }
-    }
-
-    /// Adds the changes of earlier engines once, however many runs ask at the same time.
-    ///
-    /// After a failure, the next caller reads them again.
-    func complete(with read: @escaping @Sendable () async throws -> [NodeName: Instant]) async throws {
-        let task = self.reading.withLock { reading in
-            let task = reading ?? Task { self.add(try await read()) }
-            reading = task
-            return task
-        }
-        do {
-            try await task.value
-        } catch {
-            self.reading.withLock { $0 = $0 == task ? nil : $0 }
-            throw error
-        }
-    }
-
-    fileprivate func update<Value: Sendable>(_ body: (inout ChangeLedger) -> Value) -> Value {
-        self.ledger.withLock { body(&$0) }
+    private func update<Value: Sendable>(_ body: (inout Admission, inout NodeRecords) -> Value) -> Value {
+        self.admission.withLock { admission in self.records.update { body(&admission, &$0) } }
     }
 }
 

@@ -28,16 +28,15 @@ extension Engine {
         )
         admission.holdRules = binding.holdRules
         admission.nodesElsewhere = Set(self.configuration.nodes(outside: binding.inventory).map(\.name))
-        try await self.completeLedger(for: admission.limits(watch.touch))
-        self.ledger.add(changes.lastChanges(in: binding.inventory))
+        try await self.completeRecords(for: admission.limits(watch.touch))
+        self.holds.records.add(changes.lastChanges(in: binding.inventory))
         return AdmissionGuard(
             admission,
-            ledger: self.ledger,
+            records: self.holds.records,
             probes: AdmissionProbes(self.probeRunner, in: binding.inventory, timeout: watch.timeout),
             limits: { self.configuration.watch.touch },
             freeze: { try await self.freezes.current().blocking(clusters.homes(changedBy: $0, in: binding.inventory)) },
             connectivityProblem: { [monitor = self.monitor(clusters.scope)] in await monitor?.connectivityProblem() },
-            holds: { self.holds.known },
             // If the journal cannot be read, the run waits.
             awaitsResume: { isRestored ? (try? await self.store.awaitsResume(binding.run)) ?? true : false },
             lease: self.lease
@@ -45,9 +44,11 @@ extension Engine {
     }
 
     /// Reads the recent changes of earlier engines once, and only if a limit needs them.
-    func completeLedger(for limits: BlastRadiusLimits) async throws {
+    func completeRecords(for limits: BlastRadiusLimits) async throws {
         if let window = limits.together?.window {
-            try await self.ledger.complete { try await self.store.lastChanges(within: window, before: self.clock.now) }
+            try await self.holds.records.complete {
+                try await self.store.lastChanges(within: window, before: self.clock.now)
+            }
         }
     }
 }

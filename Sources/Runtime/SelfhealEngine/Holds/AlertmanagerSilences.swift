@@ -31,7 +31,10 @@ struct AlertmanagerSilences {
     let author: String
     let transfer: CurlTransfer
 
-    func update(to holds: [Hold], in inventory: Inventory, at now: Instant) async throws(Failure) {
+    /// Updates the silences, and returns the ids of those that remain.
+    @discardableResult
+    func update(to holds: [Hold], in inventory: Inventory, at now: Instant) async throws(Failure) -> Set<String> {
+        var ids: Set<String> = []
         guard let listed = try await self.send("GET", "silences").arrayValue else {
             throw Failure(text: "its answer is not a list of silences")
         }
@@ -44,13 +47,28 @@ struct AlertmanagerSilences {
                     && $0["matchers"]?[0]?["value"]?.stringValue == wanted.pattern
                     && $0["matchers"]?[0]?["name"]?.stringValue == self.settings.label
             }.map { existing.remove(at: $0) }
+            var id = known?["id"]
             if known?["endsAt"]?.stringValue != wanted.endsAt {
-                _ = try await self.send("POST", "silences", self.body(of: wanted, replacing: known, at: now))
+                id = try await self.send("POST", "silences", self.body(of: wanted, replacing: known, at: now))[
+                    "silenceID"
+                ]
             }
+            ids.formUnion(id?.stringValue.map { [$0] } ?? [])
         }
         for id in existing.compactMap({ $0["id"]?.stringValue }) where id.allSatisfy({ $0.isHexDigit || $0 == "-" }) {
             _ = try await self.send("DELETE", "silence/\(id)")
         }
+        return ids
+    }
+
+    /// Returns the alerts that fire, and the time at which the server that lists them was started.
+    func firingAlerts() async throws(Failure) -> (alerts: [JSON], startedAt: String) {
+        guard let alerts = try await self.send("GET", "alerts").arrayValue,
+            let startedAt = try await self.send("GET", "status")["uptime"]?.stringValue
+        else {
+            throw Failure(text: "its answer is not a list of alerts")
+        }
+        return (alerts, startedAt)
     }
 
     private func silence(for hold: Hold, in inventory: Inventory, at now: Instant) -> Silence? {
@@ -113,7 +131,7 @@ struct AlertmanagerSilences {
         text.map { #"\.+*?()|[]{}^$"#.contains($0) ? "\\\($0)" : "\($0)" }.joined()
     }
 
-    private static func time(_ milliseconds: Int64) -> String {
+    static func time(_ milliseconds: Int64) -> String {
         CivilDateTime(unixMilliseconds: milliseconds).rfc3339
     }
 }

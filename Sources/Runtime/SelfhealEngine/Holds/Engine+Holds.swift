@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import ControlAPI
 import Monitoring
 package import RunPlan
 import RunVocabulary
@@ -11,11 +12,31 @@ import SystemIO
 extension Engine {
     /// Returns the reason that the holds of others keep a run from starting, or `nil`.
     ///
-    /// A run that has yet to wait for its locks ignores other runs, whose holds may end with their locks.
+    /// A run that has yet to wait for its locks ignores other runs, whose holds may end with their locks. A retry may
+    /// have finished with the held nodes, so it starts, and pauses if it reaches one.
     package func holdAgainstStart(of binding: RunBinding, hasLocks: Bool) async throws -> String? {
+        guard binding.retry == nil else {
+            return nil
+        }
         let waits = !hasLocks && !binding.plan.locks.isEmpty
         let holds = try await self.holds.current().filter { $0.run == nil || !waits }
         return binding.holdRules.refusalToStart(under: holds, at: self.clock.now)
+    }
+
+    /// Applies an operator's choices about held nodes to a run that is about to be created.
+    package func binding(_ binding: RunBinding, under choices: HoldChoices) async throws -> RunBinding {
+        let needsHolds = choices.skipsHeld || binding.plan.skipsHeld == true
+        return try await choices.applied(to: binding, under: needsHolds ? self.holds.current() : [], at: self.clock.now)
+    }
+
+    /// Describes the holds that a forced run overrides.
+    package func overriddenHolds(of binding: RunBinding) async -> [String] {
+        guard let moment = binding.forcedAt, let holds = try? await self.holds.current() else {
+            return []
+        }
+        return binding.holdRules.obstacles(toStartUnder: holds, at: moment).map {
+            "--force overrides a hold: \($0.text)"
+        }
     }
 
     func followHolds() {
@@ -24,6 +45,7 @@ extension Engine {
                 monitor.holdsChanged(to: holds)
             }
             self?.keepSilences()
+            self?.continueReleasedRuns()
         }
     }
 

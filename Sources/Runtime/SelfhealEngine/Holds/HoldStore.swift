@@ -4,14 +4,14 @@
 import AuditLog
 package import Monitoring
 import RunCore
-import RunPlan
+package import RunPlan
 import RunPorts
 package import RunStorage
 package import RunVocabulary
 import Synchronization
 import SystemIO
 
-/// Keeps the ``HoldLedger`` of a store.
+/// Loads the ``NodeRecords`` of a store, and persists their holds.
 ///
 /// The holds of unfinished runs are derived from their journals, so taking a node down costs no further write.
 package final class HoldStore: Sendable {
@@ -21,17 +21,30 @@ package final class HoldStore: Sendable {
 
     /// The key under which all changes take turns.
     private static let turn: RunID = "holds"
+    /// The number of unfinished runs that are read to describe the effect of a new hold.
+    private static let describedRunLimit = 50
 
     let clock: any WallClock
     private let store: any Store
     private let audit: AuditTrail?
-    /// `nil` until the store has been read.
-    private let ledger = Mutex<HoldLedger?>(nil)
+    /// They have the holds once a run has written to its journal, or ``loaded()`` has returned.
+    let records = SharedRecords()
+    private let isLoaded = Mutex(false)
     private let turns = RunTurns()
     private let observer = Mutex<Observer?>(nil)
 
     /// Creates a view of the holds; `audit` is needed only for the changes of operators.
-    package init(store: any Store, audit: AuditTrail? = nil, clock: any WallClock = SystemWallClock()) {
+    ///
+    /// With an `inventory`, holds follow their nodes through a rename.
+    package init(
+        store: any Store,
+        inventory: Inventory? = nil,
+        audit: AuditTrail? = nil,
+        clock: any WallClock = SystemWallClock()
+    ) {
+        if let inventory {
+            self.records.update { $0.adopt(inventory) }
+        }
         self.clock = clock
         self.store = store
         self.audit = audit
@@ -41,9 +54,16 @@ package final class HoldStore: Sendable {
         try await self.loaded().holds(at: self.clock.now)
     }
 
-    /// The holds for synchronous callers, which are valid once a run has written to its journal.
-    var known: [Hold] {
-        self.ledger.withLock { $0 }?.holds(at: self.clock.now) ?? []
+    /// Takes the nodes of a new configuration.
+    func adopt(_ inventory: Inventory) {
+        let isRenamed = self.records.update { [now = self.clock.now] records in
+            let old = records.holds(at: now)
+            records.adopt(inventory)
+            return records.holds(at: now) != old
+        }
+        if isRenamed {
+            self.notifyObserver()
+        }
     }
 
     /// Calls `body` after each change, in order.
@@ -59,30 +79,49 @@ package final class HoldStore: Sendable {
 
     /// Places an operator's hold.
     package func place(_ hold: Hold) async throws {
-        try await self.change { ledger in
-            try ledger.place(hold)
+        try await self.change { records in
+            try records.place(hold)
             return ((), [self.event(.maintenanceStarted, of: hold, by: hold.by)])
         }
+    }
+
+    /// Describes the unfinished runs that may still reach a node of a new hold.
+    package func runs(meeting hold: Hold) async -> [String] {
+        var lines: [String] = []
+        // The hold stands even if no run can be read.
+        for summary in ((try? await self.store.runs(.unfinished)) ?? []).prefix(Self.describedRunLimit) {
+            guard let binding = try? await self.store.binding(of: RunID(summary.id)),
+                binding.mayChange(anyOf: hold.nodes)
+            else {
+                continue
+            }
+            let response =
+                binding.followsThirdRules && binding.requestedBy != hold.by || binding.requestedBy == Engine.daemonName
+                ? "stops before it changes a held node"
+                : "this hold does not stop it; to do that: selfheal pause \(summary.id)"
+            lines.append("run \(summary.id) of '\(summary.runbook)' is unfinished, and \(response)")
+        }
+        return lines
     }
 
     /// Ends holds for an operator; `body` removes and returns them.
     package func end(
         by person: PersonName,
-        _ body: @Sendable (inout HoldLedger) throws -> [Hold]
+        _ body: @Sendable (inout NodeRecords) throws -> [Hold]
     ) async throws -> [Hold] {
-        try await self.change { ledger in
-            let ended = try body(&ledger)
+        try await self.change { records in
+            let ended = try body(&records)
             return (ended, ended.map { self.event(.maintenanceEnded, of: $0, by: person) })
         }
     }
 
     package func forgetLapsedHolds(on nodes: [NodeName]) async throws {
-        try await self.change { ($0.forgetLapsedHolds(on: Set(nodes), at: self.clock.now), []) }
+        try await self.change { [now = self.clock.now] in ($0.forgetLapsedHolds(on: Set(nodes), at: now), []) }
     }
 
     /// Ends the hold of a run that can never continue.
     func lapse(_ run: RunID) async throws {
-        try await self.change { ($0.lapse(run, at: self.clock.now), []) }
+        try await self.change { [now = self.clock.now] in ($0.lapse(run, at: now), []) }
     }
 
     /// Follows the events of a run before they are journaled, so that no command is sent ahead of its hold.
@@ -91,16 +130,17 @@ package final class HoldStore: Sendable {
         guard zip(events, effects).contains(where: { known.isAffected(by: $0, causing: $1, of: binding) }) else {
             return
         }
-        try await self.change { ledger in
+        try await self.change { records in
             for (event, effects) in zip(events, effects) {
-                ledger.follow(event, causing: effects, of: binding)
+                records.follow(event, causing: effects, of: binding)
             }
             return ((), [])
         }
     }
 
+    /// Applies `body` to a copy, and once its holds are durable to the records, which commands keep changing meanwhile.
     private func change<Value: Sendable>(
-        _ body: @Sendable (inout HoldLedger) throws -> (Value, [AuditEvent])
+        _ body: @Sendable (inout NodeRecords) throws -> (Value, [AuditEvent])
     ) async throws -> Value {
         try await self.turns.takingTurn(in: Self.turn) {
             let old = try await self.loaded()
@@ -110,7 +150,7 @@ package final class HoldStore: Sendable {
                 let rows = try self.audit?.rows(events) ?? []
                 try await self.store.set(StateKeys.holds, to: new.stored.isEmpty ? nil : new.stored, audit: rows)
             }
-            self.ledger.withLock { [new] in $0 = new }
+            try self.records.update { _ = try body(&$0) }
             self.notifyObserver()
             return value
         }
@@ -118,32 +158,35 @@ package final class HoldStore: Sendable {
 
     private func notifyObserver() {
         if let observer = self.observer.withLock({ $0 }) {
-            observer.notify(self.known)
+            observer.notify(self.records.current.holds(at: self.clock.now))
         }
     }
 
-    private func loaded() async throws -> HoldLedger {
-        if let ledger = self.ledger.withLock({ $0 }) {
-            return ledger
+    func loaded() async throws -> NodeRecords {
+        guard !self.isLoaded.withLock({ $0 }) else {
+            return self.records.current
         }
-        var ledger = HoldLedger(stored: try await self.store.value(for: StateKeys.holds) ?? [])
+        var records = NodeRecords(stored: try await self.store.value(for: StateKeys.holds) ?? [])
         for summary in try await self.store.runs(.unfinished) where summary.state != RunState.stopped.rawValue {
             do {
                 let binding = try await self.store.binding(of: RunID(summary.id))
                 var machine = RunMachine(binding: binding)
                 for event in try await self.store.events(of: binding.run) {
                     // A journal that contradicts its plan is reported when the run is driven.
-                    ledger.follow(event, causing: (try? machine.handle(event)) ?? [], of: binding)
+                    records.follow(event, causing: (try? machine.handle(event)) ?? [], of: binding)
                 }
             } catch  where error.indicatesCorruption {
                 // One damaged journal must not keep every other run from starting.
             }
         }
-        // A ledger that was loaded in the meantime may be newer.
-        return self.ledger.withLock { [ledger] known in
-            known = known ?? ledger
-            return known ?? ledger
+        // Records that were loaded in the meantime may be newer.
+        self.isLoaded.withLock { [records] isLoaded in
+            if !isLoaded {
+                self.records.update { $0.restore(from: records) }
+            }
+            isLoaded = true
         }
+        return self.records.current
     }
 
     private func event(_ kind: AuditEvent.Kind, of hold: Hold, by person: PersonName) -> AuditEvent {

@@ -14,7 +14,7 @@ import SystemIO
 
 /// The mark of a run whose journal may lack its latest records, after a restore or a database promotion.
 ///
-/// A marked run is reconciled with its hosts by ``ReconciledCommands``.
+/// A marked run is reconciled with its hosts by ``Reconciliation``.
 package struct HistoryLoss: Hashable, Sendable, Codable {
     /// The number of records that the journal had when the loss was recorded.
     let records: Int64
@@ -132,7 +132,7 @@ extension Store {
         }
         return try await !self.events(of: run, after: Int(loss.records)).contains { event in
             switch event {
-            case .continued(let continuation, _): continuation.kind != .unfreeze
+            case .continued(let continuation, _): continuation.kind.isManual
             case .cancelRequested, .undoRequested: true
             default: false
             }

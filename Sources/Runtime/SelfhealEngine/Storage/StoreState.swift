@@ -55,6 +55,12 @@ package struct StoreState {
             ?? false
     }
 
+    /// Returns the records of the nodes, which are empty if there is no store yet.
+    package func nodeRecords() async -> NodeRecords {
+        let inventory = self.configuration.spanningInventory
+        return await self.read { try await HoldStore(store: $0, inventory: inventory).loaded() } ?? NodeRecords()
+    }
+
     /// Describes the active freezes: the author, start time and reason of each.
     ///
     /// Returns `nil` if there is no freeze or no store yet.

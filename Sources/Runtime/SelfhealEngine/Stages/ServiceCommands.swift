@@ -8,7 +8,7 @@ import RunPorts
 import RunVocabulary
 
 /// Completes the commands of systemd and container engines with what the manager knows, and passes all others on.
-struct ServiceCommands: CommandRunner {
+struct ServiceCommands: ActionStage {
     /// The time for reading the state and the log after a command that did not succeed.
     private static let readingTime = Duration.seconds(10)
     /// systemd's refusals without and with polkit.
@@ -49,24 +49,13 @@ struct ServiceCommands: CommandRunner {
         exit "${status:-125}"
         """#
 
-    let base: any CommandRunner
     let inventory: Inventory
     let probes: LiveProbeRunner
 
-    func run(
-        _ act: Action,
-        on node: Node?,
-        onOutput: @escaping @Sendable (CommandOutput) -> Void
-    ) async -> CommandReport {
-        await self.explaining(self.base.run(self.complete(act), on: node, onOutput: onOutput), of: act)
-    }
-
-    func inquire(_ act: Action, on node: Node?) async -> CommandReport {
-        await self.explaining(self.base.inquire(act, on: node), of: act)
-    }
-
-    func stop(_ effect: EffectID) async {
-        await self.base.stop(effect)
+    func perform(_ call: ActionCall, next: @escaping Next) async -> CommandReport {
+        var completed = call
+        completed.act = call.isInquiry ? call.act : self.complete(call.act)
+        return await self.explaining(next(completed), of: call.act)
     }
 
     /// Returns the configured service that the action controls through its driver.

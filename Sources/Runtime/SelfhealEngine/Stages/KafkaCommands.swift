@@ -18,36 +18,25 @@ package enum KafkaCommandHandover {
 ///
 /// The command cannot load the configuration: the file may have changed since the run started, and local commands do
 /// not inherit the variables that it refers to.
-struct KafkaCommands: CommandRunner {
-    let base: any CommandRunner
+struct KafkaCommands: ActionStage {
     let inventory: Inventory
 
-    func run(
-        _ act: Action,
-        on node: Node?,
-        onOutput: @escaping @Sendable (CommandOutput) -> Void
-    ) async -> CommandReport {
+    func perform(_ call: ActionCall, next: @escaping Next) async -> CommandReport {
+        var call = call
         do {
-            return await self.base.run(try self.complete(act), on: node, onOutput: onOutput)
+            call.act = try self.complete(call.act)
+        } catch  where call.isInquiry {
+            // The receipt is found without the password.
         } catch let problem as SecretReading.Problem {
             return CommandReport(.notSent(reason: "the Kafka password is unavailable: \(problem.message)"))
         } catch {
             return CommandReport(.notSent(reason: "the inventory cannot be passed to the command: \(error)"))
         }
-    }
-
-    func inquire(_ act: Action, on node: Node?) async -> CommandReport {
-        await self.base.inquire((try? self.complete(act)) ?? act, on: node)
-    }
-
-    func stop(_ effect: EffectID) async {
-        await self.base.stop(effect)
+        return await next(call)
     }
 
     private func complete(_ act: Action) throws -> Action {
-        guard act.target == nil, case .arguments(let words) = act.command, words.starts(with: ["selfheal", "kafka"]),
-            words.count > 2
-        else {
+        guard case .arguments(let words) = act.command, words.count > 2 else {
             return act
         }
         var inventory = self.inventory

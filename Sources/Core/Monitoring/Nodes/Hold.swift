@@ -20,6 +20,8 @@ package struct Hold: Hashable, Sendable, Codable {
     package var since: Instant
     /// The expiry of an operator's hold, or the end of the run; `nil` while the run is unfinished.
     package var until: Instant?
+    /// The ``Node/identity`` of its nodes by name, with which it follows a node that is renamed.
+    var identities: [String: String]?
 
     package init(nodes: Set<NodeName>, by: PersonName, reason: String, since: Instant, until: Instant?) {
         self.nodes = nodes
@@ -61,5 +63,6 @@ package struct Hold: Hashable, Sendable, Codable {
         case reason = "reason"
         case since = "since"
         case until = "until"
+        case identities = "identities"
     }
 }

@@ -1,0 +1,133 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunCore
+package import RunPlan
+package import RunVocabulary
+
+/// Decides what the holds of others allow one run to do.
+///
+/// No run changes a node that an operator or another run holds. There are two exceptions for manual runs: the holds
+/// that `--force` has overridden, and the requester's own, because holding a node and then running a runbook on it is
+/// the usual way to maintain it.
+package struct HoldRules: Sendable {
+    /// A hold that is in the way of a command.
+    package struct Obstacle: Sendable {
+        package let hold: Hold
+        package let text: String
+    }
+
+    let binding: RunBinding
+    let isTriggered: Bool
+
+    package init(_ binding: RunBinding, isTriggered: Bool) {
+        self.binding = binding
+        self.isTriggered = isTriggered
+    }
+
+    /// Returns the reason that the run must not start, or `nil`.
+    package func refusalToStart(under holds: [Hold], at moment: Instant) -> String? {
+        self.obstacles(toStartUnder: holds, at: moment).first { !self.overrides($0.hold) }
+            .map { "the runbook may change a node that is out of service: \($0.text)" }
+    }
+
+    /// Returns the holds on the nodes that the run may change, each with one of those nodes.
+    package func obstacles(toStartUnder holds: [Hold], at moment: Instant) -> [Obstacle] {
+        let holds = holds.filter { self.isObstacle($0, at: moment) }
+        let nodes = holds.isEmpty ? [] : self.binding.nodesThatMayChange
+        return holds.compactMap { hold in
+            hold.nodes.intersection(nodes).min().map { self.obstacle(hold, on: $0, at: moment) }
+        }
+    }
+
+    /// Returns the hold that keeps a command from being sent, or `nil`.
+    package func obstacle(to act: Action, in records: NodeRecords, at moment: Instant) -> Obstacle? {
+        // The manual runs of released versions are checked only at their start.
+        guard self.isTriggered || self.binding.followsThirdRules else {
+            return nil
+        }
+        for node in act.concernedNodes(in: self.binding.inventory) {
+            // A run that had the node down before a hold which has lapsed may bring it back once it is resumed.
+            let claimedAt = records.claimTime(of: node, by: self.binding)
+            let holds = records.holds(on: node, for: self.binding, at: moment).filter { hold in
+                hold.isActive(at: moment) || claimedAt.map { hold.since <= $0 } ?? true
+            }
+            if let hold = holds.first(where: { self.isObstacle($0, at: moment) && !self.overrides($0) }) {
+                return self.obstacle(hold, on: node, at: moment)
+            }
+        }
+        return nil
+    }
+
+    /// Whether a command that a hold has deferred may go on without an operator.
+    ///
+    /// A hold that has lapsed has left its node in an unknown state.
+    package func isReleased(_ act: Action, in records: NodeRecords, at moment: Instant) -> Bool {
+        self.obstacle(to: act, in: records, at: moment) == nil
+            && act.concernedNodes(in: self.binding.inventory).allSatisfy { node in
+                records.holds(on: node, for: self.binding, at: moment).allSatisfy { $0.isActive(at: moment) }
+            }
+    }
+
+    /// Returns the nodes that count as down for this run although they may be serving: those held or left out.
+    func absentNodes(under holds: [Hold], at moment: Instant) -> Set<NodeName> {
+        Set(holds.filter { $0.isActive(at: moment) && self.isObstacle($0, at: moment) }.flatMap(\.nodes))
+            .union(self.binding.leftOut ?? [])
+    }
+
+    private func isObstacle(_ hold: Hold, at moment: Instant) -> Bool {
+        guard hold.runbook == nil, hold.run != self.binding.run else {
+            return false
+        }
+        return hold.isActive(at: moment)
+            ? self.isTriggered || hold.run != nil || hold.by != self.binding.requestedBy
+            : self.isTriggered && !self.binding.plan.hasEntryGate
+    }
+
+    private func overrides(_ hold: Hold) -> Bool {
+        self.binding.forcedAt.map { hold.since <= $0 } ?? false
+    }
+
+    private func obstacle(_ hold: Hold, on node: NodeName, at moment: Instant) -> Obstacle {
+        let rule = hold.isActive(at: moment) ? "" : ", so a triggered run needs approval to change it"
+        return Obstacle(hold: hold, text: hold.text(for: node, at: moment) + rule)
+    }
+}
+
+extension RunBinding {
+    /// The nodes that a command of the run may change, including every candidate of a computed target.
+    ///
+    /// A local command or a request names no node, so it counts for those of the loops around it, or else for the `node`
+    /// parameters.
+    var nodesThatMayChange: Set<NodeName> {
+        var nodes: Set<NodeName> = []
+        var loops: [PlanPreview.Step] = []
+        let leftOut = Set(self.leftOut ?? [])
+        for step in PlanPreview(of: self).steps {
+            loops.removeAll { $0.depth >= step.depth }
+            if case .forEach = step.state.action {
+                loops.append(step)
+            } else if step.state.action.acting?.effect.isMutating == true {
+                let around = loops.flatMap { $0.targets?.candidates ?? [] }
+                let targets = Set(step.targets?.candidates ?? (around.isEmpty ? self.parameterNodes : around))
+                    .subtracting(leftOut)
+                nodes.formUnion(targets)
+                for target in step.state.action.affectsMachine ? targets : [] {
+                    nodes.formUnion(self.inventory.nodes(onMachineOf: target).map(\.name))
+                }
+            }
+        }
+        return nodes
+    }
+
+    package func mayChange(anyOf nodes: Set<NodeName>) -> Bool {
+        !nodes.isEmpty && !self.nodesThatMayChange.isDisjoint(with: nodes)
+    }
+
+    /// Leaves out the named nodes, and the held ones that it may change if the operator or the runbook says so.
+    package mutating func leaveOut(_ named: [NodeName], skippingHeld: Bool, under holds: [Hold]) {
+        let held = skippingHeld || self.plan.skipsHeld == true ? Set(holds.flatMap(\.nodes)) : []
+        let nodes = (held.isEmpty ? held : held.intersection(self.nodesThatMayChange)).union(named)
+        self.leftOut = nodes.isEmpty ? nil : nodes.sorted()
+    }
+}

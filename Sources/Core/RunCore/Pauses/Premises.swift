@@ -1,0 +1,183 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+package import RunVocabulary
+
+/// The facts on which a run has relied so far, and which a delay puts in doubt.
+struct StandingFacts: Hashable, Sendable {
+    /// An `ensure` over the facts of nodes that has passed.
+    fileprivate struct Guard: Hashable, Sendable {
+        let step: StepKey
+        let name: String
+        let condition: Expression
+        let scopes: [Scope]
+        /// The value of ``delays`` when it passed.
+        let delays: Int
+    }
+
+    /// The number of guards that are kept, the latest ones.
+    fileprivate static let guardLimit = 100
+
+    /// The guards since the last command or manual step that may have changed their nodes' facts on purpose.
+    fileprivate var guards: [Guard] = []
+    /// The number of delays so far.
+    fileprivate var delays = 0
+    /// The number of delays after which the facts have been checked or accepted.
+    fileprivate var checked = 0
+    fileprivate var hasChanged = false
+
+    mutating func delay() {
+        self.delays += 1
+    }
+
+    /// Records that an operator goes on although a premise no longer holds.
+    mutating func accept() {
+        (self.guards, self.checked) = ([], self.delays)
+    }
+
+    mutating func dropGuards() {
+        self.guards = []
+    }
+
+    /// Records a command that may have reached its target.
+    mutating func record(_ act: Action) {
+        guard act.effectClass.isMutating else {
+            return
+        }
+        self.hasChanged = true
+        self.checked = max(self.checked, act.premises?.delay ?? 0)
+        if act.effectClass != .changes {
+            self.dropGuards()
+        }
+    }
+}
+
+/// The guards and stops that must still hold for the first change after a delay.
+///
+/// The engine probes ``nodes`` right before it sends the change, and pauses the run if there is a ``lapse(given:)``.
+package final class Premises: Hashable, Sendable {
+    /// The number of findings that are named.
+    private static let findingLimit = 10
+
+    package let nodes: [NodeName]
+    fileprivate let delay: Int
+    private let step: StepKey
+    private let guards: [StandingFacts.Guard]
+    private let stops: [StoppedNode]
+    /// The run's context, without any facts of nodes.
+    private let context: RunContext
+
+    fileprivate init?(of step: StepKey, in context: RunContext) {
+        let standing = context.standing
+        let guards = standing.guards.filter { $0.delays < standing.delays && step.text.hasPrefix($0.step.list) }
+        let stops = context.stoppedServices
+        guard !guards.isEmpty || !stops.isEmpty else {
+            return nil
+        }
+        var context = context.withoutObservations
+        _ = context.takeEffects()
+        var nodes = Set(stops.map(\.node))
+        for premise in guards {
+            context.scopes = premise.scopes
+            nodes.formUnion(context.staleNodes(for: premise.condition))
+        }
+        (self.nodes, self.delay, self.step) = (nodes.sorted(), standing.delays, step)
+        (self.guards, self.stops, self.context) = (guards, stops, context)
+    }
+
+    /// Describes the premises that are false and the guards that are unknown, or returns `nil` if all hold.
+    package func lapse(given reports: [ProbeReport]) -> String? {
+        let findings = self.findings(given: reports)
+        let more = findings.count > Self.findingLimit ? ["and \(findings.count - Self.findingLimit) more"] : []
+        return findings.isEmpty
+            ? nil : "after the delay, " + (findings.prefix(Self.findingLimit) + more).joined(separator: "; ")
+    }
+
+    private func findings(given reports: [ProbeReport]) -> [String] {
+        let serving = Set(reports.filter { $0.facts["serving"] == .bool(true) }.map(\.target))
+        var findings = self.stops.filter { serving.contains($0.node) }.map {
+            "\($0.node), which it stopped, is serving again"
+        }
+        var context = self.context
+        context.observe(reports)
+        for premise in self.guards {
+            context.scopes = premise.scopes
+            switch context.verdict(on: premise.condition) {
+            case .holds: break
+            case .fails:
+                findings.append(
+                    "the check '\(premise.name)' now fails: \(context.explanation(ofFalse: premise.condition))"
+                )
+            case .unknown(let reason): findings.append("the check '\(premise.name)' now has no result: \(reason)")
+            }
+        }
+        return findings
+    }
+
+    /// The commands of one step after one delay have the same premises.
+    package static func == (left: Premises, right: Premises) -> Bool {
+        left.delay == right.delay && left.step == right.step
+    }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(self.delay)
+    }
+}
+
+extension RunContext {
+    /// Remembers an `ensure` that has passed; the verifier has no pauses, and needs none.
+    mutating func keepGuard(_ condition: Expression, of step: StepMachine) {
+        guard !self.isTerse, !condition.reads.isEmpty, self.binding.followsThirdRules else {
+            return
+        }
+        let passed = StandingFacts.Guard(
+            step: step.key,
+            name: step.planned.state.title ?? step.key.text,
+            condition: condition,
+            scopes: self.scopes,
+            delays: self.standing.delays
+        )
+        self.standing.guards = self.standing.guards.suffix(StandingFacts.guardLimit - 1) + [passed]
+    }
+
+    /// Whether a step's command is a change after a delay that is not needed to finish or reverse begun work.
+    private func isDelayedChange(_ step: StepMachine) -> Bool {
+        self.standing.checked < self.standing.delays && step.planned.isMutating && !self.isTerse
+            && self.binding.followsThirdRules && !self.wasCancelled && !step.key.isFailureHandling
+            && !step.planned.isReversal(in: self.plan)
+            && !(step.planned.acting?.effect == .starts && !self.stopped.names.isEmpty)
+    }
+
+    /// Returns the premises that the engine must check before it sends a step's command, if there are any.
+    mutating func premises(of step: StepMachine) -> Premises? {
+        guard self.isDelayedChange(step) else {
+            return nil
+        }
+        let premises = Premises(of: step.key, in: self)
+        if premises == nil {
+            self.standing.checked = self.standing.delays
+        }
+        return premises
+    }
+
+    /// Whether the run has no reason to go on once its trigger has resolved during a delay.
+    ///
+    /// A runbook that reads `run.trigger_resolved` decides that itself. So does one for a mass failure or a failover, whose
+    /// trigger resolves when a single node answers for a moment.
+    var dependsOnTrigger: Bool {
+        self.binding.followsThirdRules && !self.isTerse && !self.standing.hasChanged && self.actionInProgress == nil
+            && !self.plan.isForMassFailure && !self.plan.spansClusters && !self.plan.readsTriggerResolved
+    }
+}
+
+extension Plan {
+    fileprivate var readsTriggerResolved: Bool {
+        self.states.contains { _, state in
+            (state.preparedExpressions + [state.when, state.require].compactMap { $0 }).contains { expression in
+                expression.cel.referencedPaths.contains { $0.path == ["run", "trigger_resolved"] }
+            }
+        }
+    }
+}

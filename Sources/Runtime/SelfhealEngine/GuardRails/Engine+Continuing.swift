@@ -1,0 +1,75 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunCore
+import RunExecutor
+import RunPlan
+import RunPorts
+import RunVocabulary
+import Synchronization
+import SystemIO
+
+/// Continues the runs that a freeze or a hold has paused.
+extension Engine {
+    /// Continues a run if a freeze has paused it and none applies to its clusters any more.
+    func continueIfThawed(_ run: RunID, by person: PersonName) async {
+        guard let handle = self.handle(of: run), let machine = await handle.snapshot(),
+            machine.pause?.pauses.contains(where: { $0.cause == .freeze }) == true,
+            let freezes = try? await self.freezes.current(),
+            freezes.freeze(of: RunClusters(of: machine.binding).homes) == nil
+        else {
+            return
+        }
+        _ = await handle.submit { .continued(Continuation(.unfreeze, by: person), at: $0) }
+    }
+
+    /// Continues the runs whose deferred commands no hold concerns any more.
+    func continueReleasedRuns() {
+        for run in self.heldRuns.withLock({ $0 }) {
+            Task { await self.continueIfReleased(run) }
+        }
+    }
+
+    private func continueIfReleased(_ run: RunID) async {
+        guard let handle = self.handle(of: run), let machine = await handle.snapshot(),
+            machine.pause?.pauses.contains(where: { $0.cause == .hold }) == true
+        else {
+            return
+        }
+        let (rules, records) = (machine.binding.holdRules, self.holds.records.current)
+        if machine.heldActions.allSatisfy({ rules.isReleased($0, in: records, at: self.clock.now) }) {
+            _ = await handle.submit { .continued(Continuation(.release, by: Self.daemonName), at: $0) }
+        }
+    }
+}
+
+/// Checks whether a run's freeze or hold has ended whenever the run reports its pause.
+///
+/// It may have ended while no engine was running, or just before the pause was journaled.
+struct PauseObserver: RunObserver {
+    let base: any RunObserver
+    let engine: Engine
+
+    func happened(_ event: RunEvent, in run: RunID) {
+        self.base.happened(event, in: run)
+    }
+
+    func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
+        self.base.decided(effect, at: moment, in: run)
+        guard case .note(.paused(let report)) = effect else {
+            return
+        }
+        if report.pauses.contains(where: { $0.cause == .freeze }) {
+            Task { await self.engine.continueIfThawed(run, by: Engine.daemonName) }
+        }
+        if report.pauses.contains(where: { $0.cause == .hold }) {
+            self.engine.heldRuns.withLock { _ = $0.insert(run) }
+            self.engine.continueReleasedRuns()
+        }
+    }
+
+    func printed(_ output: CommandOutput, in run: RunID) {
+        self.base.printed(output, in: run)
+    }
+}

@@ -1,0 +1,41 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunVocabulary
+import Synchronization
+
+/// The ``NodeRecords`` that all runs of one engine share.
+final class SharedRecords: Sendable {
+    private let records = Mutex(NodeRecords())
+    private let reading = Mutex<Task<Void, any Error>?>(nil)
+
+    var current: NodeRecords {
+        self.records.withLock { $0 }
+    }
+
+    func add(_ changes: [NodeName: Instant]) {
+        self.records.withLock { $0.add(changes) }
+    }
+
+    /// Adds the changes of earlier engines once, however many runs ask at the same time.
+    ///
+    /// After a failure, the next caller reads them again.
+    func complete(with read: @escaping @Sendable () async throws -> [NodeName: Instant]) async throws {
+        let task = self.reading.withLock { reading in
+            let task = reading ?? Task { self.add(try await read()) }
+            reading = task
+            return task
+        }
+        do {
+            try await task.value
+        } catch {
+            self.reading.withLock { $0 = $0 == task ? nil : $0 }
+            throw error
+        }
+    }
+
+    func update<Value: Sendable>(_ body: (inout NodeRecords) throws -> Value) rethrows -> Value {
+        try self.records.withLock { try body(&$0) }
+    }
+}

@@ -1,0 +1,75 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTPRequests
+import HostCommands
+import KubernetesAPI
+import Leadership
+import LiveProbes
+import Monitoring
+import RunCore
+import RunPlan
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+import SystemIO
+
+extension Engine {
+    /// Returns the path that each command and request of a run takes, and the runner at its end that keeps the receipts.
+    func pipeline(
+        for binding: RunBinding,
+        _ clusters: RunClusters,
+        isFresh: Bool,
+        memory: StoredIncarnations,
+        probes: LiveProbeRunner
+    ) async throws -> (pipeline: ActionPipeline, receipts: ReceiptCommandRunner) {
+        let (run, inventory, secrets) = (binding.run, binding.inventory, self.configuration.secrets)
+        let objection = self.lastObjection(to: binding, clusters)
+        let receipts = ReceiptCommandRunner(
+            client: self.client,
+            term: Term(self.store.term),
+            family: try await self.family(),
+            localDirectory: self.receiptDirectory,
+            supervisor: self.supervisor,
+            memory: memory,
+            objection: objection
+        )
+        let guardRails = try await self.guardRails(
+            for: binding,
+            clusters,
+            after: isFresh ? [] : self.store.events(of: run),
+            isRestored: isFresh ? false : self.store.awaitsResume(run)
+        )
+        let history = isFresh ? nil : try await LostHistory(of: run, in: self.store, receipts: receipts)
+        let lock = FailoverLock(of: binding, runner: probes, store: self.store)
+        var actions: [String: any ActionStage] = ["kafka": KafkaCommands(inventory: inventory)]
+        actions["failover"] = lock.map { FailoverCommands(lock: $0) }
+        let kubernetes = inventory.kubernetes.map { KubernetesClient($0, transfer: self.transfer, secrets: secrets) }
+
+        let stages: [(any ActionStage)?] = [
+            MeasuredActions(run: run, controls: self.debugControls),
+            history.map { Reconciliation(history: $0, guardRails: guardRails, receipts: receipts) },
+            guardRails,
+            EngineActions(registered: actions),
+            lock,
+            kubernetes.map {
+                PodCommands(client: $0, run: run, store: self.store, clock: self.clock, objection: objection)
+            },
+            ServiceCommands(inventory: inventory, probes: probes),
+        ]
+        let requests = CurlRequestRunner(transfer: self.transfer, inventory: inventory, secrets: secrets)
+        return (ActionPipeline(stages.compactMap { $0 }, commands: receipts, requests: requests), receipts)
+    }
+
+    /// Returns the check that runs once a connection is open, which can take until after a freeze or a hold has begun.
+    private func lastObjection(to binding: RunBinding, _ clusters: RunClusters) -> @Sendable (Action) -> String? {
+        { act in
+            self.lease?.enforce()
+            guard act.effectClass.isMutating else {
+                return nil
+            }
+            return self.freezes.known.blocking(clusters.homes(changedBy: act, in: binding.inventory))?.refusal
+                ?? binding.holdRules.obstacle(to: act, in: self.holds.records.current, at: self.clock.now)?.text
+        }
+    }
+}

@@ -1,0 +1,59 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+import Testing
+
+extension Transcript {
+    /// Creates a run on three web servers, the first of which shares its machine with zk1, and the practice cluster.
+    static func onFleet(
+        _ steps: String,
+        head: String = "",
+        _ change: (inout RunBinding) -> Void = { _ in }
+    ) throws -> Self {
+        let targets =
+            "targets: { web: { role: web }, first: { nodes: [web1] }, ensemble: { role: zookeeper }, brokers: { role: kafka_broker } }"
+        var binding = try Transcript("runbook: job\n\(head)\n\(targets)\nsteps:\n\(steps)\n").binding
+        binding.inventory.nodes += (1...3).map {
+            Node(name: NodeName("web\($0)"), host: "10.0.2.\($0)", roles: ["web"])
+        }
+        for index in binding.inventory.nodes.indices {
+            binding.inventory.nodes[index].monitor = .tcp(port: "80")
+        }
+        for index in binding.inventory.nodes.indices
+        where ["web1", "zk1"].contains(binding.inventory.nodes[index].name) {
+            binding.inventory.nodes[index].machine = "shared"
+        }
+        binding.inventory.services.append(
+            Service(name: "web", commands: ["start": ["web", "start"], "stop": ["web", "stop"]])
+        )
+        change(&binding)
+        return Transcript(binding: binding)
+    }
+
+    /// Completes the next command as the engine reports it, with the nodes that were serving before.
+    @discardableResult
+    mutating func complete(status: Int = 0, serving nodes: NodeName...) throws -> [String] {
+        var report = CommandReport(.exited(status: status))
+        report.servingBefore = nodes
+        return try self.send(.ended(try self.begin().effect, report, at: self.now))
+    }
+
+    /// Answers every probe of the monitors with these facts, until the run asks for something else or pauses.
+    @discardableResult
+    mutating func keepObserving(_ facts: [NodeName: [String: Fact]]) throws -> [String] {
+        while true {
+            let effects = self.open.isEmpty ? try self.wake() : try self.observed(facts)
+            if effects.contains(where: { !$0.hasPrefix("observe") }) || self.machine.pause != nil {
+                return effects
+            }
+        }
+    }
+
+    /// The nodes that the run holds.
+    var held: [NodeName] {
+        self.machine.leftovers.stopped.map(\.node)
+    }
+}
