@@ -40,7 +40,7 @@ package struct Site: Sendable {
             node.machine = Self.neighbours.contains(name) ? "shared" : nil
             return node
         }
-        let service = Service(name: "app", commands: ["start": ["boot"], "stop": ["halt"]])
+        let service = Service(name: "app", commands: ["start": ["boot"], "stop": ["stop-app"]])
         self.inventory = Inventory(clusterName: "shop", clusterID: "", nodes: nodes, services: [service])
         self.roll = try PlanFixture.plan(Self.roll)
         self.reboot = try PlanFixture.plan(Self.reboot)
@@ -95,7 +95,7 @@ package struct Site: Sendable {
           chosen: { nodes: ["${{ parameters.node }}"] }
         steps:
           - id: halt
-            run: { targets: chosen, command: [halt], effect: stops }
+            run: { targets: chosen, command: [stop-app], effect: stops }
             undo: { run: { command: [boot], effect: starts } }
           - { id: install, run: { targets: chosen, command: [install], effect: changes } }
           - { id: soak, pause: 2m }
