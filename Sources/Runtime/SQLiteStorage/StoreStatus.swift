@@ -90,24 +90,49 @@ package struct StoreStatus: Hashable, Sendable {
 
     /// Finds the holder of a file lock in `/proc/locks`.
     ///
-    /// Trying to take the lock could keep an engine from starting.
+    /// Trying to take the lock could keep an engine from starting. The kernel resumes the list by position for each
+    /// read, and so skips an entry if another lock is released meanwhile. A miss therefore counts only if the list came in
+    /// one read, or was the same twice in a row.
     private static func lockHolder(_ path: String) -> Int32? {
         var status = stat()
-        guard stat(path, &status) == 0, let file = fopen("/proc/locks", "re") else {
+        guard stat(path, &status) == 0 else {
             return nil
         }
-        defer { fclose(file) }
-        var line = [CChar](repeating: 0, count: 512)
-        while fgets(&line, Int32(line.count), file) != nil {
-            let text = String(decoding: line.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-            // `1: FLOCK  ADVISORY  WRITE 4711 08:01:131073 0 EOF`
-            let words = text.split(whereSeparator: { $0 == " " || $0 == "\n" })
-            guard words.count > 5, words[1] == "FLOCK", words[5].split(separator: ":").last == "\(status.st_ino)" else {
-                continue
+        var previous: [UInt8]?
+        for _ in 0..<Self.lockListAttempts {
+            let list = Self.lockList()
+            for line in String(decoding: list, as: UTF8.self).split(separator: "\n") {
+                // `1: FLOCK  ADVISORY  WRITE 4711 08:01:131073 0 EOF`
+                let words = line.split(separator: " ")
+                if words.count > 5, words[1] == "FLOCK", words[5].split(separator: ":").last == "\(status.st_ino)" {
+                    return Int32(words[4])
+                }
             }
-            return Int32(words[4])
+            guard list.count > Self.wholeListBytes, list != previous else {
+                return nil
+            }
+            previous = list
         }
         return nil
+    }
+
+    private static let lockListAttempts = 10
+    /// One read returns up to a page, so a list of this size was not cut.
+    private static let wholeListBytes = 3_072
+
+    /// Reads `/proc/locks` in the largest pieces that the kernel returns.
+    private static func lockList() -> [UInt8] {
+        let file = open("/proc/locks", O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else {
+            return []
+        }
+        defer { close(file) }
+        var buffer = [UInt8](repeating: 0, count: 1 << 16)
+        var list: [UInt8] = []
+        while case let count = read(file, &buffer, buffer.count), count > 0 {
+            list += buffer[..<count]
+        }
+        return list
     }
 }
 
