@@ -75,6 +75,7 @@ extension DryRunReport {
             "  approvals: \(Self.list(self.approvals))",
             "  refusals:  \(refusals.isEmpty && !unchecked.isEmpty ? "none found" : Self.list(refusals))\(unchecked)",
             "  duration:  \(self.duration)",
+            plan.liveOnlyChecks.map { "  not tried: \($0)" },
             self.hasAssumed && self.outcome?.isEarly == false && hasFailureSteps
                 ? "'selfheal plan' also shows the steps that follow a failure." : nil,
             self.hasSkippedRead ? "With --run-reads, the dry run executes the commands that only read." : nil,

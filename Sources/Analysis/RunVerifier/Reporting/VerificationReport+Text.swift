@@ -38,6 +38,9 @@ extension VerificationReport {
         var lines: [String] = []
         for brevity in fitsScreen ? Brevity.allCases : [.whole] {
             lines = self.verdicts(brevity) + [""] + self.bounds(took, brevity)
+            if let checks = plan.liveOnlyChecks, brevity < .firstProblems {
+                lines.append("omitted   \(checks)")
+            }
             if brevity > .whole {
                 let limit = Self.screen.columns * 2
                 lines = lines.map { $0.count > limit ? $0.prefix(limit - 1) + "…" : $0 }
