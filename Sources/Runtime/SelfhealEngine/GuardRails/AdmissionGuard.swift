@@ -147,7 +147,17 @@ final class AdmissionGuard: ActionStage {
             ($0.checks(for: act), $0.dependsOnConnectivity(act.effectClass))
         }
         checks.monitored = Set(checks.monitored).union(nodes).sorted()
-        let observations = await self.probes.run(checks)
+        var observations = await self.probes.run(checks)
+        // One lost probe must not excuse the run from waiting for a node.
+        let silent = observations.monitored.filter { $0.facts["serving"] == nil }.compactMap(\.target).filter(
+            nodes.contains
+        )
+        if !silent.isEmpty {
+            let again = await self.probes.runner.observe(silent, in: self.probes.inventory)
+            observations.monitored = observations.monitored.map { first in
+                again.first { $0.target == first.target } ?? first
+            }
+        }
         let connectivityProblem = dependsOnConnectivity ? await self.connectivityProblem?() : nil
         var evidence = Admission.Evidence(now: self.clock.now, limits: self.limits(), observations: observations)
         evidence.connectivityProblem = connectivityProblem
