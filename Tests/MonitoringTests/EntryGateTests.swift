@@ -84,4 +84,24 @@ import Testing
         let untriggered = try PlanFixture.plan("runbook: a\nsteps: [{ id: done, finish: { outcome: succeeded } }]")
         #expect(untriggered.monitoringObstacle(settings)?.contains("'triggers:'") == true)
     }
+
+    @Test func `the question leaves out the steps whose targets will be empty`() throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: heal
+            targets: { nodes: { role: node }, voters: { role: zookeeper } }
+            steps:
+              - { id: find, set: { node: "nodes.filter(n, n.name == 'n1')", voter: "voters.filter(n, n.name == 'n1')" } }
+              - { id: a, title: Restart the voter, run: { targets: voter, command: [restart], effect: restarts } }
+              - { id: b, title: Restart the node, run: { targets: node, command: [restart], effect: restarts } }
+            """
+        ).asking([.role("sre")], for: .minutes(5), notifying: [], because: "Start?")
+        let inventory = MonitorFixture.inventory(nodes: 3)
+        var machine = RunMachine(
+            binding: RunBinding(run: "run", plan: plan, parameters: [:], inventory: inventory, requestedBy: "selfheal")
+        )
+        _ = try machine.handle(.started(at: Instant(milliseconds: 0)))
+        let message = try #require(machine.openGates.first).gate.message
+        #expect(message.contains("Restart the node") && !message.contains("Restart the voter"), "\(message)")
+    }
 }

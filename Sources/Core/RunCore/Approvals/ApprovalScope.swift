@@ -212,6 +212,41 @@ struct ApprovalScope {
         return touches
     }
 
+    /// Returns the steps whose targets are set after the gate, but are already known to be empty.
+    func idleSteps(among touches: [Touch], _ context: RunContext) -> Set<StateID> {
+        guard !context.isTerse, touches.contains(where: \.isLater) else {
+            return []
+        }
+        func assignments(_ state: PlanState) -> [(name: String, value: Expression)] {
+            if case .set(let values) = state.action { values.map { ($0.name, $0.value) } } else { [] }
+        }
+        let counts = Dictionary(
+            self.plan.states.flatMap { assignments($0.state) }.map { ($0.name, 1) },
+            uniquingKeysWith: +
+        )
+        var (context, known) = (context, Set<String>())
+        func isFixed(_ expression: Expression) -> Bool {
+            expression.reads.isEmpty
+                && expression.cel.referencedPaths.map(\.root).allSatisfy { name in
+                    name != "steps" && name != "run" && (self.laterNames[name] == nil || known.contains(name))
+                }
+        }
+        for (name, value) in self.behind.flatMap({ assignments(self.plan[$0]) })
+        where counts[name] == 1 && isFixed(value) {
+            context.scopes.append(Scope(variables: [name: context.evaluate(value)]))
+            known.insert(name)
+        }
+        let idle = touches.filter { touch in
+            guard touch.isLater, case .run(let action) = self.plan[touch.state].action,
+                let nodes = action.targets?.nodes, isFixed(nodes), case .list(let list) = context.evaluate(nodes)
+            else {
+                return false
+            }
+            return list.isEmpty
+        }
+        return Set(idle.map(\.state))
+    }
+
     private func add(_ states: [StateID], _ context: RunContext, _ outside: StepContext, to touches: inout [Touch]) {
         for id in states {
             let state = self.plan[id]

@@ -22,7 +22,9 @@ extension StepMachine {
         let reach = self.planned.reach(in: context.plan)
         let touches = reach.touches(context)
         let isWhole = self.state.region == Plan.main
-        let message = context.text(of: action.message) + inputs.paragraph + reach.text(touches, isWhole: isWhole)
+        let idle = reach.idleSteps(among: touches, context)
+        let scope = reach.text(touches.filter { !idle.contains($0.state) }, isWhole: isWhole)
+        let message = context.text(of: action.message) + inputs.paragraph + scope
         let gate = Gate(
             step: self.key,
             title: state.title ?? state.step.text,
