@@ -180,6 +180,7 @@ campaign: packages-build
 	$(SWIFT) build --configuration release --product DaemonCampaign --static-swift-stdlib --scratch-path .build-release
 	seq 0 2500 47500 | xargs -P "$$(nproc)" -I SEED .build-release/release/DaemonCampaign SEED 2500
 	seq 0 2500 7500 | xargs -P "$$(nproc)" -I SEED .build-release/release/DaemonCampaign SEED 2500 --operated
+	seq 0 1250 3750 | xargs -P "$$(nproc)" -I SEED .build-release/release/DaemonCampaign SEED 1250 --varied
 
 torture: packages-test .build/optimized
 	scripts/build --build-tests

@@ -454,7 +454,10 @@ let package = Package(
         ),
         module(
             "Tests/Support/DaemonSimulation",
-            ["Escalations", "Monitoring", "Outbox", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary"]
+            [
+                "CELExpressions", "Escalations", "Monitoring", "Outbox", "RunCore", "RunPlan", "RunTestSupport",
+                "RunVocabulary",
+            ]
         ),
         tests("DaemonSimulationTests", ["DaemonSimulation"]),
         tests(

@@ -6,19 +6,19 @@ import Glibc
 
 /// Runs seeded histories of the daemon: `DaemonCampaign FIRST COUNT`, or `DaemonCampaign SEED` for the trace of one.
 ///
-/// With `--operated`, operators also hold nodes and interfere with runs.
+/// `--operated` and `--varied` choose a world with more kinds of trouble.
 @main enum DaemonCampaign {
     static func main() throws {
         let numbers = CommandLine.arguments.dropFirst().compactMap { UInt64($0) }
         guard let first = numbers.first else {
-            print("usage: DaemonCampaign FIRST_SEED [COUNT] [--operated]")
+            print("usage: DaemonCampaign FIRST_SEED [COUNT] [--operated | --varied]")
             exit(2)
         }
         let (site, count) = (try Site(), numbers.dropFirst().first ?? 1)
-        let isOperated = CommandLine.arguments.contains("--operated")
+        let world = History.World.allCases.last { CommandLine.arguments.contains("--\($0)") } ?? .plain
         var failures = 0
         for seed in first..<first + count {
-            var history = History(seed: seed, of: site, isOperated: isOperated, isTraced: numbers.count == 1)
+            var history = History(seed: seed, of: site, in: world, isTraced: numbers.count == 1)
             history.run()
             for line in history.trace ?? [] {
                 print(line)

@@ -14,10 +14,10 @@ import Testing
         _ seeds: Range<UInt64>,
         _ site: Site,
         _ fault: History.Fault? = nil,
-        isOperated: Bool = false
+        in world: History.World = .plain
     ) -> some Sequence<String> {
         seeds.lazy.compactMap { seed in
-            var history = History(seed: seed, of: site, isOperated: isOperated, fault: fault)
+            var history = History(seed: seed, of: site, in: world, fault: fault)
             history.run()
             return history.violation.map { "seed \(seed): \($0)" }
         }
@@ -30,7 +30,20 @@ import Testing
 
     @Test(arguments: 0..<UInt64(isExhaustive ? 4 : 1))
     func `holds, pauses, cancellations and retries keep all four invariants`(part: UInt64) throws {
-        #expect(Array(Self.violations(part * 50..<part * 50 + 50, try Site(), isOperated: true)) == [])
+        #expect(Array(Self.violations(part * 50..<part * 50 + 50, try Site(), in: .operated)) == [])
+    }
+
+    @Test(arguments: 0..<UInt64(isExhaustive ? 8 : 1))
+    func `long outages, generated triggers, schedules, renames and takeovers keep them too`(part: UInt64) throws {
+        #expect(Array(Self.violations(part * 40..<part * 40 + 40, try Site(), in: .varied)) == [])
+    }
+
+    @Test(arguments: [
+        (History.Fault.forgetsHoldsAtRename, "held"), (.missesSilencedRecoveries, "resolved long ago"),
+        (.ignoresUnhandledNodes, "its deadline has passed"),
+    ])
+    func `a planted fault in the varied world is found`(fault: History.Fault, words: String) throws {
+        #expect(Self.violations(0..<300, try Site(), fault, in: .varied).contains { $0.contains(words) })
     }
 
     @Test(arguments: [
@@ -39,7 +52,7 @@ import Testing
         (.ignoresHoldsInManualRuns, "a manual run changes"),
     ])
     func `a planted fault in holds or leftovers is found`(fault: History.Fault, words: String) throws {
-        #expect(Self.violations(0..<300, try Site(), fault, isOperated: true).contains { $0.contains(words) })
+        #expect(Self.violations(0..<300, try Site(), fault, in: .operated).contains { $0.contains(words) })
     }
 
     /// Crashes between a decision and its write, reloads during an outage, and alerts that queue behind others.

@@ -131,7 +131,7 @@ import Testing
         watching.send(.resolved([one, two], at: watching.now))
         #expect(watching.machine.waitingAlerts == 0)
         #expect(watching.notes.contains(.cleared("run-1", "\(one.text) has resolved")))
-        #expect(watching.notified.contains { $0.contains("resolved") })
+        #expect(watching.notified == [], "a run normally ends its own alert")
         watching.end(1)
         watching.wait(.minutes(90))
         #expect(watching.launches.count == 1)

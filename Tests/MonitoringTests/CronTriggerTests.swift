@@ -151,9 +151,9 @@ import Testing
         #expect(watching.machine.waitingAlerts == 1)
     }
 
-    @Test func `a held cron trigger starts when the hold ends`() throws {
+    @Test func `a held cron trigger that catches up starts when the hold ends`() throws {
         let freeze = Freeze(by: "ada", because: "change 12", since: Self.minute(0))
-        let plan = try Self.plan(#"{ cron: "0 1 * * *" }"#)
+        let plan = try Self.plan(#"{ cron: "0 1 * * *", catch_up: once }"#)
         var watching = MonitorFixture([plan], settings: Self.settings(), freeze: freeze, at: Self.minute(30))
         watching.wait(.minutes(60))
         #expect(watching.launches.isEmpty)

@@ -152,7 +152,9 @@ import Testing
     @Test func `a run's own hold does not clear its trigger`() throws {
         var watching = MonitorFixture([try Self.healer()], nodes: 6, down: ["n1"])
         watching.wait(.minutes(1))
-        watching.send(.holdsChanged([Self.runHold("n1", by: "run-1")], at: watching.now))
+        var hold = Self.runHold("n1", by: "run-1")
+        hold.since = watching.now
+        watching.send(.holdsChanged([hold], at: watching.now))
         watching.wait(.minutes(1))
         watching.send(.holdsChanged([], at: watching.now))
         watching.end(1, hasActed: true)
@@ -236,6 +238,9 @@ import Testing
         records.follow(.started(at: now), causing: [], of: retry)
         #expect(records.holds(at: now).map { $0.text(at: now) } == ["n1 is held by run retry of 'heal'"])
         #expect(throws: NodeRecords.Refusal.self) { try records.release(["n1"], at: now) }
+        let deferred = RunEvent.ended(EffectID("restart"), CommandReport(deferredBy: .hold, reason: "held"), at: now)
+        records.follow(deferred, causing: [.note(.returned("n1"))], of: retry)
+        #expect(records.holds(at: now).map(\.run) == ["retry"])
         records.follow(.clockReached(at: now), causing: [.note(.returned("n1"))], of: retry)
         #expect(records.stored == [] && records.holds(at: now) == [])
     }

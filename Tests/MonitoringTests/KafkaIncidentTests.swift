@@ -128,6 +128,8 @@ import Testing
         }
         fixture.wait(.minutes(incident.minutes))
         #expect(fixture.launches.map(\.plan.runbook) == [incident.runbook].compactMap { $0 })
-        #expect(fixture.notified.filter { !$0.contains("'\(incident.runbook ?? "no runbook")'") } == [])
+        // An outage may page, but in the alert of its run.
+        let incidents = fixture.notices.map(\.incident) + fixture.launches.map(\.incident)
+        #expect(Set(incidents).count <= 1, "\(fixture.notified)")
     }
 }

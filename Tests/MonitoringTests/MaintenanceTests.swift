@@ -127,7 +127,7 @@ import Testing
         )
         watching.reconfigure([], settings: MonitorFixture.settings())
         watching.wait(.minutes(180))
-        #expect(watching.notified.count == 3)
+        #expect(watching.notified.count { $0.hasPrefix("Heartbeat") } == 3)
     }
 
     @Test func `a round is complete when every node has answered once more`() throws {

@@ -18,12 +18,15 @@ struct MonitorFixture {
     var answers: [NodeName: [String: Fact]] = [:]
     /// The answer of each node's monitor named `symptoms`.
     var symptoms: [NodeName: [String: Fact]] = [:]
+    /// The answer of each node's service manager.
+    var services: [NodeName: [String: Fact]] = [:]
     private(set) var now = Instant(milliseconds: 0)
     private(set) var launches: [Launch] = []
     private(set) var notices: [MonitorNotice] = []
     private(set) var closed: [ClosedProblem] = []
     private(set) var resolved: [String] = []
     private(set) var endedEscalations: [RunID] = []
+    private(set) var calmed: [String] = []
     /// The stored problems.
     private(set) var problems: ProblemSnapshot?
     private(set) var notes: [MonitorLogEvent] = []
@@ -181,6 +184,7 @@ struct MonitorFixture {
                         at: self.now
                     )
                 )
+            case .inspect(let node): self.send(.inspected(node, self.services[node] ?? [:], at: self.now))
             case .execute(let run): self.carriedOut.append(run)
             case .decline(let run, let reason): self.declined.append((run, reason))
             // Accepted requests are persisted immediately and are deduplicated.
@@ -198,6 +202,7 @@ struct MonitorFixture {
                 self.closed += update.closed
                 self.resolved += update.resolutions.map(\.incident)
                 self.endedEscalations += update.endedEscalations
+                self.calmed += update.calmedIncidents
                 self.problems = update.snapshot ?? self.problems
             case .note(let note): self.notes.append(note)
             case .decided(let decision): self.decided.append(decision)

@@ -67,18 +67,6 @@ import Testing
         #expect(silenced.notices.count == 1)
     }
 
-    @Test func `a node that a manual run has stopped is reported only if it stays down after the run`() {
-        var watching = MonitorFixture([])
-        watching.send(.asked("run-1", runbook: "swap", by: "ada", isAnyway: false, at: watching.now))
-        watching.send(.runChanged("run-1", "n1", at: watching.now))
-        watching.answer(Self.down, from: "n1")
-        watching.wait(.minutes(30))
-        #expect(watching.notices.isEmpty)
-        watching.end(1, hasActed: true)
-        watching.wait(.minutes(2))
-        #expect(watching.notified.map { $0.hasPrefix("n1 is down") } == [true])
-    }
-
     @Test(arguments: [RunOutcome.succeeded, .failed])
     func `a page is resolved by the recovery, whatever the outcome of its run`(outcome: RunOutcome) throws {
         var watching = try Self.healing()

@@ -1,7 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import Monitoring
+import RunCore
 import RunPlan
 import RunTestSupport
 import RunVocabulary
@@ -61,6 +63,23 @@ import Testing
         fixture.wait(.minutes(1))
         #expect(fixture.notified.count == 1 && fixture.launches.isEmpty)
         #expect(fixture.notified.first?.contains("the monitor 'symptoms' of n1 has no result: timed out") == true)
+    }
+
+    @Test func `a symptom over a list names the elements that have it`() throws {
+        let text = "['é', 'legacy', 'fine', 'orders'].exists(c, c.size() == 6 && result.open)"
+        var monitor = NodeMonitor(name: "symptoms", probe: .tcp(port: "app"))
+        let value = Expression(try #require(CELExpression.parse(text).0), place: Place(line: 1, column: 1))
+        monitor.symptoms = [Symptom(name: "failed", value: value)]
+        let node = MonitorFixture.inventory(nodes: 1).nodes[0]
+        let facts = monitor.judged(
+            ["answered": .bool(true), "open": .bool(true)],
+            about: node,
+            asking: .tcp(port: "app")
+        )
+        #expect(
+            facts["symptoms.failed"] == .bool(true)
+                && facts["symptoms.failed.subjects"] == .strings(["legacy", "orders"])
+        )
     }
 
     @Test func `a node without a health monitor still reports symptoms`() throws {

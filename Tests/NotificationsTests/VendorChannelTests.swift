@@ -38,11 +38,51 @@ import Testing
             #expect(await sender.passesCheck())
         }
         let events = mock.accepted
-        #expect(events.map { $0["event_action"]?.stringValue } == ["trigger", "resolve", "trigger", "resolve"])
+
+        #expect(
+            events.map { $0["event_action"]?.stringValue } == ["trigger", "resolve", "trigger", "resolve"]
+        )
         #expect(events.prefix(2).map { $0["dedup_key"]?.stringValue } == ["r-7", "r-7"])
         #expect(events[0]["payload"]?["summary"]?.stringValue?.hasPrefix("Approve or reject: Restore a quorum") == true)
         #expect(events[0]["links"]?[0]?["href"]?.stringValue == OutboxMessage.approvalPage)
         #expect(!events[0].text.contains("https://evil"))
+    }
+
+    @Test func `something worse opens another alert once, and the end of the problem resolves all`() async throws {
+        let mock = try VendorMock.pagerDuty()
+        defer { mock.stop() }
+        try await withWorld { transfer, _ in
+            let sender = try Sender(
+                .pagerDuty(.init(endpoint: Self.endpoint(mock), routingKey: Secret(VendorMock.routingKey))),
+                transfer
+            )
+            var (warning, failure) = (OutboxMessage.sample(), OutboxMessage.sample())
+            (warning.severity, failure.worsening) = (.warning, "failure")
+            for var notice in [
+                warning, .request(), .followUp(.approvalClosed), .sample(), failure, failure, .followUp(.resolved),
+            ] {
+                notice.incident = "p"
+                try await sender.send(notice)
+            }
+        }
+        #expect(
+            mock.accepted.map { "\($0["event_action"]?.stringValue ?? "") \($0["dedup_key"]?.stringValue ?? "")" } == [
+                "trigger p", "trigger p-2", "trigger p-2", "trigger p-3", "trigger p-3", "resolve p", "resolve p-2",
+                "resolve p-3",
+            ]
+        )
+    }
+
+    @Test func `the values in the body of a webhook stay text`() async throws {
+        let mock = try VendorMock.gateway()
+        defer { mock.stop() }
+        let hostile = #"", "admin": true, "x": "{title} \ {"#
+        try await withWorld { transfer, _ in
+            var webhook = Self.endpoint(mock)
+            webhook.body = Secret(["a": "{{text}} {unknown} {link}", "b": [1, "{severity}"]])
+            try await Sender(.webhook(webhook), transfer).send(.sample(message: hostile))
+        }
+        #expect(mock.accepted == [["a": .string("{\(hostile)} {unknown} "), "b": [1, "critical"]]])
     }
 
     @Test func `a wrong routing key is a permanent failure that names the setting and hides the key`() async throws {

@@ -31,6 +31,41 @@ import Testing
         self.load("{ policies: { sre: { levels: [\(levels)] } } }")
     }
 
+    @Test(arguments: [
+        ("", [true, false, true]), ("min_severity: warning,", [true, true, true]),
+        ("sources: job,", [false, false, true]),
+        ("events: failure,", [false, false, false]), ("runbooks: [heal],", [false, false, false]),
+    ])
+    func `a policy selects problems by severity and source`(keys: String, expected: [Bool]) throws {
+        let loaded = Self.load("{ policies: { sre: { \(keys) levels: [{ channels: log }] } } }")
+        let rules = try #require(loaded.configuration).escalation
+        let problems: [(Severity, NoticeSource)] = [(.critical, .outage), (.warning, .outage), (.critical, .job)]
+        let paged = problems.map { severity, source in
+            let subject = EscalationPolicy.Subject(runbook: nil, severity: severity, source: source, cluster: nil)
+            return !rules.pages(forProblem: subject, besides: nil, notified: []).isEmpty
+        }
+        #expect(paged == expected)
+    }
+
+    @Test func `a policy for one cluster ignores the others, and refuses an unknown one`() throws {
+        func load(_ name: String) -> Loaded {
+            Loaded(
+                """
+                cluster: { name: production }
+                notifications:
+                  channels: { log: { kind: console } }
+                  escalation: { policies: { sre: { clusters: \(name), levels: [{ channels: log }] } } }
+                """
+            )
+        }
+        let rules = try #require(load("production").configuration).escalation
+        let counts = ["production", "staging", nil].map { cluster in
+            let subject = EscalationPolicy.Subject(runbook: nil, severity: .critical, source: .outage, cluster: cluster)
+            return rules.pages(forProblem: subject, besides: nil, notified: []).count
+        }
+        #expect(counts == [1, 0, 1] && load("prod").configuration == nil)
+    }
+
     @Test func `levels without a time follow each other by the delay`() throws {
         let levels = "[{ to: approvers }, { to: 'role:sre' }, { after: 10m, channels: log }, { to: x@example.com }]"
         let loaded = Self.load("{ escalation_delay: 60, policies: { sre: { events: failure, levels: \(levels) } } }")

@@ -55,6 +55,7 @@ import Testing
         expected.panicThreshold = 50
         expected.limit = 7
         expected.limitWindow = .minutes(30)
+        expected.limitsOnJobs = [.concurrency, .rate, .cooldown]
         expected.startsBeforeAsking = 3
         expected.startsBeforeRefusing = 4
         expected.breakerWindow = .minutes(120)

@@ -95,16 +95,17 @@ import Testing
     @Test func `an alert that must come three times is counted over restarts`() async throws {
         let directory = try Service.directory()
         let triggers = "- { alert: Down, parameters: { event: event_id }, times: 3 per 1h, cooldown: 0s }"
-        for event in ["a", "b", "c", "d"] {
+        for (number, event) in ["a", "b", "a", "a", "a"].enumerated() {
             let service = try await Service(directory, triggers: triggers)
-            let answer = try await RawClient.post(port: service.port, "/alertmanager", Self.message([event]))
+            let message = Self.message([event]).replacing(#""t""#, with: #""t\#(number)""#)
+            let answer = try await RawClient.post(port: service.port, "/alertmanager", message)
             #expect(answer.text == "accepted 1, duplicate 0, resolved 0\n")
-            if event == "c" {
-                try await Self.wait(for: ["c"], in: directory)
+            if number == 3 {
+                try await Self.wait(for: ["a"], in: directory)
             }
             try await service.stop()
         }
-        #expect(Service.ledger(directory) == ["c"])
+        #expect(Service.ledger(directory) == ["a"])
         try FileManager.default.removeItem(atPath: directory)
     }
 

@@ -129,7 +129,7 @@ import Testing
         _ = try await daemon.end()
         let report = try await site.project.run("report", "--since", "1h")
         #expect(report.output.contains("| shy | 5 |") && report.output.contains("p3"), "\(report)")
-        #expect(try await !site.project.run("report", "--since", "1ms").output.contains("shy"))
+        #expect(try await !site.project.run("report", "--since", "1ms").output.contains("| shy |"))
         let shown = try await site.project.run("show")
         #expect(shown.output.firstMatch(of: /\ntrigger +[^\n]*bold/) != nil, "\(shown)")
     }

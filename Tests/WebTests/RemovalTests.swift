@@ -41,6 +41,25 @@ import Testing
         try await daemon.writes("ended as succeeded")
     }
 
+    @Test func `a long sign-in survives a restart, and can be revoked`() async throws {
+        let site = try Site()
+        try site.configure(Self.whole.replacing("security:\n", with: "security:\n  session_lifetime: 8d\n"))
+        let first = try await site.serve()
+        defer { first.signal(SIGKILL) }
+        let session = try await site.signIn("max")
+        first.signal(SIGTERM)
+        _ = try await first.end()
+        let second = try await site.serve()
+        defer { second.signal(SIGKILL) }
+        #expect(try await site.page("/runbooks", as: session).status == 200)
+        let line = try await site.project.run("token", "list").output.split(separator: "\n").first {
+            $0.contains("console sign-in")
+        }
+        let id = String(try #require(line).prefix { $0 != " " })
+        #expect(try await site.project.run("token", "revoke", id).status == 0)
+        #expect(try await site.page("/runbooks", as: session).status != 200)
+    }
+
     @Test func `a stream ends when its token is revoked`() async throws {
         let site = try Site()
         let daemon = try await site.serve()

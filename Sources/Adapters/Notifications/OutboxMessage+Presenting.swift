@@ -61,21 +61,23 @@ extension OutboxMessage {
     ///
     /// Receivers rely on these names: members are added, never renamed, and `version` changes if a meaning does.
     var json: JSON {
-        .object([
-            JSONMember("version", 1),
-            JSONMember("id", .string(self.id)),
-            JSONMember("run", .string(self.run)),
-            JSONMember("runbook", .string(self.runbook)),
-            JSONMember("step", self.step.map { .string($0) } ?? .null),
-            JSONMember("severity", .string(self.severity.rawValue)),
-            JSONMember("title", .string(self.title)),
-            JSONMember("message", .string(self.fullText)),
-            JSONMember(
-                "facts",
-                .array(self.facts.map { ["name": .string($0.name), "value": .string($0.value)] })
-            ),
-            JSONMember("at", .string(self.time.rfc3339)),
-        ])
+        .object(
+            [
+                JSONMember("version", 1),
+                JSONMember("id", .string(self.id)),
+                JSONMember("run", .string(self.run)),
+                JSONMember("runbook", .string(self.runbook)),
+                JSONMember("step", self.step.map { .string($0) } ?? .null),
+                JSONMember("severity", .string(self.severity.rawValue)),
+                JSONMember("title", .string(self.title)),
+                JSONMember("message", .string(self.fullText)),
+                JSONMember(
+                    "facts",
+                    .array(self.facts.map { ["name": .string($0.name), "value": .string($0.value)] })
+                ),
+                JSONMember("at", .string(self.time.rfc3339)),
+            ] + (self.link.map { [JSONMember("link", .string($0))] } ?? [])
+        )
     }
 
     /// A sanitized message as mail and chat show it.

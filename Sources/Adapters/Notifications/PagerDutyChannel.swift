@@ -37,18 +37,29 @@ struct PagerDutyChannel: Channel {
 
     func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
     {
-        let members: [JSONMember]
-        switch notice.kind {
-        case .message where !self.triggers(notice.severity): return (nil, nil)
-        case .message, .approvalRequest: members = Self.trigger(NoticeSummary(notice))
-        case .runHealed, .resolved: members = [JSONMember("event_action", "resolve")]
-        // The problem still exists, so the alert stays open.
-        case .approvalClosed, .runEnded: return (nil, nil)
+        var alerts = PagerAlerts(state: state)
+        if notice.kind.isFollowUp {
+            for key in alerts.resolve(notice) {
+                try await self.send([JSONMember("event_action", "resolve")], about: key, timeout: timeout)
+            }
+        } else if notice.kind == .approvalRequest || self.triggers(notice.severity) && notice.isQuiet != true {
+            let key = alerts.trigger(notice)
+            do throws(ChannelFailure) {
+                try await self.send(Self.trigger(NoticeSummary(notice)), about: key, timeout: timeout)
+            } catch var failure {
+                // An alert that may have opened must be resolved.
+                failure.state = failure.mayHaveArrived ? alerts.state : nil
+                throw failure
+            }
         }
+        return (nil, alerts.state)
+    }
+
+    private func send(_ members: [JSONMember], about key: String, timeout: Duration) async throws(ChannelFailure) {
         let event = JSON.object(
             [
                 JSONMember("routing_key", .string(self.configuration.routingKey.reveal())),
-                JSONMember("dedup_key", .string(Self.deduplicationKey(notice.incident))),
+                JSONMember("dedup_key", .string(Self.deduplicationKey(key))),
             ] + members
         )
         let response = try await self.endpoint.perform(.json(event.bytes), timeout: timeout)
@@ -56,7 +67,6 @@ struct PagerDutyChannel: Channel {
         if let failure = self.endpoint.failure(response, remedy: response.status == 400 ? remedy : nil) {
             throw failure
         }
-        return (nil, nil)
     }
 
     func check(timeout: Duration) async -> ChannelCheck {

@@ -25,7 +25,7 @@ struct SMSChannel: Channel {
     ) throws(ChannelProblem) {
         var secrets: [Secret<String>] = []
         if case .gateway(_, let body) = configuration.provider {
-            secrets = Self.texts(in: body.reveal()).filter { !$0.contains("{") }.map { Secret($0) }
+            secrets = body.reveal().templateSecrets
         }
         self.configuration = configuration
         self.endpoint = try HTTPEndpoint(
@@ -39,6 +39,9 @@ struct SMSChannel: Channel {
 
     func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
     {
+        guard notice.isQuiet != true else {
+            return (nil, nil)
+        }
         let text = Self.text(of: NoticeSummary(notice))
         let recipients = try Recipients.of(notice, own: self.configuration.to, key: "to")
         let remark = try await Recipients.send(to: recipients, timeout: timeout) {
@@ -65,13 +68,7 @@ struct SMSChannel: Channel {
                 try await self.endpoint.perform(form, path: Self.path(account), timeout: timeout)
             )
         case .gateway(let format, let template):
-            // The text comes last, so that placeholders in it stay as they are.
-            let body = Self.filled(template.reveal()) {
-                $0.replacingBytes("{to}", with: number).replacingBytes("{from}", with: from).replacingBytes(
-                    "{text}",
-                    with: text
-                )
-            }
+            let body = template.reveal().filled(with: ["to": number, "from": from, "text": text])
             let fields = (body.members ?? []).map { (name: $0.name, value: $0.value.stringValue ?? $0.value.text) }
             let payload: HTTPEndpoint.Payload =
                 switch format {
@@ -132,16 +129,4 @@ struct SMSChannel: Channel {
         ) + end
     }
 
-    private static func filled(_ template: JSON, by fill: (String) -> String) -> JSON {
-        switch template {
-        case .string(let text): .string(fill(text))
-        case .array(let elements): .array(elements.map { self.filled($0, by: fill) })
-        case .object(let members): .object(members.map { JSONMember($0.name, self.filled($0.value, by: fill)) })
-        default: template
-        }
-    }
-
-    private static func texts(in json: JSON) -> [String] {
-        json.stringValue.map { [$0] } ?? (json.arrayValue ?? json.members?.map(\.value) ?? []).flatMap(self.texts)
-    }
 }

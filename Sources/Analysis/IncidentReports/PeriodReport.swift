@@ -7,7 +7,7 @@ import RunPlan
 import RunReports
 package import RunVocabulary
 
-/// Success rates, recovery times and repeatedly failing nodes, over the runs of a period.
+/// The review of a period: its outages and open work, and the success rates and durations of its runs.
 package struct PeriodReport {
     private struct Runs {
         /// The number of runs by outcome, with `nil` for the unfinished ones.
@@ -29,9 +29,9 @@ package struct PeriodReport {
             self.recoveries.isEmpty ? nil : self.recoveries.sorted()[(self.recoveries.count * percent + 99) / 100 - 1]
         }
 
-        mutating func add(_ outcome: RunOutcome?, took: Milliseconds) {
+        mutating func add(_ outcome: RunOutcome?, took: Milliseconds?) {
             self.counts[outcome, default: 0] += 1
-            self.recoveries += outcome == .succeeded ? [took] : []
+            self.recoveries += outcome == .succeeded ? took.map { [$0] } ?? [] : []
         }
     }
 
@@ -54,6 +54,10 @@ package struct PeriodReport {
     private var all = Runs()
     private var runbooks: [String: Runs] = [:]
     private var nodes: [String: Failures] = [:]
+    /// The runs that no schedule has started, and the others, by runbook.
+    private var repairs: [String: Runs] = [:]
+    private var jobs: [String: Runs] = [:]
+    package var outages = OutageSummary()
     package var observed = ObservedFirings()
     /// Remarks about runs that were left out.
     package var notes: [String] = []
@@ -63,8 +67,13 @@ package struct PeriodReport {
         self.until = until
     }
 
-    package mutating func add(runbook: String, outcome: RunOutcome?, took: Milliseconds) {
-        self.all.add(outcome, took: took)
+    package mutating func add(runbook: String, outcome: RunOutcome?, took: Milliseconds, isJob: Bool = false) {
+        self.all.add(outcome, took: isJob ? nil : took)
+        if isJob {
+            self.jobs[runbook, default: Runs()].add(outcome, took: took)
+        } else {
+            self.repairs[runbook, default: Runs()].add(outcome, took: took)
+        }
         self.runbooks[runbook, default: Runs()].add(outcome, took: took)
     }
 
@@ -91,31 +100,16 @@ package struct PeriodReport {
 
     package var markdown: String {
         var page = Markdown()
-        page.add("# Runs from \(CalendarText.utc(self.since)) to \(CalendarText.utc(self.until))")
+        page.add("# Outages and runs from \(CalendarText.utc(self.since)) to \(CalendarText.utc(self.until))")
+        self.outages.write(to: &page)
         guard self.all.total > 0 else {
             page.add("No run started in this period.")
             self.observed.write(to: &page)
             page.list(self.notes.map(Markdown.plain))
             return page.text
         }
-        var rows = self.runbooks.sorted { $0.key < $1.key }.map { (name: Markdown.plain($0.key), runs: $0.value) }
-        rows += rows.count > 1 ? [(name: "**All**", runs: self.all)] : []
-        page.add("## Outcomes")
-        page.table(
-            [
-                "Runbook", "Runs", "Success rate", "Succeeded", "Failed", "Escalated", "Not needed", "Cancelled",
-                "Unfinished",
-            ],
-            rows.map { name, runs -> [String] in
-                let rate = runs.successPercent.map { "\($0)%" } ?? "-"
-                return [name, "\(runs.total)", rate] + Self.outcomes.map { "\(runs[$0])" }
-            }
-        )
-        page.add("## Time to recovery")
-        page.table(
-            ["Runbook", "Median", "95th percentile", "Longest"],
-            rows.map { name, runs -> [String] in [name] + [50, 95, 100].map { runs.recovery($0)?.rounded ?? "-" } }
-        )
+        Self.write(self.repairs, under: "Repairs and manual runs", to: &page)
+        Self.write(self.jobs, under: "Scheduled jobs", to: &page)
         page.add("## Nodes that keep failing")
         let nodes = self.repeatedFailures.prefix(Self.nodeLimit).map { name, failures -> [String] in
             [
@@ -137,6 +131,24 @@ package struct PeriodReport {
         return page.text
     }
 
+    private static func write(_ runbooks: [String: Runs], under heading: String, to page: inout Markdown) {
+        guard !runbooks.isEmpty else {
+            return
+        }
+        page.add("## \(heading)")
+        page.table(
+            [
+                "Runbook", "Runs", "Success rate", "Succeeded", "Failed", "Escalated", "Not needed", "Cancelled",
+                "Unfinished", "Median duration", "Longest",
+            ],
+            runbooks.sorted { $0.key < $1.key }.map { name, runs -> [String] in
+                let rate = runs.successPercent.map { "\($0)%" } ?? "-"
+                let durations = [50, 100].map { runs.recovery($0)?.rounded ?? "-" }
+                return [Markdown.plain(name), "\(runs.total)", rate] + Self.outcomes.map { "\(runs[$0])" } + durations
+            }
+        )
+    }
+
     package var json: JSON {
         let runbooks = self.runbooks.sorted { $0.key < $1.key }.map { JSONMember($0.key, Self.json(of: $0.value)) }
         let nodes = self.repeatedFailures.map { name, failures -> JSON in
@@ -148,6 +160,8 @@ package struct PeriodReport {
         return [
             "since": .int(self.since.milliseconds), "until": .int(self.until.milliseconds),
             "all": Self.json(of: self.all), "runbooks": .object(runbooks), "failing_nodes": .array(nodes),
+            "outages": self.outages.json,
+            "jobs": .object(self.jobs.sorted { $0.key < $1.key }.map { JSONMember($0.key, Self.json(of: $0.value)) }),
             "observed": self.observed.json, "notes": .strings(self.notes),
         ]
     }

@@ -4,17 +4,19 @@
 package import RunPlan
 package import RunVocabulary
 
-/// Who is paged, and when, while an approval request or a failed run has no answer.
+/// Who is paged, and when, while an approval request, a failed run or a problem has no answer.
 package struct EscalationPolicy: Hashable, Sendable {
     package enum Event: String, Hashable, Sendable, CaseIterable {
         /// A gate has opened.
         case approval
         /// A run has ended as `failed` or `escalated`.
         case failure
+        /// The daemon has reported a problem.
+        case problem
     }
 
     package enum Recipient: Hashable, Sendable {
-        /// The people who may vote at the gate; none for a failed run.
+        /// The people who may vote at the gate; none for other events.
         case approvers
         case everyone
         case people(Approver)
@@ -57,6 +59,8 @@ package struct EscalationPolicy: Hashable, Sendable {
     /// The names of the runbooks that it covers, or `nil` for all.
     package var runbooks: [String]?
     package var events = Set(Event.allCases)
+    /// Without a minimum severity, it covers every gate and failure, but only critical problems.
+    package var selector = NoticeSelector()
     /// The levels, in the order of their times.
     package var levels: [Level]
 
@@ -65,7 +69,34 @@ package struct EscalationPolicy: Hashable, Sendable {
         self.levels = levels
     }
 
-    package func covers(_ event: Event, of runbook: String) -> Bool {
-        self.events.contains(event) && self.runbooks?.contains(runbook) ?? true
+    /// The properties of an event that policies select by.
+    package struct Subject: Hashable, Sendable {
+        let runbook: String?
+        let severity: Severity
+        let source: NoticeSource?
+        let cluster: String?
+
+        package init(runbook: String?, severity: Severity, source: NoticeSource?, cluster: String?) {
+            (self.runbook, self.severity, self.source, self.cluster) = (runbook, severity, source, cluster)
+        }
+
+        init(of binding: RunBinding) {
+            self.init(
+                runbook: binding.plan.runbook,
+                severity: .critical,
+                source: NoticeSource(of: binding),
+                cluster: binding.inventory.members == nil ? binding.inventory.clusterName : nil
+            )
+        }
+    }
+
+    package func covers(_ event: Event, of runbook: String?) -> Bool {
+        self.events.contains(event) && self.runbooks.map { runbook.map($0.contains) ?? false } ?? true
+    }
+
+    func covers(_ event: Event, _ subject: Subject) -> Bool {
+        self.covers(event, of: subject.runbook)
+            && (subject.severity == .critical || self.selector.minSeverity != nil)
+            && self.selector.selects(subject.severity, from: subject.source, in: subject.cluster)
     }
 }

@@ -7,7 +7,7 @@ package import RunVocabulary
 
 /// One message of an escalation.
 package struct Page: Hashable, Sendable {
-    /// The time since the gate opened or the run failed.
+    /// The time since the event.
     package var after: Milliseconds
     package var policy: String
     /// The level's number, starting at 1.
@@ -22,7 +22,7 @@ package struct Page: Hashable, Sendable {
     }
 }
 
-/// Computes the pages for a gate or a failed run.
+/// Computes the pages for a gate, a failed run or a problem.
 ///
 /// An escalation is a schedule that is fixed when it starts. The engine stores the pages in its outbox and cancels them
 /// at an answer; the simulator shows the pages that come before the answer.
@@ -54,9 +54,21 @@ package struct EscalationRules: Hashable, Sendable {
         case .note(.voteCounted(let step, let vote, _, _)): .stop(step, vote.person)
         case .closeGate(let step): .stop(step, nil)
         case .finish(.failed, _), .finish(.escalated, _):
-            .start(nil, self.pages(.failure, of: binding.plan.runbook, approvers: [], without: []))
+            .start(nil, self.pages(of: self.policies.filter { $0.covers(.failure, .init(of: binding)) }))
         default: nil
         }
+    }
+
+    /// Returns the pages of a problem, without those of the policies that already page for an event of its run.
+    package func pages(
+        forProblem subject: EscalationPolicy.Subject,
+        besides event: EscalationPolicy.Event?,
+        notified channels: [String]
+    ) -> [Page] {
+        let policies = self.policies.filter { policy in
+            policy.covers(.problem, subject) && event.map { policy.covers($0, subject) } != true
+        }
+        return self.pages(of: policies, notified: channels)
     }
 
     /// Returns the pages of a gate that opens at `moment`, up to its deadline.
@@ -69,9 +81,8 @@ package struct EscalationRules: Hashable, Sendable {
             (gate.from.isEmpty ? contact.name == binding.requestedBy : gate.from.contains(where: contact.fits))
                 && (contact.name != binding.requestedBy || binding.requesterMayApprove || gate.kind != .approval)
         }
-        // The gate notifies its own channels when it opens.
-        let notified = gate.channels.map { Slot(after: .zero, channel: $0, address: nil) }
-        return self.pages(.approval, of: binding.plan.runbook, approvers: approvers, without: Set(notified))
+        let policies = self.policies.filter { $0.covers(.approval, .init(of: binding)) }
+        return self.pages(of: policies, approvers: approvers, notified: gate.channels)
             .filter { moment + $0.after < gate.deadline }
     }
 
@@ -82,14 +93,10 @@ package struct EscalationRules: Hashable, Sendable {
         let address: String?
     }
 
-    private func pages(
-        _ event: EscalationPolicy.Event,
-        of runbook: String,
-        approvers: [Contact],
-        without taken: Set<Slot>
-    ) -> [Page] {
+    /// `notified` are the channels that the event itself notifies, and that therefore get no page at the same time.
+    private func pages(of policies: [EscalationPolicy], approvers: [Contact] = [], notified: [String] = []) -> [Page] {
         var pages: [Page] = []
-        for policy in self.policies where policy.covers(event, of: runbook) {
+        for policy in policies {
             for (index, level) in policy.levels.enumerated() {
                 let destinations = self.directory.destinations(of: level, approvers: approvers)
                 for (reminder, time) in level.times.enumerated() {
@@ -99,7 +106,7 @@ package struct EscalationRules: Hashable, Sendable {
                 }
             }
         }
-        var (taken, reminders) = (taken, 0)
+        var (taken, reminders) = (Set(notified.map { Slot(after: .zero, channel: $0, address: nil) }), 0)
         // The sort is stable, so pages of the same time keep the order of the configuration.
         return pages.sorted { ($0.after, min($0.reminder, 1)) < ($1.after, min($1.reminder, 1)) }.filter { page in
             let slot = Slot(after: page.after, channel: page.destination.channel, address: page.destination.address)

@@ -7,6 +7,12 @@ package import RunVocabulary
 
 /// The monitoring settings, and the limits that runbooks cannot disable.
 package struct MonitorSettings: Hashable, Settings {
+    /// A limit on triggered runs, by its key under `watch`.
+    package enum Limit: String, Hashable, Sendable, CaseIterable {
+        case concurrency = "concurrent_runs"
+        case rate = "limit"
+        case cooldown = "cooldown"
+    }
     /// The probe interval of each node.
     package var every = Milliseconds.seconds(10)
     /// The probe timeout.
@@ -33,6 +39,10 @@ package struct MonitorSettings: Hashable, Settings {
     ///
     /// Runs that wait for approval do not count.
     package var concurrentRuns = 2
+    /// The same for scheduled runs.
+    package var concurrentJobs = 10
+    /// The limits of repairs that count scheduled runs too, because the site has written them.
+    package var limitsOnJobs: Set<Limit> = []
     /// The percentage of down nodes above which only a runbook with `mass_failure: true` may start, and only with
     /// approval.
     package var panicThreshold = 40
@@ -64,6 +74,14 @@ package struct MonitorSettings: Hashable, Settings {
     package var heartbeat: Milliseconds?
     /// How long a node may be down, or a start may wait for another run, before operators are notified.
     package var reportAfter = Milliseconds.minutes(1)
+    /// How long an outage may last before it pages, whatever is being done about it.
+    package var deadline = Milliseconds.minutes(10)
+    /// The symptoms that are outages; the defaults are those of the monitors that `init --kafka` writes.
+    package var faults = [
+        "hung", "unregistered", "offline_directory", "disk_full", "empty_disk", "hanging_transaction", "failed_task",
+    ]
+    /// The symptoms that mean that clients are refused.
+    package var lostService = ["offline_partitions", "refused_writes"]
     /// A waiting alert expires when its sender has not repeated it for this long.
     package var alertExpiry = Milliseconds.minutes(30)
     /// The retention policy.
@@ -72,6 +90,10 @@ package struct MonitorSettings: Hashable, Settings {
     package var retention = Retention()
 
     package init() {}
+
+    func isFault(_ symptom: String) -> Bool {
+        self.faults.contains(symptom) || self.lostService.contains(symptom)
+    }
 
     /// The age at which facts become stale.
     package var staleAfter: Milliseconds {
@@ -151,9 +173,20 @@ extension MonitorSettings {
             "cooldown",
             .duration(atLeast: .zero),
             \Self.cooldown,
-            "The minimum time between triggered runs of one runbook, unless its trigger sets another."
+            "The minimum time between triggered runs of one runbook, unless its trigger sets another. It applies to schedules only if it is written."
         ),
-        Key("concurrent_runs", .int(1...100), \Self.concurrentRuns, "The maximum number of triggered runs at once."),
+        Key(
+            "concurrent_runs",
+            .int(1...100),
+            \Self.concurrentRuns,
+            "The maximum number of triggered runs at once. It counts scheduled runs only if it is written."
+        ),
+        Key(
+            "concurrent_jobs",
+            .int(1...100),
+            \Self.concurrentJobs,
+            "The maximum number of scheduled runs at once. If it is written, 'concurrent_runs', 'limit' and 'cooldown' never apply to them."
+        ),
         Key(
             "panic_threshold",
             .int(0...100),
@@ -166,7 +199,11 @@ extension MonitorSettings {
             \Self.asksIfSeveralDown,
             "Whether a trigger with 'for_each' needs an approval to start a run while several of the runbook's nodes are down."
         ),
-        Key("limit", .table(limitKeys), "The rate limit on triggered runs of all runbooks together."),
+        Key(
+            "limit",
+            .table(limitKeys),
+            "The rate limit on triggered runs of all runbooks together. It counts scheduled runs only if it is written."
+        ),
         Key("brake", .table(circuitBreakerKeys), "The circuit breaker for repeated runs of one runbook."),
         Key("flap", .table(flapKeys), "Flap detection. The state of a flapping node is unknown until it is stable."),
         Key("touch", .table(touchKeys), "Blast-radius limits, for manual and triggered runs."),
@@ -174,7 +211,20 @@ extension MonitorSettings {
             "report_after",
             period,
             \Self.reportAfter,
-            "The time after which the channels are notified of a failed node that nothing heals, or of a start that waits for another run."
+            "The time after which the channels are notified of a failed node that nothing heals, of lost service, of a crash loop, or of a start that waits for another run."
+        ),
+        Key(
+            "page_after",
+            period,
+            \Self.deadline,
+            "The time after which an outage pages, whatever is being done about it. It is at least 'report_after'."
+        ),
+        Key("faults", .texts, \Self.faults, "The symptoms that are outages, and therefore page if they last."),
+        Key(
+            "lost_service",
+            .texts,
+            \Self.lostService,
+            "The symptoms that mean that clients are refused, and page after 'report_after'."
         ),
         Key("alert_expiry", period, \Self.alertExpiry, "A waiting alert expires if it is not repeated for this long."),
         Key(

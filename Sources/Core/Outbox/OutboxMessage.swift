@@ -38,7 +38,7 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
     package var text: String
     package var at: Instant
     package var step: String?
-    /// The name of the run's cluster.
+    /// The name of its cluster.
     package var cluster: String?
     package var requestedBy: String?
     package var link: String?
@@ -52,6 +52,12 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
     package var commands: [String]?
     /// A last line, such as how to stop further pages.
     package var footer: String?
+    /// What it is about, for channels that select by that: `outage`, `job`, `manual` or `daemon`.
+    package var source: String?
+    /// The name of a turn for the worse, the first message of which opens a new alert beside an open one.
+    package var worsening: String?
+    /// Whether it must wake no one; `nil` means `false`.
+    package var isQuiet: Bool?
     /// The addresses of one attempt, which replace the channel's own unless empty; the row stores them.
     package var recipients: [String] = []
 
@@ -105,5 +111,8 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
         case answers = "answers"
         case commands = "commands"
         case footer = "footer"
+        case source = "source"
+        case worsening = "worsening"
+        case isQuiet = "is_quiet"
     }
 }

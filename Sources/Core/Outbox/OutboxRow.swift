@@ -120,9 +120,9 @@ package struct OutboxRow: Hashable, Sendable, Codable {
     /// The result as a run journals it; a message that some recipients have counts as delivered.
     package var result: (failure: String?, warning: String?) {
         switch self.state {
-        case .delivered: (nil, self.remarks.isEmpty ? nil : self.remarks.joined(separator: "; "))
+        case .delivered, .cancelled: (nil, self.remarks.isEmpty ? nil : self.remarks.joined(separator: "; "))
         case .pending, .failed, .expired: self.remainingRecipients.isEmpty ? (self.report, nil) : (nil, self.report)
-        case .cancelled, .grouped, .addressed: (nil, nil)
+        case .grouped, .addressed: (nil, nil)
         }
     }
 

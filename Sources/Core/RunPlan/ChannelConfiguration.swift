@@ -117,6 +117,13 @@ package enum ChannelConfiguration: Hashable, Sendable {
 
     /// A POST of JSON to any receiver, with the notice's id as `Idempotency-Key`.
     package struct Webhook: Hashable, Sendable {
+        /// A value of a notification that `{NAME}` inserts into the texts of a body.
+        package enum Placeholder: String, CaseIterable, Sendable {
+            case title, text, severity, cluster, source, link, id, incident, run, runbook, at
+        }
+
+        /// The JSON to send in place of the standard one.
+        package var body: Secret<JSON>?
         /// The URL, which is a secret because many receivers have no other authentication.
         package var url: Secret<String>
         /// Additional headers, such as a token.

@@ -49,6 +49,10 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var forcedAt: Instant?
     /// The sorted nodes that the run's commands, waits and loops pass over, or `nil` if there are none.
     package var leftOut: [NodeName]?
+    /// Whether a schedule started the run; `nil` means `false`.
+    package var isScheduled: Bool?
+    /// The subject and the harm that a triggered run was started for, such as `web2 is down`.
+    package var headline: String?
 
     package init(
         run: RunID,
@@ -100,7 +104,9 @@ package struct RunBinding: Hashable, Sendable, Codable {
             retry: self.retry,
             isStepwise: self.isStepwise,
             forcedAt: self.forcedAt,
-            leftOut: self.leftOut
+            leftOut: self.leftOut,
+            isScheduled: self.isScheduled,
+            headline: self.headline
         )
         let values = try JSONEncoding.encode(rest).members ?? []
         var members = values.map { (name: $0.name, bytes: $0.value.canonicalBytes) }
@@ -132,6 +138,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let isStepwise: Bool?
         let forcedAt: Instant?
         let leftOut: [NodeName]?
+        let isScheduled: Bool?
+        let headline: String?
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -147,6 +155,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case isStepwise = "isStepwise"
             case forcedAt = "forcedAt"
             case leftOut = "leftOut"
+            case isScheduled = "isScheduled"
+            case headline = "headline"
         }
     }
 
@@ -174,6 +184,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case isStepwise = "isStepwise"
         case forcedAt = "forcedAt"
         case leftOut = "leftOut"
+        case isScheduled = "isScheduled"
+        case headline = "headline"
     }
 }
 

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import Escalations
 package import RunPlan
 package import RunVocabulary
 
@@ -20,6 +21,7 @@ package struct Channel: Hashable, Sendable {
 package struct DeliverySettings: Hashable, Sendable {
     /// The channel that gets a copy of each notification that fails.
     package var fallback: String?
+    package var selector = NoticeSelector()
     package var expiry = Milliseconds.minutes(24 * 60)
     /// The configured threshold for summaries, or `nil` for the default of the channel's kind.
     var groupAbove: Int?

@@ -40,6 +40,8 @@ package struct SelfhealConfiguration: Hashable, Settings {
     ///
     /// This is only for the lab.
     package var allowsSpeakingForOthers = false
+    /// The time for which a sign-in with a link or a certificate lasts.
+    package var sessionLifetime = Milliseconds.minutes(12 * 60)
     /// Whether a run's requester may approve it.
     package var requesterMayApprove = false
     /// The permissions by role, or `nil` without `security.rbac`.
@@ -410,6 +412,12 @@ extension SelfhealConfiguration {
                 .flag,
                 \Self.allowsSpeakingForOthers,
                 "Whether any user may vote as another with --as. Use it only in the lab."
+            ),
+            Key(
+                "session_lifetime",
+                .duration(atLeast: .minutes(1)),
+                \Self.sessionLifetime,
+                "The time for which a sign-in to the console with a link or a certificate lasts, at most 31d."
             ),
             Key("audit", .table(.audit), "The audit log."),
             Key("network", .table(.network), "TLS settings, proxies, networks and rate limits of the HTTP listener."),

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CurlTransfer
+import Escalations
 package import Notifications
 import Outbox
 import RunPlan
@@ -39,7 +40,14 @@ extension SelfhealConfiguration {
             policy?.groupAbove = channel.groupAbove
             policies[channel.name] = policy
         }
-        return OutboxDispatcher.Channels(policies: policies) { await directory.attempt($0, state: $1) }
+        let selectors = Dictionary(self.channels.map { ($0.name, $0.delivery.selector) }) { $1 }
+        let clusters = self.clusters.map(\.clusterName)
+        return OutboxDispatcher.Channels(policies: policies) { row, state in
+            guard selectors[row.channel]?.selects(row, among: clusters) ?? true else {
+                return DeliveryAttempt(.skipped, remark: "not sent: the channel does not select it")
+            }
+            return await directory.attempt(row, state: state)
+        }
     }
 
     /// Tests each channel without sending a message; a channel whose settings are invalid fails.
@@ -60,5 +68,18 @@ extension SelfhealConfiguration {
         }
         await transfer.shutdown()
         return checks
+    }
+}
+
+extension NoticeSelector {
+    /// A policy's pages, a fallback's copies and the like were addressed to the channel on purpose.
+    fileprivate func selects(_ row: OutboxRow, among clusters: [String]) -> Bool {
+        let message = row.message
+        return ![.run, .daemon].contains(row.origin) || row.fallbackOf != nil || message.kind.isFollowUp
+            || self.selects(
+                message.severity,
+                from: message.source.flatMap(NoticeSource.init(rawValue:)),
+                in: clusters.first { $0 == message.cluster }
+            )
     }
 }

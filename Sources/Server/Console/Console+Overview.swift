@@ -11,7 +11,7 @@ extension Console {
     /// The number of runs in each list of the overview.
     private static let listLimit = 100
     private static let recentLimit = 8
-    /// The number of problems that are shown without a click.
+    /// The number of problems that are shown without a click, unless there are more outages.
     private static let unfoldedLimit = 4
     private static let searchLimit = 200
     /// The states of the runs that wait for an operator.
@@ -49,9 +49,10 @@ extension Console {
         let triggers = try await self.control.triggers(as: principal)
         let mayReadNodes = principal.may(.read, on: "nodes", in: .anyCluster)
         let maps = mayReadNodes ? try await self.maps(for: principal, search: search) : []
-        let folded = Array(problems.dropFirst(Self.unfoldedLimit))
+        let unfolded = max(Self.unfoldedLimit, status.problems.count { $0.harm != nil })
+        let folded = Array(problems.dropFirst(unfolded))
         let fields: Fields = [
-            "isOverview": true, "problems": Array(problems.prefix(Self.unfoldedLimit)), "folded": folded,
+            "isOverview": true, "problems": Array(problems.prefix(unfolded)), "folded": folded,
             "foldedCount": folded.isEmpty ? nil : (folded.count + omitted).counted("more problem"),
             "omittedProblems": omitted > 0 ? omitted : nil, "isCalm": problems.isEmpty,
             "active": active.isEmpty ? nil : Self.table(active), "recent": Self.table(recent), "channels": channels,
@@ -72,14 +73,16 @@ extension Console {
         )
     }
 
-    /// Lists the waiting runs, each with its problem if it has one, and then the other problems.
+    /// Lists the outages, then the waiting runs, each with its problem if it has one, and then the other problems.
     private static func problems(
         in status: StatusReport,
         urgent: [RunEntry]
     ) -> (shown: [Fields], omitted: Int, needingOperator: Int) {
-        var others = status.problems
-        var shown: [Fields] = []
-        for run in urgent {
+        let outages = status.problems.filter { $0.harm != nil }
+        var others = status.problems.filter { $0.harm == nil }
+        var shown = outages.map { outage in Fields(problem: outage, waiting: urgent.first { $0.run == outage.run }) }
+        let waiting = urgent.filter { run in !outages.contains { $0.run == run.run } }
+        for run in waiting {
             let problem = others.firstIndex { $0.run == run.run }.map { others.remove(at: $0) }
             shown.append(problem.map { Fields(problem: $0, waiting: run) } ?? Fields(waiting: run))
         }
@@ -88,7 +91,10 @@ extension Console {
         shown += others.prefix(self.listLimit).map { Fields(problem: $0, waiting: nil) }
         return (
             shown, max(others.count - self.listLimit, 0) + status.omittedProblems,
-            urgent.count + others.count { $0.state == "needs_operator" }
+            waiting.count
+                + (outages + others).count { problem in
+                    problem.state == "needs_operator" || urgent.contains { $0.run == problem.run }
+                }
         )
     }
 
@@ -114,6 +120,11 @@ extension Console {
         )
         _ = try await self.control.perform(request, as: visit.principal)
         return visit.redirect(to: "")
+    }
+
+    func acknowledgeProblem(_ visit: Visit) async throws -> HTTPAnswer {
+        _ = try await self.control.perform(.acknowledge(run: visit[path: "problem"], because: ""), as: visit.principal)
+        return visit.redirect(to: "?done=acknowledged")
     }
 
     func closeProblem(_ visit: Visit) async throws -> HTTPAnswer {

@@ -64,6 +64,7 @@ package struct Console: Sendable {
             Route("POST", "/unfreeze", .permission(.freeze)) { try await self.unfreeze($0) },
             Route("POST", "/maintenance/start", .permission(.maintain)) { try await self.startMaintenance($0) },
             Route("POST", "/maintenance/end", .permission(.maintain)) { try await self.endMaintenance($0) },
+            Route("POST", "/problems/{problem}/ack", .permission(.approve)) { try await self.acknowledgeProblem($0) },
             Route("POST", "/problems/{problem}/close", .permission(.cancel)) { try await self.closeProblem($0) },
             Route("GET", "/runs", .permission(.read)) { try await self.runList($0) },
             Route("GET", "/runs/{run}", .permission(.read)) { try await self.runPage($0) },

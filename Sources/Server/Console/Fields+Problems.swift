@@ -36,7 +36,8 @@ extension Fields {
             "id": problem.id, "summary": problem.summary.printable,
             "detail": waiting?.title ?? problem.detail.printable,
             "runbook": problem.source == "run" ? nil : problem.runbook, "cluster": problem.cluster,
-            "since": Fields.time(problem.since), "isClosable": problem.isClosable, "actions": actions, "nodes": nodes,
+            "since": Fields.time(problem.since), "isClosable": problem.isClosable, "isPaging": problem.isPaging == true,
+            "actions": actions, "nodes": nodes,
             "state": waiting.map { Fields.state($0.state) } ?? badge,
         ]
     }
@@ -46,6 +47,7 @@ extension Fields {
         self = [
             "id": run.run, "summary": run.title, "detail": "Started by \(run.requestedBy)", "runbook": nil,
             "cluster": run.clusters.joined(separator: ", "), "since": Fields.time(run.createdAt), "isClosable": false,
+            "isPaging": false,
             "actions": [Self.action(for: run)], "nodes": nil, "state": Fields.state(run.state),
         ]
     }

@@ -71,6 +71,14 @@ extension WebAPI {
             ) { (call, body: CloseBody) in
                 try await self.confirm(.closeProblem(call[path: "problem"], because: body.reason ?? ""), call)
             },
+            .post(
+                "/problems/{problem}/ack",
+                "acknowledgeProblem",
+                "Stops the pages of a problem and of its run.",
+                rule: .permission(.approve)
+            ) { (call, body: AcknowledgeBody) in
+                try await self.confirm(.acknowledge(run: call[path: "problem"], because: body.reason ?? ""), call)
+            },
             .get("/nodes", "listNodes", "The nodes and their health.", rule: .permission(.read)) {
                 try await control.nodes(as: $0.principal)
             },

@@ -11,6 +11,8 @@ import RunVocabulary
 struct Pager {
     struct Page {
         let at: Instant
+        let isCritical: Bool
+        let text: String
         /// The nodes and queues that its text names.
         let named: [String]
         /// Those that it is about.
@@ -41,7 +43,8 @@ struct Pager {
 
 /// Compares what the pager has received with the truth.
 ///
-/// 1. A problem that outlasts its delay has a run, or an open page that names it.
+/// 1. Every outage is over or paged by its deadline, and `status` then asks for an operator. Where no trigger waits for
+///    long, a problem that outlasts its delay has a run or a page.
 /// 2. No page is resolved while its problem lasts, and none is open or repeated after its end.
 extension History {
     /// The time for detection, the delay, the checks after a run, and retries of the pager.
@@ -62,6 +65,9 @@ extension History {
         case .message, .approvalRequest:
             let page = self.page(of: message)
             self.checkSilence(of: message)
+            if message.text.contains("'cron:") {
+                self.violation = "a schedule pages: \(message.text)"
+            }
             if row.origin == .escalation, self.isObsolete(page) {
                 self.violation = "a page is repeated after its problem has ended: \(message.text)"
             }
@@ -87,6 +93,8 @@ extension History {
         let subjects = run?.concerns ?? own ?? (["watch", "drain"].contains(message.runbook) ? named : [])
         return Pager.Page(
             at: message.at,
+            isCritical: message.severity == .critical,
+            text: message.title + " " + message.text,
             named: named,
             subjects: subjects,
             run: run?.id,
@@ -120,15 +128,34 @@ extension History {
         }
         let isClosed = run.closedAt.map { $0 + .seconds(5) <= self.now } ?? false
         let needsOperator = run.ended == nil ? !run.machine.awaitsStartApproval : run.hasLeftWork && !isClosed
-        return !needsOperator && page.subjects.allSatisfy(self.hasLongRecovered)
+        return !needsOperator && page.subjects.allSatisfy { self.hasLongRecovered($0, at: self.now) }
     }
 
-    private func hasLongRecovered(_ subject: String) -> Bool {
-        self.truth.troubledSince(subject) == nil
-            && self.hasWatched(since: self.truth.endedAt[subject] ?? self.now, for: Self.recoveryTime)
+    func hasLongRecovered(_ subject: String, at moment: Instant) -> Bool {
+        let since = max(self.truth.endedAt[subject] ?? moment, self.daemon?.startedAt ?? moment)
+        return self.truth.troubledSince(subject) == nil && since + Self.recoveryTime <= moment
     }
 
     mutating func inspect() {
+        self.deadlines.follow(self.holds.holds(at: self.now), self.truth, at: self.now)
+        if let daemon = self.daemon {
+            if let (node, rule) = self.deadlines.overdue(self.truth, self.pager, at: self.now) {
+                self.violation = "\(node) is not paged, although \(rule)"
+            } else if let (node, _) = self.deadlines.overdue(self.truth, Pager(), at: self.now),
+                !daemon.monitor.openProblems.contains(where: { $0.state == .needsOperator })
+            {
+                self.violation = "no operator is needed, although \(node) is overdue"
+            }
+        }
+        if self.world != .varied {
+            self.checkEarlyReports()
+        }
+        if self.truth.isCalm {
+            self.closeLeftWork()
+        }
+    }
+
+    private mutating func checkEarlyReports() {
         let pages = self.pager.open.values.joined()
         for subject in Pager.subjects {
             guard var since = self.truth.troubledSince(subject) else {
@@ -154,9 +181,6 @@ extension History {
             {
                 self.violation = "\(subject) has failed, and has neither a run nor an open page"
             }
-        }
-        if self.truth.isCalm {
-            self.closeLeftWork()
         }
     }
 

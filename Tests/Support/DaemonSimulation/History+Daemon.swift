@@ -27,18 +27,19 @@ final class SimulatedProcess {
 extension History {
     private var watched: [WatchedRunbook] {
         self.plans.map {
-            WatchedRunbook(plan: $0, parameters: [:], inventory: self.site.inventory, settings: Site.settings)
+            WatchedRunbook(plan: $0, parameters: [:], inventory: self.inventory, settings: Site.settings)
         }
     }
 
     mutating func startDaemon() {
         self.note("the daemon starts")
+        self.deadlines.daemonStarted(after: self.stoppedAt, at: self.now)
         let stored: ProblemSnapshot? = self.storedProblems.flatMap {
             try? JSONDecoding.decode(from: JSONEncoding.encode($0))
         }
         var monitor = MonitorMachine(
             settings: Site.settings,
-            inventory: self.site.inventory,
+            inventory: self.inventory,
             runbooks: self.watched,
             runs: self.runs.map(\.known),
             freeze: self.freeze,
@@ -68,13 +69,17 @@ extension History {
 
     mutating func reload() {
         self.configure()
+        self.reconfigure()
+    }
+
+    mutating func reconfigure() {
         let plans = self.plans
         self.note("reload: \(plans.map { "\($0.runbook) \($0.autonomy)" })")
-        let (site, runbooks, now) = (self.site, self.watched, self.now)
+        let (inventory, runbooks, now) = (self.inventory, self.watched, self.now)
         let daemon = self.daemon
         let effects = daemon?.monitor.reconfigure(
             settings: Site.settings,
-            inventory: site.inventory,
+            inventory: inventory,
             runbooks: runbooks,
             at: now
         )
@@ -90,12 +95,18 @@ extension History {
     }
 
     mutating func sendAlert(for queue: String, since: Instant) {
-        let isFiring = self.truth.firing[queue] == since
+        let isFiring = self.truth.troubledSince(queue) == since
         guard self.daemon != nil else {
             return self.schedule(.send(queue: queue, since: since), after: .seconds(10))
         }
         let began = CivilDateTime(unixMilliseconds: since.milliseconds).rfc3339
-        let alert = Alert(kind: .alert, name: "Stuck", labels: ["queue": queue], isFiring: isFiring, began: began)
+        let (name, label, runbook) =
+            Site.queues.contains(queue) ? ("Stuck", "queue", "drain") : ("NodeDown", "node", "revive")
+        // The engine finds a recovery under its own silence by asking the sender.
+        if self.isSilenced(queue), isFiring || self.fault == .missesSilencedRecoveries {
+            return isFiring ? self.schedule(.send(queue: queue, since: since), after: .seconds(30)) : ()
+        }
+        let alert = Alert(kind: .alert, name: name, labels: [label: queue], isFiring: isFiring, began: began)
         let known = self.alerts.indices.filter {
             self.alerts[$0].accepted.alert.subject == alert.subject && self.alerts[$0].accepted.alert.began == began
         }
@@ -107,7 +118,11 @@ extension History {
             return self.tell(.resolved([alert], at: self.now))
         }
         self.schedule(.send(queue: queue, since: since), after: .minutes(4))
-        known.isEmpty ? self.accept(alert, for: "drain") : self.tell(.repeated([alert], at: self.now))
+        if !known.isEmpty {
+            self.tell(.repeated([alert], at: self.now))
+        } else if self.plans.contains(where: { $0.runbook == runbook }) {
+            self.accept(alert, for: runbook)
+        }
     }
 
     mutating func sendWebhook() {
@@ -139,6 +154,10 @@ extension History {
         }
         for effect in effects {
             switch effect {
+            case .healthCheck(let node, by: "process"):
+                let report = ProbeReport(target: node, facts: self.truth.symptoms(of: node, at: self.now))
+                self.schedule(work: .monitor(.healthChecked([report], by: "process", at: self.now)))
+            case .accept(let requests): self.schedule(work: .accept(requests))
             case .healthCheck(let node, _):
                 let report = ProbeReport(target: node, facts: self.truth.facts(of: node))
                 self.schedule(work: .monitor(.healthChecked([report], at: self.now)))
@@ -156,7 +175,7 @@ extension History {
                 self.holds.forgetLapsedHolds(on: Set(nodes), at: self.now)
                 self.announceHolds()
             case .decided(let decision): self.note("\(decision.runbook): \(decision.kind): \(decision.reason)")
-            case .note, .decline, .accept: break
+            case .note, .decline, .inspect: break
             }
         }
         if let due = daemon.monitor.wakeAt, daemon.alarm.map({ due < $0 }) ?? true {
@@ -194,6 +213,10 @@ extension History {
                 self.tell(.clockReached(at: self.now))
             }
         case .launch(let launch): self.start(launch)
+        case .accept(let requests):
+            for request in requests where !self.alerts.contains(where: { $0.accepted.alert == request.alert }) {
+                self.accept(request.alert, for: request.runbook)
+            }
         case .write:
             if let (problems, changes) = daemon.unwritten.take() {
                 self.storedProblems = problems ?? self.storedProblems

@@ -16,7 +16,8 @@ extension History {
     enum Operation {
         case hold(NodeName, for: Milliseconds)
         case release(NodeName)
-        case silence(for: Milliseconds)
+        case silence(runbook: String = "restart", for: Milliseconds)
+        case deploy
         case upgrade(NodeName)
         /// Starts one of the runbooks without `verify`.
         case maintain(NodeName)
@@ -35,7 +36,7 @@ extension History {
             case 0...2:
                 self.schedule(.operate(.hold(node, for: span)), after: start)
                 let work = self.span(upTo: .minutes(1))
-                let failure = self.pick(Truth.Failure.allCases)
+                let failure = self.pick(Truth.Failure.usual)
                 let event: Event =
                     self.chance(30)
                     ? .operate(.upgrade(node)) : .fail(node, failure, for: self.span(upTo: .minutes(10)))
@@ -64,25 +65,32 @@ extension History {
         }
         switch operation {
         case .hold(let node, let span):
-            self.place(Hold(nodes: [node], by: "ada", reason: "repair", since: self.now, until: self.now + span))
+            self.place(
+                Hold(nodes: [self.name(of: node)], by: "ada", reason: "repair", since: self.now, until: self.now + span)
+            )
             self.truth.maintenance[node] = self.now..<self.now + span
-        case .silence(let span):
+        case .deploy: self.request(self.binding(of: self.site.deploy, [:], by: "lin"))
+        case .silence(let runbook, let span):
             var hold = Hold(nodes: [], by: "ada", reason: "noise", since: self.now, until: self.now + span)
-            hold.runbook = "restart"
+            hold.runbook = runbook
             self.place(hold)
         case .release(let node):
-            if (try? self.holds.release([node], at: self.now)) != nil {
+            if (try? self.holds.release([self.name(of: node)], at: self.now)) != nil {
                 self.note("ada releases \(node)")
                 self.truth.release(node, at: self.now)
                 self.announceHolds()
             }
         case .upgrade(let node):
             self.request(
-                self.binding(of: self.site.upgrade, ["node": .string(node.text)], by: self.pick(["ada", "lin"]))
+                self.binding(
+                    of: self.site.upgrade,
+                    ["node": .string(self.name(of: node).text)],
+                    by: self.pick(["ada", "lin"])
+                )
             )
         case .maintain(let node):
             let plan = self.pick([self.site.roll, self.site.roll, self.site.reboot, self.site.swap])
-            let parameters: [String: Fact] = plan.parameters.isEmpty ? [:] : ["node": .string(node.text)]
+            let parameters: [String: Fact] = plan.parameters.isEmpty ? [:] : ["node": .string(self.name(of: node).text)]
             self.request(self.binding(of: plan, parameters, by: "lin"))
         case .interfere: self.interfere()
         case .resume(let run):
@@ -135,6 +143,7 @@ extension History {
     // MARK: The engine's part
 
     mutating func announceHolds() {
+        self.deadlines.follow(self.holds.holds(at: self.now), self.truth, at: self.now)
         self.schedule(work: .monitor(.holdsChanged(self.holds.holds(at: self.now), at: self.now)))
         self.continueReleasedRuns()
     }
@@ -153,7 +162,7 @@ extension History {
         guard self.fault != .ignoresHoldsInManualRuns || !run.isManual else {
             return nil
         }
-        var ticket = self.holds.announce(action, in: self.site.inventory, at: self.now)
+        var ticket = self.holds.announce(action, in: run.machine.binding.inventory, at: self.now)
         let evidence = Admission.Evidence(now: self.now, limits: BlastRadiusLimits(), observations: nil)
         let report =
             run.admission.deferral(of: action, at: self.now, records: &self.holds)
@@ -172,6 +181,7 @@ extension History {
             }
         }
         self.holds = NodeRecords()
+        self.holds.adopt(self.inventory)
         self.holds.restore(from: loaded)
     }
 
@@ -191,7 +201,10 @@ extension History {
         let delay = self.chance(50) ? .zero : self.span(upTo: .seconds(8))
         for node in run.servingBefore[action.effect] ?? [] {
             let span = self.chance(85) ? self.span(upTo: .seconds(40)) : .minutes(12)
-            self.schedule(.goDown(node, by: run.id, for: span, unlessRecoveredAfter: self.now), after: delay)
+            self.schedule(
+                .goDown(Site.original(node), by: run.id, for: span, unlessRecoveredAfter: self.now),
+                after: delay
+            )
         }
     }
 
@@ -227,6 +240,8 @@ extension History {
             self.violation = "a \(kind) run changes \(node), which \(stopper.id) has stopped"
         } else if let stopper, !run.isManual, !run.machine.binding.plan.hasEntryGate {
             self.violation = "a triggered run changes \(node) without approval, although \(stopper.id) left it down"
+        } else if run.runbook == "revive", self.hasLongRecovered(node.text, at: run.began) {
+            self.violation = "\(run.id) changes \(node) for an alert that resolved long ago"
         }
     }
 

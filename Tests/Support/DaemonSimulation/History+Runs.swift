@@ -14,7 +14,6 @@ final class SimulatedRun {
     var messages: RunMessages
     var failures: FailureWatch
     var remarks = RunRemarks()
-    var changedNodes: Set<NodeName> = []
     /// The nodes that it has really stopped, until it starts them or they are up anyway.
     var stoppedNodes: Set<NodeName> = []
     /// The start of the outage that its restart has caused on each node that was serving.
@@ -48,7 +47,7 @@ final class SimulatedRun {
 
     /// Whether an operator has started it to take nodes down.
     var isMaintenance: Bool {
-        ["upgrade", "roll", "reboot", "swap"].contains(self.runbook)
+        ["upgrade", "roll", "reboot", "swap", "deploy"].contains(self.runbook)
     }
 
     /// Whether it has ended in a way that only an operator can clear.
@@ -69,9 +68,10 @@ final class SimulatedRun {
             outcome: self.machine.outcome
         )
         (run.subject, run.alert, run.incident) = (self.subject, self.alert, binding.incident)
-        (run.remarks, run.changedNodes, run.parameters) = (self.remarks, self.changedNodes, binding.parameters)
+        (run.remarks, run.parameters) = (self.remarks, binding.parameters)
         run.person = self.isManual ? binding.requestedBy : nil
         run.isForCondition = !self.isManual && self.alert == nil
+        run.isScheduled = self.alert?.kind == .cron
         run.locks = binding.plan.locks.map(\.name)
         (run.isResumed, run.isWaiting) = (self.ended == nil, !self.machine.openGates.isEmpty)
         run.isAsked = self.machine.awaitsStartApproval
@@ -86,7 +86,7 @@ extension History {
             run: RunID("run-\(self.now.milliseconds)-\(self.runs.count)"),
             plan: plan,
             parameters: parameters,
-            inventory: self.site.inventory,
+            inventory: self.inventory,
             requestedBy: person
         )
     }
@@ -98,6 +98,8 @@ extension History {
     mutating func start(_ launch: Launch) {
         var binding = self.binding(of: launch.plan, launch.parameters, by: "selfheal")
         binding.incident = self.fault == .resolvesWhenRunSucceeds ? nil : launch.incident
+        binding.headline = launch.headline
+        binding.isScheduled = launch.alert?.alert.kind == .cron ? true : nil
         if let accepted = launch.alert {
             self.alerts[Int(accepted.number)].isAnswered = true
         }
@@ -136,8 +138,11 @@ extension History {
             run.runbook == "report"
             ? Site.databases.filter { self.truth.failedSince($0) != nil && self.truth.failure(of: $0) != .unreachable }
                 .map(\.text)
-            : binding.parameters.values.map(\.text)
-        run.concerns += (["roll": Site.webServers, "reboot": Site.neighbours][run.runbook] ?? []).map(\.text)
+            : binding.parameters.values.map { Site.original(NodeName($0.text)).text }
+        run.concerns +=
+            (["roll": Site.webServers, "deploy": Site.webServers, "reboot": Site.neighbours][run.runbook] ?? []).map(
+                \.text
+            )
         self.runs.append(run)
         self.note("\(run.id) of \(run.runbook) begins for \(run.concerns)")
         self.advance(run.id, .started(at: self.now))
@@ -193,14 +198,11 @@ extension History {
                 run.receipts[action.effect] = report
                 return self.schedule(work: .run(run.id) { .ended(action.effect, report, at: $0) })
             }
-            for node in action.changedNodes(in: self.site.inventory) {
-                self.checkChange(of: node.name, by: run)
+            for node in action.changedNodes(in: run.machine.binding.inventory) {
+                self.checkChange(of: Site.original(node.name), by: run)
             }
             run.servingBefore[action.effect] = run.admission.nodesToSeeBack(after: action)
                 .filter { self.truth.failure(of: $0) == nil }
-            if let node = action.target, run.changedNodes.insert(node).inserted {
-                self.schedule(work: .monitor(.runChanged(run.id, node, at: self.now)))
-            }
             self.schedule(.endCommand(run.id, action), after: self.span(upTo: .seconds(25)))
         case .inquire(let action):
             if let report = run.receipts[action.effect] {
@@ -243,7 +245,7 @@ extension History {
             return
         }
         let succeeds = self.freeze == nil && self.chance(85)
-        switch (action.step.stepName.text, action.target) {
+        switch (action.step.stepName.text, action.target.map(Site.original)) {
         case ("restart", let node?) where succeeds && self.truth.failure(of: node) == .crashed: self.recover(node)
         case ("stop", let node?) where succeeds && !self.truth.isCalm: _ = self.truth.fail(node, .crashed, at: self.now)
         case ("halt", let node?) where succeeds && action.effectClass == .stops:

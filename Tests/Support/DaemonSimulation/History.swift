@@ -9,7 +9,7 @@ import RunVocabulary
 
 /// One seeded history of a daemon in virtual time, with the real monitor, runs, outbox and escalations.
 ///
-/// Trouble comes for a quarter of an hour. Then everything recovers, and every page must get resolved.
+/// Trouble comes for a quarter of an hour, or twice as long in the varied world. Then everything recovers, and every page must get resolved.
 package struct History {
     /// A mistake that the simulated daemon can make on purpose, to show that the checks find it.
     package enum Fault: String, CaseIterable, Sendable {
@@ -21,6 +21,17 @@ package struct History {
         case hidesLeftovers
         case trustsExitStatus
         case ignoresHoldsInManualRuns
+        case forgetsHoldsAtRename
+        case missesSilencedRecoveries
+
+    }
+
+    /// The kinds of trouble that a history has; each world includes those before it.
+    package enum World: String, CaseIterable, Sendable {
+        case plain
+        /// Operators hold nodes and interfere with runs.
+        case operated
+        case varied
     }
 
     enum Event {
@@ -38,6 +49,7 @@ package struct History {
         case freeze(for: Milliseconds)
         case unfreeze
         case reload
+        case rename
         case crash(for: Milliseconds)
         case start
         case endCommand(RunID, Action)
@@ -54,22 +66,24 @@ package struct History {
         case monitor(MonitorEvent)
         case wake(Instant)
         case launch(Launch)
+        case accept([RunRequest])
         case write
         case deliver(Instant)
         case attempt(OutboxRow)
         case run(RunID, (Instant) -> RunEvent)
     }
 
-    static let troubleTime = Milliseconds.minutes(15)
-    private static let timeLimit = Milliseconds.minutes(45)
+    private static let troubleTime = Milliseconds.minutes(15)
 
     let site: Site
     let fault: Fault?
-    /// Whether operators hold nodes and interfere with runs.
-    let isOperated: Bool
+    let world: World
     var now = Instant(milliseconds: 0)
     var truth = Truth()
     var pager = Pager()
+    var deadlines = Deadlines()
+    /// The start of each outage for which the sender has an alert.
+    var alertedNodes: [NodeName: Instant] = [:]
     package internal(set) var violation: String?
     /// The events so far, if they are recorded.
     package private(set) var trace: [String]?
@@ -78,6 +92,7 @@ package struct History {
     private var queue: [(at: Instant, event: Event)] = []
 
     // The configuration and the store.
+    var inventory: Inventory
     var plans: [Plan] = []
     var outbox = SimulatedOutbox()
     var runs: [SimulatedRun] = []
@@ -92,18 +107,23 @@ package struct History {
     var processCount = 0
     var stoppedAt: Instant?
 
-    package init(seed: UInt64, of site: Site, isOperated: Bool = false, fault: Fault? = nil, isTraced: Bool = false) {
+    package init(seed: UInt64, of site: Site, in world: World = .plain, fault: Fault? = nil, isTraced: Bool = false) {
         (self.site, self.fault, self.random, self.trace) = (site, fault, seed, isTraced ? [] : nil)
-        self.isOperated = isOperated
+        self.world = world
+        self.inventory = world == .varied ? site.variedInventory(isRenamed: false) : site.inventory
+        self.holds.adopt(self.inventory)
         self.configure()
         self.schedule(.start, after: .zero)
         self.schedule(.inspect, after: .seconds(30))
-        self.schedule(.calm, after: Self.troubleTime)
+        self.schedule(.calm, after: Self.troubleTime * (world == .varied ? 2 : 1))
         for _ in 0..<(3 + self.number(below: 10)) {
             self.planTrouble(at: Milliseconds(Int64(self.number(below: Int(Self.troubleTime.count) - 200_000))))
         }
-        if isOperated {
+        if world != .plain {
             self.planOperations()
+        }
+        if world == .varied {
+            self.planVariety()
         }
     }
 
@@ -111,9 +131,9 @@ package struct History {
         let span = self.span(upTo: self.chance(50) ? .minutes(2) : .minutes(14))
         let node = self.pick(Site.nodes)
         switch self.number(below: 20) {
-        case 0...6: self.schedule(.fail(node, self.pick(Truth.Failure.allCases), for: span), after: start)
+        case 0...6: self.schedule(.fail(node, self.pick(Truth.Failure.usual), for: span), after: start)
         case 7, 8:
-            let failure = self.pick(Truth.Failure.allCases)
+            let failure = self.pick(Truth.Failure.usual)
             for other in Site.nodes where self.chance(50) {
                 self.schedule(.fail(other, failure, for: span + self.span(upTo: .minutes(1))), after: start)
             }
@@ -132,9 +152,14 @@ package struct History {
 
     /// Chooses the watched runbooks.
     mutating func configure() {
-        let restart = (self.isOperated ? self.site.holdingRestart : self.site.restart)[self.pick([0, 0, 0, 1, 1, 2])]
+        let restart = (self.world == .plain ? self.site.restart : self.site.holdingRestart)[
+            self.pick([0, 0, 0, 1, 1, 2])
+        ]
         self.plans =
             [self.site.drain, self.site.promote] + [restart, self.site.report].filter { _ in self.chance(90) }
+        if self.world == .varied {
+            self.configureVariety()
+        }
     }
 
     /// Runs until all is quiet or a check fails.
@@ -147,7 +172,7 @@ package struct History {
                 if self.truth.isCalm, self.isSettled {
                     return
                 }
-                if self.now > Instant(milliseconds: 0) + Self.timeLimit {
+                if self.now > Instant(milliseconds: 0) + Self.troubleTime * (self.world == .varied ? 6 : 3) {
                     self.violation = self.violation ?? self.leftovers
                 }
                 self.schedule(.inspect, after: .seconds(30))
@@ -160,6 +185,7 @@ package struct History {
         case .fail(let node, let failure, let span):
             if !self.truth.isCalm, self.truth.fail(node, failure, at: self.now) {
                 self.note("\(node) is \(failure)")
+                self.alertOfOutage(of: node)
                 self.schedule(.recover(node, since: self.now), after: span)
             }
         case .recover(let node, let since): if self.truth.failedSince(node) == since { self.recover(node) }
@@ -185,6 +211,7 @@ package struct History {
             }
         case .unfreeze: self.setFreeze(nil)
         case .reload: self.reload()
+        case .rename: self.rename()
         case .crash(let span): self.crash(for: span)
         case .start: self.startDaemon()
         case .endCommand(let run, let action): self.endCommand(action, of: run)
@@ -192,6 +219,10 @@ package struct History {
         case .vote(let run, let gate): self.vote(at: gate, of: run)
         case .calm:
             self.truth.isCalm = true
+            if self.world == .varied {
+                self.plans.removeAll(where: self.site.jobs.contains)
+                self.reconfigure()
+            }
             self.setFreeze(nil)
             for node in Site.nodes {
                 self.recover(node)
@@ -208,6 +239,9 @@ package struct History {
     mutating func recover(_ node: NodeName) {
         if self.truth.recover(node, at: self.now) {
             self.note("\(node) recovers")
+            if let since = self.alertedNodes.removeValue(forKey: node) {
+                self.schedule(.send(queue: node.text, since: since), after: .seconds(10))
+            }
             for run in self.runs {
                 run.stoppedNodes.remove(node)
             }

@@ -31,6 +31,12 @@ package struct Site: Sendable {
     let drain: Plan
     let promote: Plan
     let maintain: Plan
+    let generatedRepairs: [Plan]
+    /// The repair that an alert about a node starts, with each autonomy.
+    let revive: [Plan]
+    let jobs: [Plan]
+    /// A manual runbook that changes every web server, and then waits for long.
+    let deploy: Plan
     let routes: NoticeRoutes
 
     package init() throws {
@@ -53,6 +59,13 @@ package struct Site: Sendable {
         self.drain = try PlanFixture.plan(Self.drain)
         self.promote = try PlanFixture.plan(Self.promote)
         self.maintain = try PlanFixture.plan(Self.maintain)
+        self.generatedRepairs = try Self.generatedRepairs()
+        self.revive = try autonomies.map {
+            let trigger = "{ alert: NodeDown, parameters: { node: node } }"
+            return try PlanFixture.plan(Self.repair("revive", triggers: [trigger], autonomy: $0, wait: "1s"))
+        }
+        self.jobs = try [Self.job("backup", every: 3), Self.job("export", every: 5)].map { try PlanFixture.plan($0) }
+        self.deploy = try PlanFixture.plan(Self.deploy)
         var level = EscalationPolicy.Level(after: .seconds(45))
         (level.channels, level.remindEvery, level.reminders) = (["sms"], .seconds(90), 30)
         self.routes = NoticeRoutes(

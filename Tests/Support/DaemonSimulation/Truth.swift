@@ -6,11 +6,15 @@ import RunVocabulary
 
 /// The real state of the nodes and queues, which the daemon sees only through probes and alerts.
 struct Truth {
-    enum Failure: CaseIterable {
+    enum Failure {
         /// A restart fixes it.
         case crashed
         case broken
         case unreachable
+        /// Its process is started again and again, and exits before it serves.
+        case looping
+
+        static let usual: [Self] = [.crashed, .broken, .unreachable]
     }
 
     private var failures: [NodeName: (kind: Failure, since: Instant)] = [:]
@@ -49,19 +53,24 @@ struct Truth {
         self.stoppedBy[node] = nil
     }
 
-    func failure(of node: NodeName) -> Failure? { self.failures[node]?.kind }
+    func failure(of node: NodeName) -> Failure? { self.failures[Site.original(node)]?.kind }
 
-    func failedSince(_ node: NodeName) -> Instant? { self.failures[node]?.since }
+    func failedSince(_ node: NodeName) -> Instant? { self.failures[Site.original(node)]?.since }
 
     /// Returns the start of a node's failure or of a queue's alert, if it lasts.
     func troubledSince(_ subject: String) -> Instant? {
         self.failedSince(NodeName(subject)) ?? self.firing[subject]
     }
 
+    func symptoms(of node: NodeName, at moment: Instant) -> [String: Fact] {
+        let isStarting = self.failure(of: node) == .looping && moment.milliseconds / 30_000 % 2 == 0
+        return [Symptom.factName("starting"): .bool(isStarting)]
+    }
+
     func facts(of node: NodeName) -> [String: Fact] {
         switch self.failure(of: node) {
         case nil: ["serving": .bool(true), "answered": .bool(true)]
-        case .crashed, .broken: ["serving": .bool(false), "answered": .bool(false)]
+        case .crashed, .broken, .looping: ["serving": .bool(false), "answered": .bool(false)]
         case .unreachable: ["problem": .string("timed out")]
         }
     }

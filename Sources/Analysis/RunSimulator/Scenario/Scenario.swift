@@ -436,6 +436,7 @@ extension Scenario {
         settings.upAfter = self.monitors.upAfter
         settings.entryApprovers = watch.entryApprovers
         settings.approvalTimeout = watch.approvalTimeout
+        settings.limitsOnJobs = watch.cooldown == settings.cooldown ? [] : [.cooldown]
         settings.cooldown = watch.cooldown
         settings.concurrentRuns = watch.concurrentRuns
         settings.panicThreshold = watch.panicThreshold

@@ -27,6 +27,7 @@ final class SimulatedDaemon {
     var lastAlert: Int64 = 0
     var isAsking = false
     var remarks = RunRemarks()
+    var holds = NodeRecords()
     /// The outcome and end time of the last run, until the next one starts.
     var lastEnd: (ending: SimulationResult.Ending, at: Instant)?
 
@@ -133,6 +134,8 @@ extension Simulation {
         case .start(let launch): self.start(launch)
         // Simulations have no manual runs.
         case .execute, .decline: break
+        // They have no service manager to ask either.
+        case .inspect: break
         case .accept(let runRequests): self.accept(runRequests)
         case .answer(_, let text): self.note(.trigger, text)
         case .record(let update):
@@ -235,6 +238,15 @@ extension Simulation {
         if let watch = self.watch, watch.runCount == run, let last = watch.lastEnd {
             self.finish(last.ending)
         }
+    }
+
+    /// Tells the daemon which nodes the run holds, so that their outage pages no one.
+    mutating func reportHolds(after event: RunEvent, causing effects: [RunEffect], of binding: RunBinding) {
+        guard let watch = self.watch, watch.holds.isAffected(by: event, causing: effects, of: binding) else {
+            return
+        }
+        watch.holds.follow(event, causing: effects, of: binding)
+        self.reportToMonitor(.holdsChanged(watch.holds.holds(at: self.now).filter { $0.until == nil }, at: self.now))
     }
 
     /// Reports to the daemon whether the run waits for approval or has ended.

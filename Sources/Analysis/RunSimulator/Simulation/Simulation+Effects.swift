@@ -59,9 +59,6 @@ extension Simulation {
             self.queue.add(.ends(act.effect), at: self.now)
             return
         }
-        if self.watch != nil, act.effectClass.isMutating, let run = self.machine?.binding.run, let node = act.target {
-            self.watch?.machine.noteChange(of: node, by: run)
-        }
         self.trace(.sent(act.step, act.target, act.summary))
         self.note(.act, step: act.step, target: act.target, act.line)
         var performance = self.clusterState.send(act)

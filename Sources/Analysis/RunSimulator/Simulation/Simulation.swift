@@ -410,6 +410,7 @@ package struct Simulation {
                     self.escalations.apply(effect, of: machine.binding, at: self.now, rules)
                 }
             }
+            self.reportHolds(after: event, causing: effects, of: machine.binding)
             self.reportRunToMonitor()
         } catch {
             preconditionFailure("a rehearsal starts a run once and first: \(error.message)")

@@ -104,11 +104,12 @@ struct Cancel: AsyncParsableCommand {
 struct Acknowledge: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ack",
-        abstract: "Stop the pages that escalation policies send about a run.",
-        discussion: "This is not a vote: an open gate still times out. A later gate or failure of the run pages again."
+        abstract: "Stop the pages that escalation policies send about a problem or a run.",
+        discussion:
+            "This is not a vote: an open gate still times out. A later gate, a failure or a worse harm pages again."
     )
 
-    @Argument(help: "The run's id, or a prefix of it.")
+    @Argument(help: "The problem's id, or the run's id or a prefix of it.")
     var run: String
 
     @Option(help: "The reason, which is recorded in the audit log.")

@@ -28,7 +28,9 @@ struct StatusText {
     }
 
     private var problems: [String] {
-        let listed = self.report.problems.prefix(self.listsAll ? .max : Self.listLimit)
+        // The outages come first, and none of them is left out.
+        let outages = self.report.problems.count { $0.harm != nil }
+        let listed = self.report.problems.prefix(self.listsAll ? .max : max(outages, Self.listLimit))
         let lines = listed.flatMap { problem in
             let cluster = self.report.nodes.count > 1 ? problem.cluster.map { "[\($0)] " } ?? "" : ""
             let runbook = problem.source == "run" ? nil : problem.runbook
@@ -43,6 +45,7 @@ struct StatusText {
                     + (problem.detail.isEmpty ? "" : ": \(problem.detail.replacing("\n", with: " ").printable)"),
             ]
                 + (close ? ["\(Self.indent)When it is dealt with: selfheal close \(problem.id)"] : [])
+                + (problem.isPaging == true ? ["\(Self.indent)To stop its pages: selfheal ack \(problem.id)"] : [])
         }
         return lines + self.remainder(self.problemCount - listed.count)
     }

@@ -66,6 +66,8 @@ package struct Alert: Hashable, Sendable {
     ///
     /// It is not a hexadecimal digit, so no other subject starts with it.
     package static let cronPrefix = "t"
+    /// The start of the ``text`` of a cron occurrence, and therefore of the stored cause of its run.
+    package static let cronTextPrefix = "'cron: "
 
     /// Returns the subject of the run that `trigger` starts for this alert, derived from the parameter values.
     ///
@@ -125,7 +127,8 @@ package struct Alert: Hashable, Sendable {
         if self.kind == .cron {
             // The remainder only distinguishes the repeated hour at the end of daylight saving time.
             let time = self.began.split(separator: " ").prefix(2).joined(separator: " ")
-            return "'cron: \(self.name)' (\(self.label(PlanAlert.timezoneLabel) ?? "UTC")), due at \(time),"
+            return
+                "\(Self.cronTextPrefix)\(self.name)' (\(self.label(PlanAlert.timezoneLabel) ?? "UTC")), due at \(time),"
         }
         let shown = self.labels.filter { $0.name != "alertname" }.prefix(Self.labelsShown)
         let list = shown.map { "\($0.name)=\($0.value.prefix(Self.valueShown))" }.joined(separator: ", ")

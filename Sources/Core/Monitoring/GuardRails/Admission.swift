@@ -100,6 +100,8 @@ package struct Admission: Sendable {
         }
     }
 
+    private var isJob: Bool { self.holdRules.binding.isScheduled == true }
+
     /// The limits that apply to this run; an ad-hoc command has had no review, so it gets those of a triggered run.
     package func limits(_ configured: BlastRadiusLimits) -> BlastRadiusLimits {
         self.isUnattended || self.isAdHoc ? configured.unattended : configured
@@ -176,7 +178,7 @@ package struct Admission: Sendable {
     package mutating func count(_ ticket: inout NodeRecords.Ticket, at moment: Instant, records: inout NodeRecords) {
         if let target = ticket.act.changedTarget(in: self.inventory) {
             self.changed[target, default: 0] += 1
-            records.count(&ticket, changing: target, at: moment)
+            records.count(&ticket, changing: target, isJob: self.isJob, at: moment)
         }
     }
 
@@ -302,7 +304,11 @@ package struct Admission: Sendable {
         if self.changed[target] == nil, let refusal = limits.refusal(of: target, after: changed, in: self.inventory) {
             return refusal
         }
-        let recent = self.changes(records.lastChanges, inClusterOf: target)
+        var recent = self.changes(records.lastChanges, inClusterOf: target)
+        // Jobs do not use up the default limit of repairs.
+        if !self.isJob, evidence.limits.together == nil, !records.changedByJobs.isEmpty {
+            recent = recent.filter { $0.key == target || !records.changedByJobs.contains($0.key) }
+        }
         return limits.together?.refusal(of: target, after: recent, in: self.inventory, at: evidence.now)
     }
 

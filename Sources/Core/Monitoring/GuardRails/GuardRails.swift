@@ -30,6 +30,7 @@ struct GuardRails {
         ///
         /// Empty while it needs approval first.
         let locks: [String]
+        let isScheduled: Bool
     }
 
     /// The trigger firing that requests a start.
@@ -48,6 +49,7 @@ struct GuardRails {
         /// Whether its trigger has `for_each`.
         private(set) var isForEachNode = false
         private(set) var isCondition = false
+        private(set) var isScheduled = false
 
         init(_ firing: WatchedRunbook.Firing) {
             let trigger = firing.trigger
@@ -67,6 +69,7 @@ struct GuardRails {
             self.subject = waiting.concern
             self.given = waiting.values.mapValues(Fact.string)
             self.identity = waiting.values
+            self.isScheduled = trigger.kind == .cron
             self.cooldown = trigger.cooldown
             self.limit = trigger.limit
             self.limitWindow = trigger.limitWindow
@@ -185,7 +188,7 @@ struct GuardRails {
 
     func verdict(on runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> Verdict {
         if let hold = self.blanketHold(of: runbook, at: moment) ?? self.holdForOtherRuns(runbook, cause)
-            ?? self.concurrencyHold(at: moment)
+            ?? self.concurrencyHold(forJob: cause.isScheduled, at: moment)
         {
             return hold
         }
@@ -229,7 +232,8 @@ struct GuardRails {
         guard self.blanketHold(of: runbook, at: moment) == nil, self.holdForCommandsInDoubt(runbook) == nil else {
             return false
         }
-        return (self.holdForOtherRuns(runbook, cause) ?? self.concurrencyHold(at: moment)) != nil
+        return (self.holdForOtherRuns(runbook, cause) ?? self.concurrencyHold(forJob: cause.isScheduled, at: moment))
+            != nil
             || self.obstruction(of: runbook, given: cause.given, isForCondition: cause.isCondition, at: moment)?.isBrief
                 == true
     }
@@ -295,23 +299,28 @@ struct GuardRails {
     /// Applies the concurrency limit.
     ///
     /// An approved run may take a slot that was offered to it.
-    func concurrencyHold(at moment: Instant, isApproved: Bool = false) -> Verdict? {
+    func concurrencyHold(forJob isJob: Bool, at moment: Instant, isApproved: Bool = false) -> Verdict? {
+        let isShared = self.settings.limitsOnJobs.contains(.concurrency)
         // The limits apply only to unattended runs.
         let busy = self.places { place in
-            guard self.runs[place].ended == nil, self.runs[place].person == nil else {
+            guard self.runs[place].ended == nil, self.runs[place].person == nil,
+                isShared || self.runs[place].isScheduled == isJob
+            else {
                 return false
             }
             let kept = self.runs[place].slotReservedUntil ?? (isApproved ? nil : self.runs[place].slotOfferedUntil)
             return !self.runs[place].isWaiting || kept.map { moment < $0 } ?? false
         }
-        let count = busy.count + self.starting.count
-        guard count >= self.settings.concurrentRuns else {
+        let count = busy.count + self.starting.count { isShared || $0.isScheduled == isJob }
+        let (limit, kind) =
+            isJob && !isShared
+            ? (self.settings.concurrentJobs, "scheduled") : (self.settings.concurrentRuns, "triggered")
+        guard count >= limit else {
             return nil
         }
         let names = busy.isEmpty ? "" : " (\(Self.list(busy.map { self.runs[$0] })))"
-        let limit = self.settings.concurrentRuns
         return .hold(
-            because: "the limit of concurrent triggered runs is \(limit); in progress: \(count)\(names)",
+            because: "the limit of concurrent \(kind) runs is \(limit); in progress: \(count)\(names)",
             until: nil
         )
     }
@@ -364,10 +373,15 @@ struct GuardRails {
     private func holdForPauses(_ runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> Verdict? {
         let name = runbook.name
         let own = self.places { self.runs[$0].runbook == name }
-        let cooldown = max(cause.cooldown ?? self.settings.cooldown, self.settings.minCooldown)
+        let isShared = self.settings.limitsOnJobs.contains(.cooldown)
+        let usual = cause.isScheduled && !isShared ? .zero : self.settings.cooldown
+        let cooldown = max(cause.cooldown ?? usual, self.settings.minCooldown)
         // Check the time first, so that only recently ended runs have their subjects compared.
-        let last = own.lazy.filter { moment < self.runs[$0].last + cooldown && cause.concerns(self.runs[$0]) }
-            .map { self.runs[$0].last }.max()
+        let last = own.lazy.filter {
+            moment < self.runs[$0].last + cooldown && cause.concerns(self.runs[$0])
+                && (cause.isScheduled || isShared || !self.runs[$0].isScheduled)
+        }
+        .map { self.runs[$0].last }.max()
         if let last {
             let left = (last + cooldown).elapsed(since: moment)
             return .hold(
@@ -391,11 +405,17 @@ struct GuardRails {
         {
             return hold
         }
+        let countsJobs = self.settings.limitsOnJobs.contains(.rate)
+        guard countsJobs || !cause.isScheduled else {
+            return nil
+        }
         return Self.hold(
             self.settings.limit,
             in: self.settings.limitWindow,
-            of: self.runs.indices.lazy.filter { self.runs[$0].person == nil }.map { self.runs[$0].began },
-            and: self.starting.count,
+            of: self.runs.indices.lazy.filter {
+                self.runs[$0].person == nil && (countsJobs || !self.runs[$0].isScheduled)
+            }.map { self.runs[$0].began },
+            and: self.starting.count { countsJobs || !$0.isScheduled },
             at: moment,
             "triggered runs have started",
             "the overall rate limit is"
@@ -485,7 +505,7 @@ struct GuardRails {
                 && (self.runs[place].hasActed
                     || self.runs[place].outcome != .notNeeded && self.runs[place].outcome != .cancelled)
                 && self.runs[place].runbook == name && cause.concerns(self.runs[place])
-        }.map { self.runs[$0] }.filter { !$0.isSuccessfulScheduledRun }
+        }.map { self.runs[$0] }.filter { cause.isScheduled ? !$0.isSuccessfulScheduledRun : !$0.isScheduled }
     }
 
     private static func list(_ runs: [KnownRun]) -> String {

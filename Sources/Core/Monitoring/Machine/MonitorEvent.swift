@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import Escalations
 package import RunCore
 package import RunPlan
 package import RunVocabulary
@@ -13,6 +14,8 @@ package enum MonitorEvent: Hashable, Sendable {
     case clockWasSet(ahead: Milliseconds, at: Instant)
     /// A probe by the named monitor finished, with one report for each of its nodes.
     case healthChecked([ProbeReport], by: String = "", at: Instant)
+    /// The `service` probe of a node has these results.
+    indirect case inspected(NodeName, [String: Fact], at: Instant)
     /// These alerts are persisted and not yet handled.
     case alerted([AcceptedAlert], at: Instant)
     /// The sender has repeated these alerts, which were accepted before.
@@ -30,7 +33,7 @@ package enum MonitorEvent: Hashable, Sendable {
     ///
     /// A `nil` outcome means that it was interrupted and needs an operator.
     indirect case runEnded(RunID, RunOutcome?, RunRemarks = RunRemarks(), hasLeftDoubt: Bool = false, at: Instant)
-    /// The run has sent a command that changes this node.
+    /// The run has sent a command that changes this node, which only the node's history records.
     case runChanged(RunID, NodeName, at: Instant)
     /// These are now all the holds.
     case holdsChanged([Hold], at: Instant)
@@ -64,7 +67,8 @@ package enum MonitorEvent: Hashable, Sendable {
             .runWaits(_, _, let at),
             .runInDoubt(_, _, let at),
             .runEnded(_, _, _, _, let at), .runSettled(_, let at), .clockWasSet(_, let at),
-            .holdsChanged(_, let at), .runChanged(_, _, let at), .raised(_, _, _, _, let at), .cleared(_, _, let at),
+            .holdsChanged(_, let at), .inspected(_, _, let at), .runChanged(_, _, let at), .raised(_, _, _, _, let at),
+            .cleared(_, _, let at),
             .asked(_, _, _, _, _, _, let at), .froze(_, let at),
             .thawed(_, let at):
             at
@@ -77,6 +81,8 @@ package enum MonitorEvent: Hashable, Sendable {
 package enum MonitorEffect: Hashable, Sendable {
     /// Probe the node with the named monitor, and reply with ``MonitorEvent/looked(_:by:at:)``.
     case healthCheck(NodeName, by: String = "")
+    /// Ask the service manager of a node that is down, and reply with ``MonitorEvent/inspected(_:_:at:)``, if at all.
+    case inspect(NodeName)
     /// Start a run, and reply with ``MonitorEvent/runBegan(_:runbook:subject:at:)`` or
     /// ``MonitorEvent/startFailed(runbook:subject:reason:at:)``.
     indirect case start(Launch)
@@ -123,6 +129,8 @@ package struct Launch: Hashable, Sendable {
     package var subject: String?
     /// The incident of its problem, under which its notifications are sent.
     package var incident: String?
+    /// The subject and the harm that it is started for, in a few words.
+    package var headline: String?
 
     package init(
         plan: Plan,
@@ -142,6 +150,15 @@ package struct Launch: Hashable, Sendable {
 }
 
 package struct MonitorNotice: Hashable, Sendable {
+    /// The start of an incident's escalation, which replaces any earlier one.
+    package struct Escalation: Hashable, Sendable {
+        /// The id with which operators acknowledge it.
+        package let problem: String
+        /// A name for this turn for the worse, if the incident may have paged for less.
+        package let worsening: String?
+        /// The event of its run for which policies are already paging.
+        package let paging: EscalationPolicy.Event?
+    }
     package var severity: Severity
     /// The runbook concerned, or `nil` for a notice about the daemon as a whole.
     package var runbook: String?
@@ -151,6 +168,15 @@ package struct MonitorNotice: Hashable, Sendable {
     package var run: RunID?
     /// The channels that must not get it, because it reports their failure.
     package var avoiding: [String] = []
+    /// The subject and the harm in a few words, or `nil` for the daemon's own title.
+    package var title: String?
+    package var source = NoticeSource.daemon
+    package var cluster: String?
+    /// The one node that it is about.
+    package var node: NodeName?
+    package var escalation: Escalation?
+    /// Whether it must wake no one.
+    package var isQuiet = false
 
     package init(severity: Severity, runbook: String?, message: String, incident: String? = nil) {
         self.incident = incident
@@ -281,8 +307,6 @@ package struct KnownRun: Hashable, Sendable {
     package var isWaiting = false
     /// The remarks of an ended run; after a restart, only those that a rule needs are known.
     package var remarks = RunRemarks()
-    /// The nodes that it has changed, which may fail without a hold if a command does not declare that it stops them.
-    package var changedNodes: Set<NodeName> = []
     /// The incident of a triggered run, if it is not the run's id.
     package var incident: String?
     /// Whether the run ended with a command in doubt, and whether an operator has resolved it since.

@@ -41,6 +41,9 @@ extension MonitorMachine {
             else {
                 if let callsOff {
                     self.effects.append(.answer([accepted.number], callsOff))
+                } else if accepted.alert.kind == .cron {
+                    self.effects.append(.answer([accepted.number], "the schedule has been changed or removed"))
+                    self.dropProblem(of: accepted, "the schedule has been changed or removed")
                 } else {
                     let end = known[accepted.number] ?? max(self.now, accepted.at) + Self.unmatchedGracePeriod
                     self.unmatchedAlerts.append(Stray(accepted: accepted, until: end))
@@ -141,12 +144,21 @@ extension MonitorMachine {
         guard let times = trigger.times, let place = runbook.plan.alerts?.firstIndex(of: trigger) else {
             return nil
         }
-        let isEnough = self.occurrences[runbook.name, default: OccurrenceCounter()].recordOccurrence(
+        let concern = accepted.alert.concern(for: trigger, of: runbook.plan, nodes: runbook.nodeParameters)
+        let key = Start(runbook: runbook.name, subject: concern)
+        if self.occurrences[key] == nil, self.occurrences.count >= MonitorSettings.alertLimit {
+            // The older half is forgotten.
+            let newer = self.occurrences.sorted { $0.value.latest > $1.value.latest }.prefix(
+                MonitorSettings.alertLimit / 2
+            )
+            self.occurrences = Dictionary(uniqueKeysWithValues: newer.map { ($0.key, $0.value) })
+        }
+        let isEnough = self.occurrences[key, default: OccurrenceCounter()].recordOccurrence(
             place,
             times,
             at: accepted.at
         )
-        let text = self.occurrences[runbook.name]?.text(place, times, at: accepted.at) ?? ""
+        let text = self.occurrences[key]?.text(place, times, at: accepted.at) ?? ""
         return isEnough ? nil : "'\(trigger.text)' \(text)"
     }
 
@@ -272,10 +284,11 @@ extension MonitorMachine {
         return !duplicateAlerts.isEmpty
     }
 
-    /// Describes the occurrence counts of the alerts that must occur several times.
+    /// Describes the occurrence counts of the alerts that must occur several times, for the latest subject.
     func alertCounts(of runbook: String) -> [String] {
         (self.runbooks.first { $0.name == runbook }?.plan.alerts ?? []).enumerated().compactMap { place, trigger in
-            self.occurrences[runbook]?.text(place, trigger.times, at: self.now).map { "'\(trigger.text)' \($0)" }
+            self.occurrences.lazy.filter { $0.key.runbook == runbook }.map(\.value).max { $0.latest < $1.latest }?
+                .text(place, trigger.times, at: self.now).map { "'\(trigger.text)' \($0)" }
         }
     }
 
@@ -293,12 +306,15 @@ extension MonitorMachine {
         let reason = "\(self.reason(waiting)); \(why)"
         let (runbook, key) = (self.runbooks[self.position(of: name)], self.problem(of: waiting))
         let isForRun = end == nil && self.guardRails.waitsForOtherRuns(runbook, GuardRails.Cause(waiting), at: self.now)
+        if waiting.trigger.kind == .cron {
+            self.noteWait(ofJobsOf: name, isForRun: isForRun)
+        }
         if self.isSilenced(key) || self.holdOnNode(of: waiting) != nil {
             self.problems.obstruct(key, .delayed, why)
         } else if self.problems.wait(key, because: why, isForRun: isForRun, hasKnownEnd: end != nil) {
-            let isOutage =
-                self.problems.open[key].map { $0.obstacle?.kind == .blocked && self.hasDownNode($0) } ?? false
-            self.problems.report(key, isOutage ? .critical : runbook.plan.severity, "'\(name)' is delayed: \(reason)")
+            let isBrief = self.isBrief(isForRun: isForRun, until: end)
+            let severity = self.severity(ofObstacleTo: key, runbook, isBrief: isBrief)
+            self.problems.report(key, severity, "'\(name)' is delayed: \(reason)")
         }
         self.decide(Decision(runbook: name, kind: .held, at: self.now, reason: reason))
     }
@@ -317,7 +333,11 @@ extension MonitorMachine {
             {
                 _ = self.problem(of: waiting)
                 self.problems.obstruct(key, .delayed, "it waits behind earlier alerts")
-                self.problems.report(key, head.severity, "'\(name)' is delayed: \(self.reason(waiting)); \(why)")
+                self.problems.report(
+                    key,
+                    key.source == .schedule ? .info : head.severity,
+                    "'\(name)' is delayed: \(self.reason(waiting)); \(why)"
+                )
             }
         }
     }

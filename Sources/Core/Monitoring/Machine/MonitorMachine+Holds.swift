@@ -22,6 +22,7 @@ extension MonitorMachine {
         self.held.update(for: self.inventory, settleTime: self.problems.settleTime, at: self.now)
         self.excuseHeldNodes()
         self.reviewTriggerProblems()
+        self.problems.wake(at: self.now)
     }
 
     /// Handles expiries, and reports the nodes that have recovered from a lapsed hold.
@@ -57,38 +58,11 @@ extension MonitorMachine {
         }
     }
 
-    /// Handles the first trustworthy health of a node after its hold.
-    mutating func observeSettled(_ node: NodeName) {
-        let key = Problem.Key(.node, node.text)
-        guard !self.isPassive, let problem = self.problems.open[key], let text = self.lapse(on: node) else {
-            return
-        }
-        self.problems.open[key]?.checkAt = nil
-        self.problems.obstruct(key, .unhandled, text)
-        self.problems.report(key, .critical, "\(problem.summary), and its hold has ended: \(text).")
-    }
-
     /// Describes a node's lapsed hold and its effect.
     func lapse(on node: NodeName) -> String? {
         self.held.lapsed[node].map {
             "\($0.text(for: node, at: self.now)), so an automatic start needs approval until '\(Hold.release(of: node))'"
         }
-    }
-
-    /// Describes a quorum of this node that is lost, if there is one.
-    func lostQuorum(of name: NodeName) -> String? {
-        guard let node = self.inventory[name] else {
-            return nil
-        }
-        for role in self.inventory.quorums(of: node) {
-            let voters = self.inventory.cluster(of: node).voters(of: role)
-            let serving = voters.count { self.health(of: $0.name) ?? .up == .up }
-            let quorum = Inventory.quorum(voters: voters.count)
-            if serving < quorum {
-                return "the quorum of \(role.name) is lost (\(serving) of \(voters.count) serving, quorum is \(quorum))"
-            }
-        }
-        return nil
     }
 
     /// Describes the maintenance window, the silence and the holds that concern a runbook.

@@ -25,7 +25,7 @@ extension MonitorMachine {
             text += " \(self.plan(runbook, parameters))"
         }
         self.problems.obstruct(key, .observed, "the runbook has 'autonomy: observe'")
-        self.problems.report(key, runbook.plan.severity, text)
+        self.problems.report(key, self.severity(ofObstacleTo: key, runbook), text)
         if self.problems.open[key]?.isObservable == false {
             // No run will ever close it.
             self.problems.open[key]?.signal?.lifetime = Self.alertLifetime

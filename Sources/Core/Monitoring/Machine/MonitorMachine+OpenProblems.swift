@@ -1,42 +1,86 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import RunPlan
 package import RunVocabulary
 
 /// Lists the open problems for operators, and closes them on request.
 extension MonitorMachine {
-    /// The open problems, without the nodes that another problem accounts for.
+    /// The open problems, the most harmful first; an outage is listed as a part of the problem that attempts it.
     package var openProblems: [ProblemStatus] {
         guard !self.problems.open.isEmpty else {
             return []
         }
-        let coverage = self.coverage
+        let sightings = self.sightings
         let active = Dictionary(self.runs.lazy.filter { $0.ended == nil }.map { ($0.run, $0) }) { $1 }
-        return self.problems.open.values.compactMap { problem in
-            self.progress(of: problem, coverage, active).map { state, detail in
+        var parts: [Problem.Key: [Problem]] = [:]
+        for problem in self.problems.attempting
+        where !problem.runs.isEmpty || problem.isReported || problem.obstacle?.kind.isWait != false {
+            parts[problem.key] = problem.outageKeys.compactMap { self.problems.open[$0] }
+                .filter { $0.incident == problem.incident && sightings[$0.key]?.excuse == nil }
+        }
+        let included = Set(parts.values.joined().map(\.key))
+        return self.problems.open.values.filter { !included.contains($0.key) }.compactMap { problem in
+            let outages = problem.outage == nil ? parts[problem.key] ?? [] : [problem]
+            let harms = outages.compactMap { sightings[$0.key] }.filter { $0.excuse == nil }.compactMap(\.harm)
+            let isPaged = !harms.isEmpty && outages.contains { $0.outage?.isPaged == true }
+            let isCritical = isPaged || self.hasDownNode(problem) || harms.contains { $0 > .degraded }
+            return self.progress(of: problem, sightings[problem.key], active).map { state, detail in
                 ProblemStatus(
                     id: self.problems.id(of: problem.key),
                     key: problem.key,
                     incident: problem.incident,
-                    severity: self.hasDownNode(problem) ? .critical : problem.severity,
+                    severity: isCritical ? .critical : problem.severity,
+                    harm: harms.max(),
+                    isEscalated: self.problems.escalating[problem.incident] != nil,
                     since: problem.since,
-                    summary: self.currentSummary(of: problem),
+                    summary: (outages.first { sightings[$0.key]?.harm == .crashLoop }?.summary
+                        ?? self.currentSummary(of: problem))
+                        + (outages.lazy.filter { $0.key.source == .node }.compactMap { sightings[$0.key]?.lostService }
+                            .first.map { "; \($0)" } ?? ""),
                     nodes: problem.nodes,
-                    state: state,
+                    state: isPaged ? .needsOperator : state,
                     detail: detail,
                     run: problem.runs.last ?? problem.endedRuns.last?.run,
-                    isClosable: problem.runs.isEmpty && problem.key.source != .node && problem.key.source != .trigger
+                    isClosable: problem.runs.isEmpty && !problem.isProbed,
+                    pageID: ([problem] + outages).lazy.compactMap(\.pageID).first
                 )
             }
         }
-        .sorted { ($0.severity.rank, $0.since, $0.id) < ($1.severity.rank, $1.since, $1.id) }
+        .sorted {
+            ($1.harm?.level ?? -1, $0.severity.rank, $0.since, $0.id) < (
+                $0.harm?.level ?? -1, $1.severity.rank, $1.since, $1.id
+            )
+        }
+    }
+
+    private func progress(
+        ofOutage problem: Problem,
+        _ sighting: ProblemMachine.Sighting
+    ) -> (ProblemStatus.State, String)? {
+        if let excuse = sighting.excuse {
+            return (.delayed, excuse)
+        }
+        if let attempt = sighting.attempt {
+            // The problem of our own connectivity stands for the nodes that do not answer.
+            let isUnseen =
+                self.wasConnectivitySuspect && problem.key.source == .node && sighting.harm == .degraded
+                && problem.outage?.isPaged != true
+            return isUnseen ? nil : (.pending, attempt)
+        }
+        if let obstacle = problem.obstacle {
+            return (.needsOperator, obstacle.text)
+        }
+        let time = problem.outage?.reportTime(as: sighting.severity, after: self.problems.delay)
+        let left = (time ?? problem.since + self.problems.delay).elapsed(since: self.now).rounded
+        return (.pending, sighting.harm == nil ? "it seems to be over" : "it is reported in \(left) unless it recovers")
     }
 
     /// Returns what is being done about a problem, or `nil` if it is not listed.
     private func progress(
         of problem: Problem,
-        _ coverage: Coverage,
+        _ sighting: ProblemMachine.Sighting?,
         _ active: [RunID: KnownRun]
     ) -> (ProblemStatus.State, String)? {
         if problem.key.source == .freeze || problem.key.source == .run && problem.obstacle == nil {
@@ -46,15 +90,8 @@ extension MonitorMachine {
             // A schedule that runs on time is not a problem.
             return problem.key.source == .schedule ? nil : self.progress(of: run, for: problem, among: active)
         }
-        if problem.key.source == .node, problem.obstacle?.kind != .flapping {
-            switch self.cover(of: NodeName(problem.key.subject), coverage) {
-            case .problem: return nil
-            case .run(let run): return (.running, "run \(run) has changed the node and is in progress")
-            case .hold(let text), .maintenance(let text): return (.delayed, text)
-            case .pendingTrigger(let runbook, let until):
-                return (.pending, "the trigger of '\(runbook)' fires in \(until.elapsed(since: self.now).rounded)")
-            case nil: break
-            }
+        if let sighting {
+            return self.progress(ofOutage: problem, sighting)
         }
         // The sender of an alert takes minutes to notice a recovery.
         let awaitsSender = problem.key.source == .alert && problem.obstacle?.kind == .unfixed && !problem.isReported
@@ -65,10 +102,10 @@ extension MonitorMachine {
                 : (.needsOperator, "\(ending); see 'selfheal show \(last.run)'")
         }
         if let obstacle = problem.obstacle {
-            return (obstacle.kind == .delayed ? .delayed : .needsOperator, obstacle.text)
+            let isDelayed = obstacle.kind == .delayed || obstacle.kind.isWait && problem.key.source == .schedule
+            return (isDelayed ? .delayed : .needsOperator, obstacle.text)
         }
-        let left = problem.checkAt?.elapsed(since: self.now).rounded
-        return (.pending, left.map { "it is reported in \($0) unless it recovers" } ?? "a run is starting")
+        return (.pending, problem.outage == nil ? "a run is starting" : "it has not been probed yet")
     }
 
     private func progress(

@@ -27,19 +27,28 @@ extension MonitorMachine {
                 continue
             }
             let facts = self.book.take(report.facts, about: node, by: monitor, at: self.now)
+            let isServing = report.facts["serving"] == .bool(true)
+            let hasExited = !isServing && self.showsExit(report.facts, of: node)
             let (health, change) = self.health.see(node, report.facts, by: monitor, among: monitors)
+            if !isServing {
+                self.services.seeFailure(of: node, isUp: health ?? .up == .up, hasExited: hasExited, at: self.now)
+            } else if !self.services.isEmpty, health == .up {
+                self.services.seeUp(node, at: self.now)
+            }
             if let change {
                 self.hasChanged(change, of: node, facts)
             }
             // The first result after a restart is no change if the node is up.
-            if !self.isPassive, change != nil || health == .up && self.problems.keys[.node]?.isEmpty == false {
+            if !self.isPassive,
+                change != nil || hasExited || health == .up && self.problems.keys[.node]?.isEmpty == false
+            {
                 self.observeNode(node, facts)
             } else if !self.isPassive, health == .unknown {
                 self.refreshUnreachable(node, facts)
             }
             if !self.held.isEmpty, self.held.see(node, self.health, at: self.now) {
                 hasSettledNodes = true
-                self.observeSettled(node)
+                self.problems.wake(at: self.now + ProblemMachine.checkPause)
             }
             var seen = NodeObservation(node: node, facts: facts, health: health?.fact)
             if self.flaps.flapping.contains(node), let text = self.flaps.text(node, self.settings) {
@@ -60,6 +69,12 @@ extension MonitorMachine {
         self.reviewTriggerProblems()
     }
 
+    /// Whether a node that was serving now refuses connections, and no hold or window explains that.
+    private func showsExit(_ facts: [String: Fact], of node: NodeName) -> Bool {
+        facts["serving"] == .bool(false) && facts["answered"] == .bool(false) && self.health.wasLastSeenUp(node)
+            && self.held.excuse(of: node) == nil && self.maintenance.holdOfAllRunbooks(at: self.now) == nil
+    }
+
     /// Passes a report to the triggers if its monitor reports symptoms, and returns whether it does.
     private mutating func takeSymptoms(_ report: ProbeReport, by monitor: String) -> Bool {
         guard let node = report.target, let symptoms = self.book.symptoms(in: report.facts, about: node, by: monitor)
@@ -67,6 +82,9 @@ extension MonitorMachine {
             return false
         }
         _ = self.schedule.answered(node, by: monitor)
+        if !self.isPassive {
+            self.observeSymptoms(in: report.facts, of: node)
+        }
         for index in self.runbooks.indices {
             self.runbooks[index].observe(symptoms: symptoms, of: node)
         }

@@ -9,8 +9,6 @@ import RunVocabulary
 extension MonitorMachine {
     /// The incidents under which the engine pages when it freezes everything.
     private static let freezeIncidents = ["history-loss", "inventory-loss", "takeover"]
-    /// The minimum time between two searches for due problems.
-    private static let checkPause = Milliseconds.seconds(1)
 
     /// Continues the problems of a previous daemon, and gives one to each run that it could not store.
     mutating func beginProblems() {
@@ -59,20 +57,17 @@ extension MonitorMachine {
             }
         }
         self.observeFreeze(liftedBy: nil)
-        self.closeProblemsOfRemovedNodes()
-        self.clear(Self.clockProblem, "The daemon has restarted.")
-    }
-
-    mutating func closeProblemsOfRemovedNodes() {
-        let members = Set(self.schedule.nodes)
-        for key in self.problems.keys(of: .node) where !members.contains(NodeName(key.subject)) {
-            self.problems.resolve(key, "\(key.subject) is no longer monitored", isRecovery: false)
+        self.followInventory()
+        for problem in stored?.problems ?? [] where problem.outage?.harm == .crashLoop {
+            self.services.inheritLoop(of: NodeName(problem.key.subject), at: self.now)
         }
+        self.clear(Self.clockProblem, "The daemon has restarted.")
     }
 
     /// Runs the checks that are due, sends the notices, and returns what must be stored.
     mutating func advanceProblems(isTick: Bool) {
-        if let due = self.problems.wakeAt, due <= self.now {
+        // A notice about a trigger names its outages by their present harm.
+        if self.problems.wakeAt.map({ $0 <= self.now }) ?? false || self.problems.hasNewNotices {
             self.checkProblems()
         }
         if !self.problems.resolvedRuns.isEmpty {
@@ -88,7 +83,8 @@ extension MonitorMachine {
     }
 
     private mutating func checkProblems() {
-        self.checkNodeProblems()
+        self.problems.wakeAt = nil
+        self.reviewOutages()
         for source in [Problem.Source.trigger, .alert, .webhook, .schedule] {
             for key in self.problems.keys(of: source) {
                 guard let problem = self.problems.open[key] else {
@@ -108,11 +104,12 @@ extension MonitorMachine {
             }
         }
         var soonest = Soonest()
-        for problem in self.problems.open.values where problem.resolution == nil {
+        soonest.add(self.problems.wakeAt)
+        for problem in self.problems.open.values where problem.resolution == nil && problem.outage == nil {
             soonest.add(problem.checkAt)
             soonest.add(problem.signal.flatMap { signal in signal.lifetime.map { signal.lastSeen + $0 } })
         }
-        self.problems.wakeAt = soonest.moment.map { max($0, self.now + Self.checkPause) }
+        self.problems.wakeAt = soonest.moment.map { max($0, self.now + ProblemMachine.checkPause) }
     }
 
     // MARK: The daemon's own problems

@@ -19,7 +19,7 @@ extension MonitorMachine {
         var triggered = KnownRun(run: run, runbook: start.runbook, began: self.now)
         triggered.subject = start.subject
         triggered.isForCondition = beginning?.condition != nil
-        triggered.isScheduled = beginning?.problems.first?.source == .schedule
+        triggered.isScheduled = beginning?.isScheduled ?? false
         triggered.locks = beginning?.locks ?? []
         triggered.isAsked = beginning?.isAsked ?? false
         triggered.parameters = triggered.isAsked ? beginning?.parameters ?? [:] : [:]
@@ -34,11 +34,6 @@ extension MonitorMachine {
         }
         self.problems.release(beginning?.problems ?? [])
         self.problems.resolvedRuns[run] = self.problems.resolution(for: run)
-    }
-
-    /// Records that a run has changed a node, which accounts for the node's failure until the run ends.
-    package mutating func noteChange(of node: NodeName, by run: RunID) {
-        self.update(run) { $0.changedNodes.insert(node) }
     }
 
     /// Returns the active runs of a runbook, both manual and triggered.
@@ -100,7 +95,11 @@ extension MonitorMachine {
         if let obstacle = self.guardRails.obstacle(to: known, of: runbook, at: self.now) {
             return obstacle
         }
-        if case .hold(let why, _, _)? = self.guardRails.concurrencyHold(at: self.now, isApproved: true) {
+        if case .hold(let why, _, _)? = self.guardRails.concurrencyHold(
+            forJob: known.isScheduled,
+            at: self.now,
+            isApproved: true
+        ) {
             self.update(run) { $0.needsSlot = true }
             return why
         }
@@ -175,7 +174,7 @@ extension MonitorMachine {
     /// Offers a free slot to the first approved run that was turned away by the concurrency limit.
     mutating func offerSlot() {
         guard let index = self.runs.indices.first(where: { self.runs[$0].needsSlot && self.runs[$0].ended == nil }),
-            self.guardRails.concurrencyHold(at: self.now) == nil
+            self.guardRails.concurrencyHold(forJob: self.runs[index].isScheduled, at: self.now) == nil
         else {
             return
         }

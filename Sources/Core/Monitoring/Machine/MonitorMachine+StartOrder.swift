@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import RunPlan
 package import RunVocabulary
 
@@ -53,15 +54,5 @@ extension MonitorMachine {
         let runbook = self.runbooks[index]
         let moments = [runbook.firings.first?.since, self.alerts.oldestArrival(for: runbook.name)]
         return moments.compactMap { $0 }.min()
-    }
-}
-
-extension Severity {
-    var rank: Int {
-        switch self {
-        case .critical: 0
-        case .warning: 1
-        case .info: 2
-        }
     }
 }

@@ -63,8 +63,8 @@ extension MonitorMachine {
         }
         let summary = self.summary(of: firing, of: runbook) ?? problem.summary
         let message = "'\(runbook.name)' is delayed: \(why). \(self.troubles(of: runbook))Trigger: \(summary)"
-        let isOutage = problem.obstacle?.kind == .blocked && self.hasDownNode(problem)
-        self.problems.report(key, isOutage ? .critical : runbook.plan.severity, message)
+        let isBrief = self.isBrief(isForRun: isForRun, until: end)
+        self.problems.report(key, self.severity(ofObstacleTo: key, runbook, isBrief: isBrief), message)
         self.problems.named[problem.incident, default: [:]][problem.obstacle?.kind ?? .delayed] = runbook.scope.filter {
             self.health(of: $0) == .down
         }
@@ -147,12 +147,14 @@ extension MonitorMachine {
                 self.refuse(key, of: runbook, summary, obstacle)
                 return false
             }
+            let cause = self.cause(among: self.problems.open[key]?.nodes ?? []).map { "\($0). " } ?? ""
             // The number of nodes that will be down at approval time is not known yet.
             plan = (plan.isForMassFailure ? plan.oneAtATime : plan).asking(
                 self.settings.entryApprovers,
                 for: self.settings.approvalTimeout,
                 notifying: self.settings.channels,
-                because: "Start '\(plan.title)'? \(self.troubles(of: runbook))Trigger: \(summary). Approval is needed "
+                because:
+                    "Start '\(plan.title)'? \(self.troubles(of: runbook))\(cause)Trigger: \(summary). Approval is needed "
                     + "because \(why)."
             )
         }
@@ -168,19 +170,33 @@ extension MonitorMachine {
         )
         let asked = why.map { "; approval is needed first because \($0)" } ?? ""
         self.decide(runbook.decision(.started, at: self.now, reason + asked))
-        self.effects.append(
-            .start(
-                Launch(
-                    plan: plan,
-                    parameters: parameters,
-                    reason: reason,
-                    alert: waiting?.accepted,
-                    subject: subject,
-                    incident: self.problems.open[key]?.incident
-                )
-            )
+        var launch = Launch(
+            plan: plan,
+            parameters: parameters,
+            reason: reason,
+            alert: waiting?.accepted,
+            subject: subject,
+            incident: self.problems.open[key]?.incident
         )
+        launch.headline = self.headline(of: key)
+        self.effects.append(.start(launch))
         return true
+    }
+
+    /// Names the subject and the harm of the problem for which a run starts, if they are known.
+    private func headline(of key: Problem.Key) -> String? {
+        guard let problem = self.problems.open[key] else {
+            return nil
+        }
+        let sightings = self.sightings
+        let outages = problem.outageKeys.compactMap { key -> Problem? in
+            var outage = self.problems.open[key]
+            outage?.headline = sightings[key]?.headline
+            outage?.lostService = sightings[key]?.lostService
+            return outage
+        }
+        return ProblemMachine.headline(of: outages)
+            ?? (problem.signal == nil || key.source == .schedule ? nil : problem.summary)
     }
 
     /// Describes a firing for a notification by the state of the nodes, without the condition's expression.

@@ -41,7 +41,11 @@ extension MonitorMachine {
             load: self.load,
             runs: self.runs,
             starting: self.starting.map { start, beginning in
-                GuardRails.Coming(runbook: start.runbook, locks: beginning.isAsked ? [] : beginning.locks)
+                GuardRails.Coming(
+                    runbook: start.runbook,
+                    locks: beginning.isAsked ? [] : beginning.locks,
+                    isScheduled: beginning.isScheduled
+                )
             },
             health: self.health,
             maintenance: self.maintenance,

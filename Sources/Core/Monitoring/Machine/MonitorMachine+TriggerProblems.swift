@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -17,7 +18,7 @@ extension MonitorMachine {
 
     // MARK: Conditions
 
-    /// Returns the problem of a firing, which accounts for the nodes that have failed when it fires or starts a run.
+    /// Returns the problem of a firing, which attempts to end the outages that are open when it fires or starts a run.
     mutating func problem(
         of firing: WatchedRunbook.Firing,
         of runbook: WatchedRunbook,
@@ -31,18 +32,21 @@ extension MonitorMachine {
         }
         let named = firing.parameters.values.map { NodeName($0.text) }.filter(runbook.scope.contains).sorted()
         let nodes = (named.isEmpty ? runbook.scope.subtracting(runbook.excused).sorted() : named).filter(self.isFailing)
+        let symptoms = self.symptomProblems(behind: firing)
         let summary =
             nodes.isEmpty
-            ? "The trigger is true\(firing.parameterText)\(runbook.conditions.valuesText(of: firing.place))"
+            ? ProblemMachine.headline(of: symptoms)
+                ?? "The trigger is true\(firing.parameterText)\(runbook.conditions.valuesText(of: firing.place))"
             : self.troubles(among: nodes).droppingFinalPeriod
-        let incident = self.incident(ofNodes: nodes, failedSince: named.isEmpty ? firing.since : nil)
+        let incident =
+            self.incident(ofNodes: nodes, failedSince: named.isEmpty ? firing.since : nil) ?? symptoms.first?.incident
         self.problems.observe(key, runbook.plan.severity, summary, since: firing.since, incident: incident)
         if let known = self.problems.open[key], !known.nodes.isEmpty, !Set(known.nodes).isSuperset(of: nodes) {
             // Earlier notifications did not name the new nodes.
             self.problems.clearObstacle(of: key)
         }
         self.problems.open[key]?.nodes = nodes
-        self.problems.open[key]?.recoveredNodes = []
+        self.problems.open[key]?.symptoms = symptoms.isEmpty ? nil : symptoms.map(\.key)
         self.problems.open[key]?.firingSince = firing.since
         return key
     }
@@ -58,17 +62,35 @@ extension MonitorMachine {
         return troubles.isEmpty ? "Serving again: \(problem.nodes.abbreviatedList)" : troubles.droppingFinalPeriod
     }
 
+    /// Returns the severity of a notice that no run starts for a problem now.
+    ///
+    /// A node that is down makes it critical, unless the start is near or a maintenance window excuses the node.
+    func severity(ofObstacleTo key: Problem.Key, _ runbook: WatchedRunbook, isBrief: Bool = false) -> Severity {
+        guard key.source != .schedule else {
+            return .info
+        }
+        let isOutage =
+            self.problems.open[key].map(self.hasDownNode) == true
+            && self.maintenance.holdOfAllRunbooks(at: self.now) == nil
+        return isOutage && !isBrief ? .critical : runbook.plan.severity
+    }
+
+    /// Whether a start waits only for other runs, or no longer than a report would.
+    func isBrief(isForRun: Bool, until end: Instant?) -> Bool {
+        isForRun || end.map { $0 <= self.now + self.problems.delay } ?? false
+    }
+
     func hasDownNode(_ problem: Problem) -> Bool {
         problem.nodes.contains { self.health(of: $0) == .down }
     }
 
-    private func isFailing(_ node: NodeName) -> Bool {
+    func isFailing(_ node: NodeName) -> Bool {
         self.health(of: node).map { $0 != .up } ?? false
     }
 
     /// Returns the incident of one of these nodes, unless all were reported well before `moment`.
     private func incident(ofNodes nodes: [NodeName], failedSince moment: Instant?) -> String? {
-        let problems = nodes.compactMap { self.problems.open[Problem.Key(.node, $0.text)] }
+        let problems = nodes.compactMap { self.problems.open[Problem.Key(node: $0)] }
         return problems.filter { problem in
             moment.map { !problem.isReported || $0 <= problem.since + ProblemMachine.groupingWindow } ?? true
         }
@@ -91,9 +113,6 @@ extension MonitorMachine {
             let recovered = problem.nodes.filter(self.hasRecovered)
             let haveRecovered = !recovered.isEmpty && recovered.count == problem.nodes.count
             let recovery = "\(problem.nodes.abbreviatedList) \(problem.nodes.count == 1 ? "has" : "have") recovered"
-            if !recovered.isEmpty {
-                self.problems.open[key]?.recoveredNodes = Set(recovered + problem.recoveredNodes).sorted()
-            }
             guard let runbook = self.runbooks.first(where: { $0.name == key.runbook }), !runbook.plan.triggers.isEmpty
             else {
                 let removal = "'\(key.runbook ?? "")' no longer watches a condition"
@@ -363,7 +382,7 @@ extension Problem.Key {
 }
 
 extension String {
-    fileprivate var droppingFinalPeriod: String {
+    var droppingFinalPeriod: String {
         self.hasSuffix(". ") ? String(self.dropLast(2)) : self
     }
 }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import RunPlan
 import RunVocabulary
 
@@ -61,14 +62,13 @@ extension MonitorMachine {
                 continue
             }
             self.effects.append(.note(.cleared(run, observation)))
-            // It is normal for a run to end its own condition.
-            if !known.isForCondition || known.isWaiting {
+            // It is normal for a run to end its own trigger.
+            if known.isWaiting {
                 self.notify(
                     .info,
                     of: known,
-                    "The trigger of run \(run) of '\(known.runbook)' has resolved: \(observation). The run continues; "
-                        + "use 'selfheal cancel' to stop it."
-                        + (known.isWaiting ? " If it has changed nothing yet, it may cancel itself instead." : "")
+                    "The trigger of run \(run) of '\(known.runbook)' has resolved: \(observation). The run ends if it "
+                        + "has changed nothing and depends on its trigger. Otherwise 'selfheal cancel \(run)' stops it."
                 )
             }
         }
@@ -79,6 +79,9 @@ extension MonitorMachine {
         let incident = self.problems.incident(of: run.run) ?? run.run.text
         var notice = MonitorNotice(severity: severity, runbook: run.runbook, message: message, incident: incident)
         notice.run = run.run
+        notice.source = run.isScheduled ? .job : run.person == nil ? .outage : .manual
+        notice.cluster = self.isPassive ? nil : self.problems.cluster
+        notice.title = "run of \(run.runbook)\(severity == .info ? "" : " needs an operator")"
         self.problems.notify(notice)
     }
 }

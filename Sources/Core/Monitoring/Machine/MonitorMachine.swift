@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import CronCalendar
+import Escalations
 import RunCore
 package import RunPlan
 package import RunVocabulary
@@ -27,11 +28,14 @@ package struct MonitorMachine: Hashable, Sendable {
     /// The runbooks, critical ones first.
     var runbooks: [WatchedRunbook]
     var alerts = AlertQueue()
-    /// The occurrence counts of alerts that must occur several times, by runbook.
-    var occurrences: [String: OccurrenceCounter] = [:]
+    /// The occurrence counts of alerts that must occur several times, by runbook and subject.
+    var occurrences: [Start: OccurrenceCounter] = [:]
     private(set) var timetable: CronTriggers
     let watchedUntil: Instant?
     var flaps = FlapDetector()
+    var services = ServiceObservations()
+    /// The numbers of the due schedules that wait only for other runs.
+    var jobsBehindRuns: Set<Int64> = []
     var rounds: ProbeRoundCounter
     private var heartbeatAt: Instant?
     private(set) var zones: [String: ZoneRules]
@@ -93,6 +97,8 @@ package struct MonitorMachine: Hashable, Sendable {
         let parameters: [String: Fact]
         let locks: [String]
         let isAsked: Bool
+
+        var isScheduled: Bool { self.problems.first?.source == .schedule }
     }
 
     struct Stray: Hashable, Sendable {
@@ -181,6 +187,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.timetable = self.timetable.adjusted(to: self.runbooks, zones: zones, at: self.now)
         self.zones = zones
         self.flaps.adjust(to: members)
+        self.services.adjust(to: members)
         self.rounds.adjust(from: nodes, to: self.schedule.nodes)
         if settings.heartbeat != self.settings.heartbeat {
             self.heartbeatAt = settings.heartbeat.map { self.now + $0 }
@@ -193,7 +200,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.holdUntil = self.holdUntil.filter { names.contains($0.key) }
         self.alertHoldUntil = [:]
         self.prepareProblems()
-        self.closeProblemsOfRemovedNodes()
+        self.followInventory()
         self.reviewHolds()
         self.take((self.unmatchedAlerts.map(\.accepted) + self.alerts.takeAll()).sorted { $0.number < $1.number })
         self.reviewTriggerProblems()
@@ -205,6 +212,9 @@ package struct MonitorMachine: Hashable, Sendable {
         self.problems.now = self.now
         self.problems.cluster = self.label ?? self.inventory.clusterName
         self.problems.delay = settings.reportAfter
+        self.problems.deadline = max(settings.deadline, settings.reportAfter)
+        self.problems.isSpanning = self.isPassive
+        self.services.window = settings.flapWindow
         // Allow enough probes for the hysteresis to change each node's health.
         self.problems.settleTime = settings.every * (max(settings.downAfter, settings.upAfter) + 1) + settings.timeout
     }
@@ -331,10 +341,15 @@ package struct MonitorMachine: Hashable, Sendable {
             self.offerSlot()
         case .runInDoubt(let run, let message, _): self.notifyOfDoubt(run, message)
         case .runEnded(let run, let outcome, let remarks, let hasLeftDoubt, _):
-            self.update(run) { ($0.remarks, $0.hasLeftDoubt, $0.changedNodes) = (remarks, hasLeftDoubt, []) }
+            self.update(run) { ($0.remarks, $0.hasLeftDoubt) = (remarks, hasLeftDoubt) }
             self.runEnded(run, outcome)
             self.problems.runEnded(run, outcome, remarks, hasLeftDoubt: hasLeftDoubt)
-        case .runChanged(let run, let node, _): self.noteChange(of: node, by: run)
+        case .runChanged: break
+        case .inspected(let node, let facts, _):
+            self.services.see(service: facts, of: node, at: self.now)
+            if self.services.loopStart(of: node, at: self.now) != nil {
+                self.observeNode(node)
+            }
         case .holdsChanged(let holds, _):
             self.held.all = holds
             self.reviewHolds()
@@ -357,6 +372,7 @@ package struct MonitorMachine: Hashable, Sendable {
         case .cleared(let name, let message, _): self.clear(name, message)
         }
         self.expireAlerts()
+        self.skipLateJobs()
         self.judge()
         self.reportUnknownTriggers()
         self.observeUnmatchedAlerts()

@@ -23,6 +23,11 @@ package struct Hold: Hashable, Sendable, Codable {
     /// The ``Node/identity`` of its nodes by name, with which it follows a node that is renamed.
     var identities: [String: String]?
 
+    /// Whether its run declares that it stops a whole role on purpose; `nil` means `false`.
+    var isFullStop: Bool?
+    /// The time at which an unfinished run has claimed each of its nodes, by name.
+    var claimTimes: [String: Instant]?
+
     package init(nodes: Set<NodeName>, by: PersonName, reason: String, since: Instant, until: Instant?) {
         self.nodes = nodes
         self.by = by
@@ -33,6 +38,11 @@ package struct Hold: Hashable, Sendable, Codable {
 
     package func isActive(at moment: Instant) -> Bool {
         self.until.map { self.run == nil && moment < $0 } ?? true
+    }
+
+    /// Whether it explains a node's failure; a run that has found the node failing only attempts a repair.
+    func isPlanned(for node: NodeName, failingSince moment: Instant) -> Bool {
+        self.run == nil || self.claimTimes?[node.text] ?? self.since <= moment
     }
 
     /// Describes the hold, or its effect on one of its nodes.
@@ -64,5 +74,7 @@ package struct Hold: Hashable, Sendable, Codable {
         case since = "since"
         case until = "until"
         case identities = "identities"
+        case isFullStop = "is_full_stop"
+        case claimTimes = "claim_times"
     }
 }

@@ -59,6 +59,8 @@ package struct NodeRecords: Sendable {
     private var stopped: [NodeName: Instant] = [:]
     /// The time of each target's last change that was admitted and may have been sent.
     private(set) var lastChanges: [NodeName: Instant] = [:]
+    /// The targets whose last change came from a scheduled run.
+    private(set) var changedByJobs: Set<NodeName> = []
     /// The configured nodes, whose names all holds and claims have; `nil` if they are not known.
     private var inventory: Inventory?
 
@@ -74,6 +76,7 @@ package struct NodeRecords: Sendable {
         for (node, claims) in self.claims {
             for claim in claims {
                 running[claim.hold.run, default: claim.hold].nodes.insert(node)
+                running[claim.hold.run]?.claimTimes?[node.text] = claim.hold.since
                 if let since = running[claim.hold.run]?.since, claim.hold.since < since {
                     running[claim.hold.run]?.since = claim.hold.since
                 }
@@ -91,7 +94,7 @@ package struct NodeRecords: Sendable {
 
     /// Returns the holds on one node that a run must consider, the active ones first.
     ///
-    /// Of two runs that claim a node, the later one gives way, unless it has overridden the earlier one's hold.
+    /// If two runs claim a node, the later one waits, unless it has overridden the earlier one's hold.
     func holds(on node: NodeName, for binding: RunBinding, at moment: Instant) -> [Hold] {
         let name = self.name(of: node, in: binding)
         var claims = self.claims[name] ?? []
@@ -253,6 +256,12 @@ package struct NodeRecords: Sendable {
             case .note(.returned(let node)):
                 let name = self.name(of: node, in: binding)
                 if let earlier = binding.retry?.run {
+                    // A command that was not sent leaves the node as the earlier run did.
+                    if case .ended(_, let report, _) = event, report.wasNeverSent,
+                        self.stored.contains(where: { $0.run == earlier && $0.nodes.contains(name) })
+                    {
+                        continue
+                    }
                     self.stored = self.stored(without: [name]) { $0.run == earlier }
                 }
                 self.withdrawClaim(of: binding.run, on: name)
@@ -281,7 +290,7 @@ package struct NodeRecords: Sendable {
         for node in hold.nodes {
             self.withdrawClaim(of: run, on: node)
         }
-        hold.until = moment
+        (hold.until, hold.claimTimes) = (moment, nil)
         self.stored = self.stored(without: hold.nodes) { $0.run != nil } + [self.identifying(hold)]
         while !Self.fits(self.stored), let oldest = self.stored.firstIndex(where: { !$0.isActive(at: moment) }) {
             self.stored.remove(at: oldest)
@@ -305,6 +314,8 @@ package struct NodeRecords: Sendable {
         }
         var hold = Hold(nodes: [], by: binding.requestedBy, reason: binding.plan.runbook, since: moment, until: nil)
         hold.run = binding.run
+        hold.claimTimes = [:]
+        hold.isFullStop = binding.plan.assumptions?.fullStop == nil ? nil : true
         let claim = Claim(hold: hold, identity: binding.inventory[node]?.identity, forcedAt: binding.forcedAt)
         self.claims[name, default: []].append(claim)
     }
@@ -348,7 +359,12 @@ package struct NodeRecords: Sendable {
         return Ticket(act: act, nodes: nodes, inProgress: inProgress, absent: absent)
     }
 
-    mutating func count(_ ticket: inout Ticket, changing target: NodeName, at moment: Instant) {
+    mutating func count(_ ticket: inout Ticket, changing target: NodeName, isJob: Bool, at moment: Instant) {
+        if isJob {
+            self.changedByJobs.insert(target)
+        } else {
+            self.changedByJobs.remove(target)
+        }
         ticket.counted = (target, moment, self.lastChanges.updateValue(moment, forKey: target))
     }
 

@@ -33,7 +33,7 @@ package struct FailureWatch: Sendable {
             return "did not start, and no action was taken: \(reason)"
         }
         if case .notified(let notice, let deliveries, _) = event, !notice.isApprovalRequest {
-            self.hasNotified = deliveries.contains { $0.failure == nil }
+            self.hasNotified = deliveries.contains { $0.failure == nil && $0.warning == nil }
         }
         for effect in effects {
             switch effect {

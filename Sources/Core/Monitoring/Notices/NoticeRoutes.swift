@@ -32,13 +32,59 @@ package struct NoticeRoutes: Sendable {
             id: "\(name)-\(moment.milliseconds)",
             incident: notice.incident ?? name,
             runbook: notice.runbook ?? "watch",
-            title: self.title,
+            title: notice.title.map { Self.title($0, in: notice.cluster) } ?? self.title,
             severity: notice.severity,
             text: notice.message,
             at: moment
         )
         message.run = notice.run?.text ?? OutboxMessage.noRun
+        (message.source, message.cluster) = (notice.source.rawValue, notice.cluster)
+        message.worsening = notice.escalation?.worsening
+        message.isQuiet = notice.isQuiet ? true : nil
+        let page =
+            notice.run.map { "runs/\($0)" } ?? notice.node.map {
+                "nodes/\(WebURL.escaped($0.text))?cluster=\(WebURL.escaped(notice.cluster ?? ""))"
+            } ?? ""
+        message.link = notice.incident == nil ? nil : self.publicURL.map { "\($0)/\(page)" }
         return message
+    }
+
+    /// Returns a title that begins with the cluster, the subject and the harm.
+    static func title(_ headline: String, in cluster: String?) -> String {
+        (cluster.flatMap { $0.isEmpty ? nil : "\($0): " } ?? "") + headline.prefix(150)
+    }
+
+    /// Returns the key under which the pages of an incident's own escalation are cancelled.
+    private static func pageKey(of incident: String) -> String {
+        "\(incident) (problem)"
+    }
+
+    /// Replaces the escalation of a notice's incident, if the notice starts one.
+    private func escalate(_ notice: MonitorNotice, at moment: Instant, cluster: String?, _ changes: inout OutboxChanges)
+    {
+        guard let escalation = notice.escalation, let incident = notice.incident, !self.escalation.policies.isEmpty
+        else {
+            return
+        }
+        let subject = EscalationPolicy.Subject(
+            runbook: notice.runbook,
+            severity: notice.severity,
+            source: notice.source,
+            cluster: notice.cluster
+        )
+        let pages = self.escalation.pages(
+            forProblem: subject,
+            besides: escalation.paging,
+            notified: self.channels
+        )
+        var message = self.message(of: notice, at: moment)
+        message.footer = "(To stop these pages: selfheal ack \(escalation.problem))"
+        changes.cancel(Self.pageKey(of: incident), at: moment)
+        changes.added += pages.filter { !notice.avoiding.contains($0.destination.channel) }.map {
+            var message = message
+            message.text = ($0.after == .zero ? "" : "At the first page: ") + message.text
+            return $0.row(of: message, key: Self.pageKey(of: incident), cluster: cluster, from: moment)
+        }
     }
 
     /// Returns the rows of one of the daemon's notices.
@@ -75,11 +121,15 @@ package struct NoticeRoutes: Sendable {
         to changes: inout OutboxChanges
     ) {
         let prefix = label.map { "[\($0)] " } ?? ""
+        for incident in update.calmedIncidents {
+            changes.cancel(Self.pageKey(of: incident), at: moment)
+        }
         let suppressed = update.suppressed.filter { $0.severity == .critical }
         for (notices, origin) in [(update.notices, OutboxRow.Origin.daemon), (suppressed, .suppressed)] {
             for var notice in notices {
                 notice.message = prefix + notice.message
                 changes.added += self.rows(of: notice, as: origin, at: moment, cluster: cluster)
+                self.escalate(notice, at: moment, cluster: cluster, &changes)
             }
         }
         for run in update.endedEscalations {
@@ -93,5 +143,25 @@ package struct NoticeRoutes: Sendable {
             message.kind = .resolved
             changes.add(followUp: message, cluster: cluster)
         }
+    }
+}
+
+extension Page {
+    /// Returns a row whose id depends only on the message and the page, so that no page is scheduled twice.
+    func row(of message: OutboxMessage, key: String, cluster: String?, from start: Instant) -> OutboxRow {
+        var message = message
+        message.id += "-\(self.policy)-\(self.level)-\(self.reminder)"
+        message.at = start + self.after
+        message.text = (self.after == .zero ? "" : "No answer for \(self.after). ") + message.text
+        return OutboxRow(
+            message,
+            to: self.destination.channel,
+            origin: .escalation,
+            cluster: cluster,
+            recipients: self.destination.address.map { [$0] } ?? [],
+            notBefore: message.at,
+            escalation: key + (self.destination.person.map { " \($0)" } ?? ""),
+            level: self.level
+        )
     }
 }

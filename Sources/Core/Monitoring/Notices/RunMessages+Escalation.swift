@@ -15,9 +15,12 @@ extension RunMessages {
         let run = self.binding.run
         switch self.routes.escalation.change(for: effect, of: self.binding, at: moment) {
         case .start(_, []), nil: break
+        case .start(nil, _) where self.remarks.concernsOnlyItsStarter: break
         case .start(let gate, let pages):
-            let message = gate.map { self.request(for: $0, at: moment) } ?? self.failure(effect, at: moment)
-            changes.added += pages.map { self.row(of: $0, message, step: gate?.step, from: moment) }
+            var message = gate.map { self.request(for: $0, at: moment) } ?? self.failure(effect, at: moment)
+            message.footer = "(To stop these pages: selfheal ack \(run))"
+            let (key, home) = (Self.pageKey(run, gate?.step, nil), self.binding.inventory.home)
+            changes.added += pages.map { $0.row(of: message, key: key, cluster: home, from: moment) }
         case .stop(let step, let person): changes.cancel(Self.pageKey(run, step, person), at: moment)
         }
     }
@@ -33,28 +36,8 @@ extension RunMessages {
                 "Action needed: run \(self.binding.run) ended as \(outcome.rawValue)"
                 + (reason.isEmpty ? "" : ": \(reason)")
         }
-        text += "\nFor details: selfheal show \(self.binding.run)"
+        text += (text.last == "." ? "" : ".") + "\nFor details: selfheal show \(self.binding.run)"
         let id = NoticeID("\(self.binding.run)-failed")
-        return self.message(Notice(id: id, step: nil, channels: [], severity: .critical, message: text), at: moment)
-    }
-
-    /// Returns a row whose id depends only on the run and the page, so that a resumed gate schedules no page twice.
-    private func row(of page: Page, _ message: OutboxMessage, step: StepKey?, from start: Instant) -> OutboxRow {
-        var message = message
-        message.id += "-\(page.policy)-\(page.level)-\(page.reminder)"
-        message.at = start + page.after
-        let age = page.after == .zero ? "" : "No answer for \(page.after). "
-        message.text = age + message.text
-        message.footer = "(To stop these pages: selfheal ack \(self.binding.run))"
-        return OutboxRow(
-            message,
-            to: page.destination.channel,
-            origin: .escalation,
-            cluster: self.binding.inventory.home,
-            recipients: page.destination.address.map { [$0] } ?? [],
-            notBefore: message.at,
-            escalation: Self.pageKey(self.binding.run, step, page.destination.person),
-            level: page.level
-        )
+        return self.failure(Notice(id: id, step: nil, channels: [], severity: .critical, message: text), at: moment)
     }
 }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 package import Outbox
 package import RunCore
 package import RunPlan
@@ -12,7 +13,7 @@ import RunVocabulary
 package struct RunMessages: Sendable {
     let binding: RunBinding
     package var routes: NoticeRoutes
-    private var remarks = RunRemarks()
+    private(set) var remarks = RunRemarks()
 
     package init(of binding: RunBinding, routes: NoticeRoutes) {
         self.binding = binding
@@ -27,25 +28,37 @@ package struct RunMessages: Sendable {
     }
 
     /// Adds the changes that one event and its effects cause, with the daemon's notice of a failure if there is one.
+    ///
+    /// `isFollowed` means that the operator who started the run sees its progress.
     package mutating func add(
         _ event: RunEvent,
         causing effects: [RunEffect],
         failure: MonitorNotice? = nil,
+        isFollowed: Bool = false,
         to changes: inout OutboxChanges
     ) {
+        self.remarks.wasSeen = isFollowed && self.binding.incident == nil
         let (run, moment) = (self.binding.run, event.moment)
         if case .resumed = event {
             // The earlier effects are not repeated, so a cancellation must not resolve the pages.
             self.remarks.hasActed = true
+            self.remarks.hasAsked = self.binding.plan.states.contains { $0.state.action.verb == "approve" }
         }
         if var failure {
             (failure.incident, failure.run) = (self.incident, run)
-            changes.added += self.routes.rows(of: failure, at: moment, cluster: self.binding.inventory.home)
+            (failure.title, failure.cluster) = (self.failureHeadline, self.binding.inventory.clusterName)
+            failure.source = NoticeSource(of: self.binding)
+            for var row in self.routes.rows(of: failure, at: moment, cluster: self.binding.inventory.home) {
+                row.message.worsening = self.worsening
+                changes.added.append(row)
+            }
         }
         for effect in effects {
             self.remarks.add(effect)
             defer { self.escalate(effect, at: moment, &changes) }
             switch effect {
+            case .notify(let notice) where notice.reportsEnding && notice.severity == .critical:
+                self.add(self.failure(notice, at: moment), to: notice.channels, &changes)
             case .notify(let notice): self.add(self.message(notice, at: moment), to: notice.channels, &changes)
             case .openGate(let gate):
                 let key = Self.key(ofGate: gate.step, in: run)
@@ -83,7 +96,7 @@ package struct RunMessages: Sendable {
                 let text = "Run \(run) needs an operator: \(reason). For details: selfheal show \(run)"
                 let id = NoticeID("\(run)-\(step)-cleanup")
                 let notice = Notice(id: id, step: step, channels: channels, severity: .critical, message: text)
-                self.add(self.message(notice, at: moment), to: channels, &changes)
+                self.add(self.failure(notice, at: moment), to: channels, &changes)
             case .note(.paused(let report)): self.remind(of: report, at: moment, &changes)
             case .observe, .probe, .act, .inquire, .stop, .note: break
             }
@@ -116,7 +129,8 @@ package struct RunMessages: Sendable {
             id: notice.id.text,
             incident: self.incident,
             runbook: self.binding.plan.runbook,
-            title: self.binding.plan.title,
+            title: notice.severity == .info
+                ? self.binding.plan.title : self.title(self.binding.headline ?? self.binding.plan.title),
             severity: notice.severity,
             text: notice.message,
             at: moment
@@ -126,7 +140,27 @@ package struct RunMessages: Sendable {
         message.cluster = self.binding.inventory.clusterName
         message.requestedBy = self.binding.requestedBy.text
         message.link = self.routes.publicURL.map { "\($0)/runs/\(self.binding.run)" }
+        message.source = NoticeSource(of: self.binding).rawValue
+        message.isQuiet = notice.reportsEnding && self.remarks.concernsOnlyItsStarter ? true : nil
         return message
+    }
+
+    /// Returns the message of a notice that the run has not succeeded.
+    func failure(_ notice: Notice, at moment: Instant) -> OutboxMessage {
+        var message = self.message(notice, at: moment)
+        (message.title, message.worsening) = (self.title(self.failureHeadline), self.worsening)
+        return message
+    }
+
+    /// A person who has answered a question believes that the problem is handled, and must be paged anew.
+    private var worsening: String? { self.remarks.hasAsked ? "failure of \(self.binding.run)" : nil }
+
+    private var failureHeadline: String {
+        (self.binding.headline.map { "\($0); " } ?? "") + "\(self.binding.plan.runbook) needs an operator"
+    }
+
+    private func title(_ headline: String) -> String {
+        NoticeRoutes.title(headline, in: self.binding.inventory.clusterName)
     }
 
     /// Returns the approval request of a gate, with a link to the approval page.

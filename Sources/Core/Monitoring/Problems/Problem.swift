@@ -7,8 +7,10 @@ package import RunVocabulary
 /// Something that is wrong, which runs attempt to fix.
 package struct Problem: Hashable, Sendable, Codable {
     package enum Source: String, Hashable, Sendable, Codable {
-        /// A node is down, unreachable or flapping.
+        /// A node is down, unreachable, flapping or in a crash loop.
         case node = "node"
+        /// A monitor reports a symptom that is marked as a fault.
+        case symptom = "symptom"
         /// A condition has fired, or cannot be evaluated.
         case trigger = "trigger"
         case alert = "alert"
@@ -31,6 +33,10 @@ package struct Problem: Hashable, Sendable, Codable {
             self.source = source
             self.runbook = runbook
             self.subject = subject
+        }
+
+        init(node: NodeName) {
+            self.init(.node, node.text)
         }
 
         var text: String { "\(self.source.rawValue) \(self.runbook ?? "") \(self.subject)" }
@@ -86,12 +92,15 @@ package struct Problem: Hashable, Sendable, Codable {
         /// The channels that must not get it, because it reports their failure.
         var avoiding: [String] = []
         var wasSuppressed = false
+        /// The run whose request to start is already paging for the same problem.
+        var askingRun: RunID?
 
         private enum CodingKeys: String, CodingKey {
             case severity = "severity"
             case message = "message"
             case avoiding = "avoiding"
             case wasSuppressed = "was_suppressed"
+            case askingRun = "asking_run"
         }
     }
 
@@ -122,6 +131,10 @@ package struct Problem: Hashable, Sendable, Codable {
         /// Whether it did its job and asked for nothing.
         var isUnremarkable: Bool
 
+        /// Whether it asked a person; `nil` means `false`.
+        var hasAsked: Bool?
+        var leftBehind: String?
+
         /// Whether it may have left a change half done.
         var hasFailedHalfway: Bool { self.hasActed && (self.outcome == .failed || self.outcome == .escalated) }
 
@@ -131,19 +144,57 @@ package struct Problem: Hashable, Sendable, Codable {
             case at = "at"
             case hasActed = "has_acted"
             case isUnremarkable = "is_unremarkable"
+            case hasAsked = "has_asked"
+            case leftBehind = "left_behind"
         }
     }
 
-    package let key: Key
+    /// The monitors' word on a symptom.
+    struct Finding: Hashable, Sendable, Codable {
+        let symptom: String
+        /// Whether any node may report it, as for a connector or a partition.
+        let isShared: Bool
+        /// The nodes whose latest known result has it.
+        var reporters: [NodeName] = []
+        /// The time since which no node has it.
+        var clearedAt: Instant?
+        /// Whether only a previous daemon has seen it.
+        var isStale = false
+
+        private enum CodingKeys: String, CodingKey {
+            case symptom = "symptom"
+            case isShared = "is_shared"
+            case reporters = "reporters"
+            case clearedAt = "cleared_at"
+            case isStale = "is_stale"
+        }
+    }
+
+    package internal(set) var key: Key
     /// The key of its pages and threads, which problems that began together share.
-    package let incident: String
+    package internal(set) var incident: String
     package let since: Instant
     var severity: Severity
     var summary: String
-    /// The nodes whose failure it explains.
+    /// The clock of a node's or a symptom's problem.
+    var outage: Outage?
+    /// The subject and the harm of an outage in a few words, and the service that is lost with it.
+    var headline: String?
+    var lostService: String?
+    /// The ``Node/identity`` of its node, with which it follows a rename.
+    var identity: String?
+    var finding: Finding?
+    /// The problems of the symptoms for which its condition has fired.
+    var symptoms: [Key]?
+    /// The severity for which it is being escalated, and the id that those pages tell operators to acknowledge.
+    var escalation: Severity?
+    var pageID: String?
+    /// Whether a planned hold excused it at the latest review; `nil` means `false`.
+    var isExcused: Bool?
+    /// Whether a critical notification has named it; `nil` means `false`.
+    var wasPaged: Bool?
+    /// The failing nodes that it is about.
     var nodes: [NodeName] = []
-    /// Those of `nodes` that have been up since, so that a new failure needs its own report.
-    var recoveredNodes: [NodeName] = []
     /// The start of the latest firing of its condition.
     var firingSince: Instant?
     /// The unfinished runs.
@@ -157,17 +208,19 @@ package struct Problem: Hashable, Sendable, Codable {
     var unsent: UnsentNotice?
     /// The time at which to check whether it needs a notification.
     var checkAt: Instant?
-    /// Whether a node's failure was explained by something else at the last check.
-    var wasCovered = false
     /// The observation that ended its cause; it then stays open only for its unfinished runs.
     var resolution: String?
     /// The time of `resolution`, if that was a recovery.
     var recoveredAt: Instant?
 
+    /// These are unused, but a daemon of version 0.2.0 needs them to read the problems at a takeover.
+    var recoveredNodes: [NodeName] = []
+    var wasCovered = false
+
     /// Whether the end of its cause can be observed.
     var isObservable: Bool {
         switch self.key.source {
-        case .node, .trigger, .alert, .daemon, .freeze: true
+        case .node, .symptom, .trigger, .alert, .daemon, .freeze: true
         case .webhook, .schedule, .run: false
         }
     }
@@ -180,6 +233,22 @@ package struct Problem: Hashable, Sendable, Codable {
 
     var isReported: Bool { self.obstacle?.reportedAt != nil }
 
+    /// The work that it leaves for an operator, if there is any.
+    package var openWork: String? {
+        guard let obstacle = self.obstacle, obstacle.kind != .delayed, self.isExcused == nil else {
+            return self.outage?.harm == nil ? nil : self.summary
+        }
+        return obstacle.text.isEmpty ? self.summary : "\(self.summary): \(obstacle.text)"
+    }
+
+    /// Whether only an observation closes it.
+    var isProbed: Bool { self.outage != nil || self.key.source == .trigger }
+
+    /// The outages that it attempts to end.
+    var outageKeys: [Key] {
+        self.outage == nil ? self.nodes.map { Key(node: $0) } + (self.symptoms ?? []) : []
+    }
+
     private enum CodingKeys: String, CodingKey {
         case key = "key"
         case incident = "incident"
@@ -187,7 +256,16 @@ package struct Problem: Hashable, Sendable, Codable {
         case severity = "severity"
         case summary = "summary"
         case nodes = "nodes"
-        case recoveredNodes = "recovered_nodes"
+        case outage = "outage"
+        case headline = "headline"
+        case lostService = "lost_service"
+        case identity = "identity"
+        case finding = "finding"
+        case symptoms = "symptoms"
+        case escalation = "escalation"
+        case pageID = "page_id"
+        case isExcused = "is_excused"
+        case wasPaged = "was_paged"
         case firingSince = "firing_since"
         case runs = "runs"
         case endedRuns = "ended_runs"
@@ -196,9 +274,10 @@ package struct Problem: Hashable, Sendable, Codable {
         case obstacle = "obstacle"
         case unsent = "unsent"
         case checkAt = "check_at"
-        case wasCovered = "was_covered"
         case resolution = "resolution"
         case recoveredAt = "recovered_at"
+        case recoveredNodes = "recovered_nodes"
+        case wasCovered = "was_covered"
     }
 }
 
@@ -218,10 +297,12 @@ package struct ProblemUpdate: Hashable, Sendable {
     package var resolutions: [Resolution] = []
     /// The failed runs whose escalations end.
     package var endedEscalations: [RunID] = []
+    /// The incidents whose own escalations end.
+    package var calmedIncidents: [String] = []
     package var closed: [ClosedProblem] = []
 
     var isEmpty: Bool {
         self.snapshot == nil && self.notices.isEmpty && self.suppressed.isEmpty && self.resolutions.isEmpty
-            && self.endedEscalations.isEmpty && self.closed.isEmpty
+            && self.endedEscalations.isEmpty && self.calmedIncidents.isEmpty && self.closed.isEmpty
     }
 }

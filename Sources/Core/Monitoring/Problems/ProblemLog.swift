@@ -3,10 +3,10 @@
 
 package import RunVocabulary
 
-/// A problem of a node, trigger, alert or webhook that has closed.
+/// The record of a problem for the history and for reports.
 package struct ClosedProblem: Hashable, Sendable, Codable {
     /// The sources that are recorded; the others are no failures of the cluster.
-    package static let sources: [Problem.Source] = [.node, .trigger, .alert, .webhook]
+    package static let sources: [Problem.Source] = [.node, .symptom, .trigger, .alert, .webhook]
     static let nodeLimit = 50
     private static let summaryLimit = 200
 
@@ -19,8 +19,20 @@ package struct ClosedProblem: Hashable, Sendable, Codable {
     /// The time at which the recovery was observed, or `nil` if it was closed for another reason.
     package var recoveredAt: Instant?
     package var run: RunID?
+    // Released versions recorded none of the following.
+    package var wasPaged: Bool?
+    /// Whether a planned hold excused it all along.
+    package var wasPlanned: Bool?
+    /// Whether its last run changed something and did its job.
+    package var wasRepaired: Bool?
+    /// Whether one of its runs asked a person.
+    package var wasAsked: Bool?
 
-    init(_ problem: Problem) {
+    package init(_ problem: Problem) {
+        self.wasPaged = problem.wasPaged ?? false
+        self.wasPlanned = problem.outage.map { !$0.isUnplanned }
+        self.wasRepaired = problem.endedRuns.last.map { $0.hasActed && $0.outcome == .succeeded }
+        self.wasAsked = problem.endedRuns.contains { $0.hasAsked == true }
         self.incident = problem.incident
         self.source = problem.key.source
         self.runbook = problem.key.runbook
@@ -40,6 +52,10 @@ package struct ClosedProblem: Hashable, Sendable, Codable {
         case since = "since"
         case recoveredAt = "recovered_at"
         case run = "run"
+        case wasPaged = "was_paged"
+        case wasPlanned = "was_planned"
+        case wasRepaired = "was_repaired"
+        case wasAsked = "was_asked"
     }
 }
 
@@ -70,6 +86,10 @@ package struct ProblemLog: Hashable, Sendable, Codable {
             problem.since = min(known.since, problem.since)
             problem.recoveredAt = known.recoveredAt.flatMap { first in problem.recoveredAt.map { max(first, $0) } }
             problem.run = problem.run ?? known.run
+            problem.wasPaged = known.wasPaged == true ? true : problem.wasPaged
+            problem.wasAsked = known.wasAsked == true ? true : problem.wasAsked
+            problem.wasPlanned = known.wasPlanned == false ? false : problem.wasPlanned
+            problem.wasRepaired = problem.wasRepaired ?? known.wasRepaired
         }
         self.problems.append(problem)
         self.keep(Self.limit)

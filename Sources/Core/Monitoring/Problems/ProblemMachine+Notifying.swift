@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import RunPlan
 import RunVocabulary
 
@@ -72,22 +73,30 @@ extension ProblemMachine {
         }
     }
 
+    /// Sends a notice unless it exceeds the rate limit, from which a `nil` weight exempts it.
     private mutating func send(
         _ notice: MonitorNotice,
-        _ weight: NotificationRateLimiter.Weight,
+        _ weight: NotificationRateLimiter.Weight?,
         on topic: String?
     ) -> Bool {
-        guard let message = self.limiter.admitNotice(notice.message, weight, on: topic, at: self.now) else {
-            return false
-        }
         var notice = notice
-        notice.message = message
+        if let weight {
+            guard let message = self.limiter.admitNotice(notice.message, weight, on: topic, at: self.now) else {
+                return false
+            }
+            notice.message = message
+        }
         self.update.notices.append(notice)
         if let incident = notice.incident, self.isOpen(incident: incident) {
             self.usedIncidents.insert(incident)
             self.storing = .now
         }
         return true
+    }
+
+    /// Whether a notice that names the outages of another problem has been added since the last were sent.
+    var hasNewNotices: Bool {
+        self.retryAt == nil && self.unsent.contains { self.open[$0]?.outageKeys.isEmpty == false }
     }
 
     /// Sends one notice for each incident with unsent ones, and returns those that the rate limit has newly delayed.
@@ -106,7 +115,8 @@ extension ProblemMachine {
             else {
                 continue
             }
-            let notice = self.notice(for: group, beginningWith: first)
+            var notice = self.notice(for: group, beginningWith: first)
+            self.describe(&notice, about: group)
             let owner = problem.key.source == .daemon ? problem.key.subject : problem.key.runbook ?? ""
             let origin = problem.obstacle?.kind == .observed ? "" : owner
             let topic = "\(origin) \(problem.obstacle?.kind.rawValue ?? "")"
@@ -115,7 +125,12 @@ extension ProblemMachine {
                 case .delayed, .blocked, .refused, .observed: .decision
                 default: notice.severity == .critical ? .critical : .usual
                 }
-            let isSent = self.send(notice, weight, on: topic)
+            // The page of an outage has a deadline, and its incident already groups it with others.
+            let isDue = problem.outage != nil && notice.severity == .critical
+            let isSent = self.send(notice, isDue ? nil : weight, on: topic)
+            if isSent {
+                self.noteSent(notice, about: group)
+            }
             delayed += isSent || first.wasSuppressed ? [] : [notice]
             for member in group {
                 self.open[member.key]?.unsent?.wasSuppressed = true
@@ -171,9 +186,11 @@ extension ProblemMachine {
 
     /// The problems that the next daemon needs, with one of each incident first in case they must be cut.
     private var stored: [Problem] {
-        let all = self.open.values.filter { self.usedIncidents.contains($0.incident) || !$0.runs.isEmpty }
-            .map { (problem: $0, name: $0.key.text) }
-            .sorted { ($0.problem.since, $0.name) < ($1.problem.since, $1.name) }.map(\.problem)
+        let all = self.open.values.filter {
+            self.usedIncidents.contains($0.incident) || !$0.runs.isEmpty || $0.outage != nil
+        }
+        .map { (problem: $0, name: $0.key.text) }
+        .sorted { ($0.problem.since, $0.name) < ($1.problem.since, $1.name) }.map(\.problem)
         var seen: Set<String> = []
         let isEssential = all.map { seen.insert($0.incident).inserted || !$0.runs.isEmpty }
         return zip(all, isEssential).filter(\.1).map(\.0) + zip(all, isEssential).filter { !$0.1 }.map(\.0)

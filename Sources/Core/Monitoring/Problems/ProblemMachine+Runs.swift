@@ -79,7 +79,7 @@ extension ProblemMachine {
         } else if hasLeftDoubt {
             self.leave(.doubt, "it left a command in doubt; see 'selfheal show \(run)'", after: run, of: first)
         } else if let outcome, remarks.isUnremarkable(outcome) {
-            self.closeAttempts(like: first, "Run \(run) has succeeded.")
+            self.closeAttempts(like: first, "Run \(run) has succeeded.", hasSucceeded: true)
         }
         for key in keys {
             self.review(key, after: run, outcome ?? .failed, remarks)
@@ -108,7 +108,9 @@ extension ProblemMachine {
             outcome: outcome,
             at: end,
             hasActed: remarks.hasActed,
-            isUnremarkable: remarks.isUnremarkable(outcome)
+            isUnremarkable: remarks.isUnremarkable(outcome),
+            hasAsked: remarks.hasAsked ? true : nil,
+            leftBehind: remarks.leftBehind.map { String($0.prefix(500)) }
         )
         self.open[key]?.endedRuns = known.suffix(Self.endedRunLimit - 1) + [ended]
         self.check(key, at: self.now + self.settleTime)
@@ -196,7 +198,7 @@ extension ProblemMachine {
     }
 
     /// Closes the other problems that only record an unsuccessful run of the same runbook with the same parameters.
-    private mutating func closeAttempts(like problem: Problem, _ text: String) {
+    private mutating func closeAttempts(like problem: Problem, _ text: String, hasSucceeded: Bool = false) {
         guard let attempt = problem.attempt else {
             return
         }
@@ -205,7 +207,11 @@ extension ProblemMachine {
                 && self.open[$0]?.obstacle?.kind == .unfixed
         }
         for key in earlier.sorted(by: { $0.text < $1.text }) {
-            self.close(key, text)
+            // Another failure does not settle what the earlier run has left behind.
+            let left = self.open[key]?.endedRuns.last?.leftBehind
+            if hasSucceeded || left == nil || left == self.open[problem.key]?.endedRuns.last?.leftBehind {
+                self.close(key, text)
+            }
         }
     }
 

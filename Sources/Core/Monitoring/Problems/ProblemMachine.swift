@@ -15,11 +15,20 @@ import RunVocabulary
 struct ProblemMachine: Hashable, Sendable {
     /// Problems of one kind that begin within this time share an incident.
     static let groupingWindow = Milliseconds.minutes(1)
+    /// The minimum time between two searches for due problems.
+    static let checkPause = Milliseconds.seconds(1)
 
     /// The name that makes ids and incidents differ between clusters.
     var cluster = ""
     /// How long a problem may last before it needs a run or a notification.
     var delay = Milliseconds.zero
+    /// How long an outage may last before it pages in any case.
+    var deadline = Milliseconds.zero
+
+    /// Whether its problems span clusters.
+    var isSpanning = false
+    /// The time until which the probes of a new daemon have not shown what is being attempted.
+    var startupEnd = Instant(milliseconds: 0)
     /// How long the probes need to show the effect of a run.
     var settleTime = Milliseconds.zero
     var now = Instant(milliseconds: 0)
@@ -42,6 +51,10 @@ struct ProblemMachine: Hashable, Sendable {
     var wakeAt: Instant?
 
     var limiter = NotificationRateLimiter()
+    /// The problems of the symptoms that any node may report.
+    var sharedSymptoms: Set<Problem.Key> = []
+    /// The problems that have an `escalation`, by incident.
+    var escalating: [String: Set<Problem.Key>] = [:]
     /// The problems with an unsent notice.
     var unsent: Set<Problem.Key> = []
     /// The earliest time at which the rate limit is asked again.
@@ -77,10 +90,19 @@ struct ProblemMachine: Hashable, Sendable {
         for var problem in problems {
             // Repeats are not stored, and none could arrive while no daemon was running.
             problem.signal?.lastSeen = self.now
+            problem.finding?.isStale = true
             problem.checkAt = problem.checkAt.map { max($0, self.now + self.settleTime) }
+            // Released versions stored no clock.
+            if problem.key.source == .node, problem.outage == nil {
+                problem.outage = Outage(since: problem.since, at: problem.since)
+                if problem.isReported {
+                    problem.outage?.noteReport(problem.severity)
+                }
+            }
             self.insert(problem)
             self.usedIncidents.insert(problem.incident)
         }
+        self.startupEnd = problems.isEmpty ? self.now : self.now + self.settleTime
         self.wakeAt = problems.isEmpty ? nil : self.now
     }
 
@@ -121,18 +143,72 @@ struct ProblemMachine: Hashable, Sendable {
     }
 
     private mutating func incident(for key: Problem.Key) -> String {
-        let kind = Problem.Key(key.source, runbook: key.runbook, "")
+        // A symptom that begins with the failure of a node is most likely a part of it.
+        let kind = Problem.Key(key.source == .symptom ? .node : key.source, runbook: key.runbook, "")
         if let known = self.latest[kind], self.incidentSizes[known.key] != nil,
             self.now.elapsed(since: known.since) <= Self.groupingWindow
         {
             return known.key
         }
-        let incident = Incident(key: "problem-\(self.id(of: key))-\(self.now.milliseconds)", since: self.now)
+        let incident = Incident(key: self.newIncident(for: key), since: self.now)
         self.latest[kind] = incident
         return incident.key
     }
 
+    private func newIncident(for key: Problem.Key) -> String {
+        "problem-\(self.id(of: key))-\(self.now.milliseconds)"
+    }
+
+    /// Moves an outage that no notification has named to another incident.
+    ///
+    /// While it is excused it has its own, so that it keeps no other's page open. Afterwards it joins the new outages.
+    mutating func regroup(_ key: Problem.Key, isExcused: Bool) {
+        guard var problem = self.open[key], problem.wasPaged == nil, !problem.isReported,
+            isExcused
+                ? self.incidentSizes[problem.incident, default: 0] > 1 : !self.usedIncidents.contains(problem.incident)
+        else {
+            return
+        }
+        self.remove(problem)
+        problem.incident = isExcused ? self.newIncident(for: key) : self.incident(for: key)
+        self.insert(problem)
+    }
+
+    /// Lets no further outage join an incident, because its page would wake no one for that one.
+    mutating func seal(_ incident: String) {
+        if self.latest[Problem.Key(.node, "")]?.key == incident {
+            self.latest[Problem.Key(.node, "")] = nil
+        }
+    }
+
+    /// Moves the problem of a node to its new name.
+    mutating func rename(_ key: Problem.Key, to node: NodeName) {
+        guard var problem = self.open[key] else {
+            return
+        }
+        self.remove(problem)
+        (problem.key, problem.nodes) = (Problem.Key(node: node), [node])
+        self.insert(problem)
+        self.storing = .now
+    }
+
+    private mutating func remove(_ problem: Problem) {
+        self.open[problem.key] = nil
+        self.keys[problem.key.source]?.remove(problem.key)
+        self.unsent.remove(problem.key)
+        self.sharedSymptoms.remove(problem.key)
+        self.escalating[problem.incident]?.remove(problem.key)
+        let size = self.incidentSizes[problem.incident, default: 1] - 1
+        self.incidentSizes[problem.incident] = size == 0 ? nil : size
+    }
+
     private mutating func insert(_ problem: Problem) {
+        if problem.finding?.isShared == true {
+            self.sharedSymptoms.insert(problem.key)
+        }
+        if problem.escalation != nil {
+            self.escalating[problem.incident, default: []].insert(problem.key)
+        }
         self.open[problem.key] = problem
         self.keys[problem.key.source, default: []].insert(problem.key)
         self.incidentSizes[problem.incident, default: 0] += 1
@@ -162,6 +238,7 @@ struct ProblemMachine: Hashable, Sendable {
         }
         self.open[key]?.resolution = observation
         self.open[key]?.recoveredAt = isRecovery ? self.now : nil
+        self.endEscalation(of: key)
         guard !problem.runs.isEmpty || self.starting.contains(key) else {
             return self.closeResolved(key)
         }
@@ -188,30 +265,42 @@ struct ProblemMachine: Hashable, Sendable {
     }
 
     mutating func close(_ key: Problem.Key, _ text: String) {
-        guard let problem = self.open.removeValue(forKey: key) else {
+        self.endEscalation(of: key)
+        guard let problem = self.open[key] else {
             return
         }
-        self.keys[key.source]?.remove(key)
-        if ClosedProblem.sources.contains(key.source) {
+        self.remove(problem)
+        // A symptom that has passed without a notification or a run is no outage worth recording.
+        if ClosedProblem.sources.contains(key.source),
+            key.source != .symptom || problem.outage?.reported != nil
+                || problem.finding?.clearedAt != nil && self.usedIncidents.contains(problem.incident)
+        {
             self.closed.append(ClosedProblem(problem))
         }
-        if self.unsent.remove(key) != nil, problem.unsent?.wasSuppressed == true {
+        if problem.unsent?.wasSuppressed == true {
             self.limiter.countDropped()
         }
         // A run that has left a problem of its own keeps its escalation.
-        self.update.endedEscalations += problem.endedRuns.filter { ended in
+        let failed = problem.endedRuns.filter { ended in
             (ended.outcome == .failed || ended.outcome == .escalated)
                 && self.open[Self.key(ofRun: ended.run, of: key.runbook)] == nil
-        }.map(\.run)
-        // The next daemon probes the nodes again, but no sender repeats a recovery.
-        let urgency: Urgency = key.source == .node || key.source == .trigger ? .nextTick : .now
-        self.storing = max(self.storing, self.usedIncidents.contains(problem.incident) ? urgency : .none)
-        let size = self.incidentSizes[problem.incident, default: 1] - 1
-        self.incidentSizes[problem.incident] = size == 0 ? nil : size
-        if size == 0 {
-            self.named[problem.incident] = nil
         }
-        if size == 0, self.usedIncidents.remove(problem.incident) != nil {
+        // Their pages stand in for those of the outages, and last as long as one of them does.
+        if let heir = self.escalating[problem.incident]?.filter({ self.open[$0]?.outage != nil }).min(by: {
+            $0.text < $1.text
+        }) {
+            self.open[heir]?.endedRuns += failed
+        } else {
+            self.update.endedEscalations += failed.map(\.run)
+        }
+        // The next daemon probes the nodes again, but no sender repeats a recovery.
+        let isStored = self.usedIncidents.contains(problem.incident) || problem.outage != nil
+        self.storing = max(self.storing, !isStored ? .none : problem.isProbed ? .nextTick : .now)
+        guard !self.isOpen(incident: problem.incident) else {
+            return
+        }
+        self.named[problem.incident] = nil
+        if self.usedIncidents.remove(problem.incident) != nil {
             self.update.resolutions.append(ProblemUpdate.Resolution(incident: problem.incident, text: text))
         }
     }
@@ -224,7 +313,7 @@ struct ProblemMachine: Hashable, Sendable {
         guard !self.starting.contains(key) else {
             return "a run is starting for it"
         }
-        guard key.source != .node, key.source != .trigger else {
+        guard self.open[key]?.isProbed != true else {
             return "the daemon still observes it, and closes it when it is over"
         }
         self.close(key, "Closed by \(person)\(reason.isEmpty ? "" : ": \(reason)")")

@@ -19,6 +19,10 @@ package struct ProblemStatus: Hashable, Sendable {
     package let key: Problem.Key
     package let incident: String
     package let severity: Severity
+    /// The harm of its outages, or `nil` if it has none or they are excused.
+    package let harm: Harm?
+    /// Whether it is being escalated, if a policy covers it.
+    package let isEscalated: Bool
     package let since: Instant
     package let summary: String
     package let nodes: [NodeName]
@@ -30,4 +34,10 @@ package struct ProblemStatus: Hashable, Sendable {
 
     /// Whether `selfheal close` accepts it.
     package let isClosable: Bool
+    /// The id that its pages name, which may be that of another problem of its incident.
+    let pageID: String?
+
+    package func isNamed(_ name: String) -> Bool {
+        self.id == name || self.pageID == name
+    }
 }

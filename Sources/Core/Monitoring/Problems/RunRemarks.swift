@@ -19,6 +19,12 @@ package struct RunRemarks: Hashable, Sendable {
     var leftBehind: String?
     /// The run that this one retries.
     package var retried: RunID?
+    /// Whether it has asked a person.
+    var hasAsked = false
+    /// Whether the operator who started it was following it when it ended.
+    package var wasSeen = false
+    /// Whether a `notify` step has sent a warning or a critical notice.
+    private var hasPaged = false
     /// Whether only the cleanup remains.
     private var isFinishing = false
 
@@ -27,7 +33,10 @@ package struct RunRemarks: Hashable, Sendable {
     package mutating func add(_ effect: RunEffect) {
         switch effect {
         case .act(let action): self.hasActed = self.hasActed || action.effectClass.isMutating
-        case .notify(let notice) where notice.severity != .info: self.lastPage = notice.message
+        case .notify(let notice) where notice.severity != .info:
+            self.lastPage = notice.message
+            self.hasPaged = self.hasPaged || !notice.reportsEnding
+        case .openGate: self.hasAsked = true
         case .note(.leftBehind(let leftovers)): self.leftBehind = leftovers.text
         case .note(.cleanupStopped(_, let reason, _)): self.stoppedCleanup = reason
         case .note(.entered(let step, "finish", _)): self.isFinishing = self.isFinishing || !step.text.contains("/")
@@ -50,8 +59,19 @@ package struct RunRemarks: Hashable, Sendable {
         (outcome == .succeeded || outcome == .notNeeded) && self.lastPage == nil && self.stoppedCleanup == nil
     }
 
+    /// Whether its starter has seen the result, and it has changed nothing that concerns anyone else.
+    var concernsOnlyItsStarter: Bool { self.wasSeen && !self.hasActed && self.stoppedCleanup == nil }
+
     /// Whether the pages of a manual run must stay open after its end.
     func needsOperator(_ outcome: RunOutcome) -> Bool {
-        outcome == .cancelled ? self.hasActed || self.stoppedCleanup != nil : !self.isUnremarkable(outcome)
+        guard outcome != .cancelled else {
+            return self.hasActed || self.stoppedCleanup != nil
+        }
+        return !self.isUnremarkable(outcome) && !(outcome.isEarly && self.concernsOnlyItsStarter && !self.hasPaged)
     }
+}
+
+extension Notice {
+    /// Whether it is the report of the whole run to the channels of `report_to`.
+    var reportsEnding: Bool { self.step?.text == "report_to" }
 }

@@ -21,7 +21,7 @@ struct CronTriggers: Hashable, Sendable {
     }
 
     /// An occurrence older than this counts as missed.
-    private static let timeLimit = Milliseconds.minutes(1)
+    static let timeLimit = Milliseconds.minutes(1)
 
     private var entries: [Entry]
     /// The offset of the wall clock from the times that are passed in.
@@ -74,6 +74,9 @@ struct CronTriggers: Hashable, Sendable {
         }
         self.offset = offset
     }
+
+    /// The names of the runbooks that have a schedule.
+    var runbooks: [String] { Set(self.entries.map(\.runbook)).sorted() }
 
     var wakeAt: Instant? {
         var soonest = Soonest()

@@ -16,6 +16,9 @@ struct OccurrenceCounter: Hashable, Sendable {
 
     private(set) var counts: [Int: Count] = [:]
 
+    /// The time of the latest occurrence that still counts.
+    var latest: Instant { self.counts.values.compactMap(\.moments.last).max() ?? Instant(milliseconds: 0) }
+
     subscript(trigger: Int) -> Count {
         get { self.counts[trigger] ?? Count() }
         set { self.counts[trigger] = newValue == Count() ? nil : newValue }

@@ -259,6 +259,22 @@ package struct WatchedRunbook: Hashable, Sendable {
         }.min()
     }
 
+    /// Returns the time at which the first true condition that reads a symptom will fire.
+    func pendingUntil(forSymptom name: String) -> Instant? {
+        guard self.nextDeadline != nil else {
+            return nil
+        }
+        return self.states.compactMap { key, state -> Instant? in
+            guard self.conditions.trigger(of: key).reads(symptom: name) else {
+                return nil
+            }
+            if case .holding(_, let until) = state.finding {
+                return until + self.timeLimit(key)
+            }
+            return self.patient[key].map { $0 + self.timeLimit(key) }
+        }.min()
+    }
+
     mutating func excuse(_ nodes: Set<NodeName>, at moment: Instant) {
         guard nodes != self.excused else {
             return

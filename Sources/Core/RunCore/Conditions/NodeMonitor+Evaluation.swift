@@ -87,6 +87,9 @@ extension NodeMonitor {
 
     /// The number of characters that are kept of a symptom's text.
     private static let symptomLimit = 1_000
+    /// The number of subjects that are kept of a symptom, and the characters of each.
+    private static let subjectLimit = 100
+    private static let subjectLength = 200
 
     private func adding(_ symptoms: [Symptom], to facts: [String: Fact], about node: Node) -> [String: Fact] {
         let variables = self.variables(facts, about: node)
@@ -104,6 +107,15 @@ extension NodeMonitor {
                             + (value.uncertainty.map { "\($0)" } ?? "it is not a boolean or a short text") + errors
                     )
                 }
+        }
+        for symptom in symptoms where facts[symptom.factName] == .bool(true) {
+            guard let subjects = symptom.subjects, case .list(let values) = self.evaluate(subjects, variables) else {
+                continue
+            }
+            let names = values.prefix(Self.subjectLimit).compactMap { value in
+                if case .string(let name) = value { String(name.prefix(Self.subjectLength)) } else { nil }
+            }
+            facts[symptom.subjectsFactName] = names.isEmpty ? nil : .strings(names)
         }
         let found = symptoms.compactMap { symptom in
             facts[symptom.factName].flatMap { NodeSymptom(name: symptom.name, fact: $0).text }

@@ -22,8 +22,19 @@ package struct Symptom: Hashable, Sendable, Codable {
     /// The fact that lists the symptoms that a monitor has found, and so tells its result from one about health.
     package static let marker = "symptoms"
 
-    package var factName: String {
-        Self.factName(self.name)
+    package var factName: String { Self.factName(self.name) }
+
+    /// The fact that lists what the symptom was found on, if its value is `LIST.exists(…)`.
+    package var subjectsFactName: String { "\(self.factName).subjects" }
+
+    /// Returns the expression for the elements that make a value of the form `LIST.exists(…)` true.
+    package var subjects: CELExpression? {
+        guard case .macro(let macro) = self.value.cel.root.kind, macro.name == .exists else {
+            return nil
+        }
+        var text = Array(self.value.cel.text.utf8)
+        text.replaceSubrange(macro.nameRange, with: CELMacro.Name.filter.rawValue.utf8)
+        return CELExpression.parse(String(decoding: text, as: UTF8.self)).0
     }
 
     private enum CodingKeys: String, CodingKey {
@@ -54,7 +65,9 @@ extension Expression {
 }
 
 extension PlanTrigger {
-    package var readsSymptoms: Bool {
-        self.expressions.contains { $0.symptomCall != nil }
+    package var readsSymptoms: Bool { self.expressions.contains { $0.symptomCall != nil } }
+
+    package func reads(symptom name: String) -> Bool {
+        self.expressions.contains { $0.text.contains("'\(name)'") || $0.text.contains("\"\(name)\"") }
     }
 }

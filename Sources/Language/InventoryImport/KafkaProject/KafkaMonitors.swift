@@ -20,6 +20,7 @@ enum KafkaMonitors {
                 lagging_follower: result.lagging_replicas > result.offline_replicas
                 offline_directory: result.offline_replicas > 0
                 offline_partitions: result.offline > 0
+                refused_writes: result.under_min_isr > 0
                 displaced_leaders: result.displaced_leaders > 0
                 reassigning: result.reassigning > 0
                 stalled_reassignment: result.stalled_moves > 0

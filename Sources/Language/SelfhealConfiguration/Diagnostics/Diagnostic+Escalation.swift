@@ -10,6 +10,16 @@ extension Diagnostic {
         self.error(593, message, at: span, help: help)
     }
 
+    static func unselectedOutages(of cluster: String, at span: SourceSpan) -> Self {
+        Self(
+            code: Code(594),
+            severity: .warning,
+            message: "no channel and no escalation policy selects the outages of cluster '\(cluster)'",
+            span: span,
+            help: "list a channel whose 'clusters' and 'sources' include them"
+        )
+    }
+
     static func unreachableRecipient(_ name: String, at span: SourceSpan, help: String) -> Self {
         Self(code: Code(594), severity: .warning, message: "this level cannot reach \(name)", span: span, help: help)
     }

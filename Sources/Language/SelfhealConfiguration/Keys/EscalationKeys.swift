@@ -32,12 +32,19 @@ extension KeyTable {
 
     static let escalationPolicy = KeyTable(
         "escalation_policy",
+        including: [.selector],
         [
+            Key(
+                "min_severity",
+                .word([Severity.warning.rawValue, Severity.critical.rawValue]),
+                default: "critical",
+                "The lowest severity of the problems that it covers."
+            ),
             Key("runbooks", .oneOrMore(.identifier), "The names of the runbooks that it covers. Defaults to all."),
             Key(
                 "events",
                 .oneOrMore(.word(of: EscalationPolicy.Event.self)),
-                "The events that start it: an open gate, or a run that ends as failed or escalated. Defaults to both."
+                "The events that start it: an open gate, a run that ends as failed or escalated, or a reported problem. Defaults to all."
             ),
             Key(
                 "levels",

@@ -202,7 +202,38 @@ extension ConfigurationReader {
     private func webhook(_ reader: inout MappingReader, isChat: Bool) -> ChannelConfiguration.Webhook? {
         let url = self.webAddress(&reader, "url", isSecret: isChat)
         let key = isChat ? nil : self.secret("signing_key", &reader)?.value
-        return self.endpoint(at: url, signingKey: key, &reader)
+        var webhook = self.endpoint(at: url, signingKey: key, &reader)
+        let body = isChat ? nil : self.webhookBody(&reader)
+        webhook?.body = body
+        return webhook
+    }
+
+    private func webhookBody(_ reader: inout MappingReader) -> Secret<JSON>? {
+        guard let fields = reader.named("body", "a mapping of the request's fields"), let span = reader.keySpan("body")
+        else {
+            return nil
+        }
+        let body = JSON.object(fields.map { JSONMember($0.name.value, self.template($0.value, isFlat: false)) })
+        let known = ChannelConfiguration.Webhook.Placeholder.allCases.map(\.rawValue)
+        let names = body.text.split(separator: "{").compactMap { part -> String? in
+            let name = part.prefix { $0.isLetter || $0 == "_" }
+            return !name.isEmpty && part.dropFirst(name.count).first == "}" ? String(name) : nil
+        }
+        let help = "write placeholders in quotes, such as \"{text}\"; they are \(known.joined(separator: ", "))"
+        if let unknown = names.first(where: { !known.contains($0) }) {
+            self.sink.report(
+                .badChannelSetting("body", "has the unknown placeholder {\(unknown)}", at: span, help: help)
+            )
+        } else if names.isEmpty {
+            self.sink.report(.badChannelSetting("body", "contains no placeholder", at: span, help: help))
+        } else if let bare = fields.first(where: { field in
+            field.value.mapping.map { $0.count == 1 && $0[0].value.isNull } ?? false
+        }) {
+            self.sink.report(
+                .badChannelSetting("body", "has a placeholder without quotes", at: bare.value.span, help: help)
+            )
+        }
+        return Secret(body)
     }
 
     /// Reads the headers and the connection's keys.
@@ -305,7 +336,11 @@ extension KeyTable {
             Key("smtp", .table(.mail), "A mail server, as a short form of a channel named 'smtp'."),
             Key("sms", .table(.sms), "An SMS provider, as a short form of a channel named 'sms'."),
             Key("pagerduty", .table(.pagerDuty), "An integration, as a short form of a channel named 'pagerduty'."),
-            Key("escalation", .table(.escalation), "Who is paged while a gate or a failed run has no answer."),
+            Key(
+                "escalation",
+                .table(.escalation),
+                "Who is paged while a gate, a failed run or a problem has no answer."
+            ),
         ]
     )
 
@@ -380,6 +415,11 @@ extension ConfigurationReader.KindWord {
                     .text,
                     aliases: ["secret"],
                     "A key that signs each message with HMAC-SHA256, as ${NAME} or ${file:PATH}."
+                ),
+                Key(
+                    "body",
+                    .map(.anything),
+                    "The JSON to send in place of the standard one, with placeholders such as \"{title}\" and \"{text}\" in its texts."
                 )
             )
         case .slack: self.table("Posts to an incoming webhook of Slack.", including: [.post])
@@ -404,7 +444,11 @@ extension ConfigurationReader.KindWord {
         _ keys: Key...
     ) -> KeyTable {
         let kind = Key("kind", .word([self.rawValue]), required: true, description)
-        return KeyTable("\(name ?? self.rawValue)_channel", including: included + [.delivery], [kind] + keys)
+        return KeyTable(
+            "\(name ?? self.rawValue)_channel",
+            including: included + [.delivery] + (self == .pagerduty ? [] : [.threshold]),
+            [kind] + keys
+        )
     }
 }
 

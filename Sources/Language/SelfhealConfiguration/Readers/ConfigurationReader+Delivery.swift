@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import KeyTables
 import RunVocabulary
 import RunbookSource
@@ -9,18 +10,26 @@ import RunbookYAML
 /// Reads the delivery keys that channels of every kind have.
 extension ConfigurationReader {
     /// Adds the delivery settings to the channels that `notifications.channels` defines.
-    func withDelivery(_ channels: [Channel], from definitions: YAMLNode?, names: [String]) -> [Channel] {
+    func withDelivery(
+        _ channels: [Channel],
+        from definitions: YAMLNode?,
+        names: [String],
+        clusters: [String]
+    ) -> [Channel] {
         var settings: [String: DeliverySettings] = [:]
         // An invalid channel is read too, so that all its mistakes are reported at once.
         for pair in definitions?.mapping ?? [] where pair.value.mapping != nil {
             let name = pair.key.text
             // The reader of the channel's kind reports unknown keys.
-            guard var reader = MappingReader(pair.value, what: "channel '\(name)'", keys: .delivery, sink: self.sink),
+            guard
+                var reader = MappingReader(pair.value, what: "channel '\(name)'", keys: .anyDelivery, sink: self.sink),
                 settings[name] == nil
             else {
                 continue
             }
             var delivery = DeliverySettings()
+            let isPager = pair.value["kind"]?.scalar?.text == KindWord.pagerduty.rawValue
+            delivery.selector = self.selector(&reader, clusters: clusters, readsSeverity: !isPager)
             delivery.expiry = self.span("expiry", &reader)?.value ?? delivery.expiry
             delivery.groupAbove = reader.int("group_above")?.value
             delivery.fallback = reader.text("fallback").flatMap { self.fallback($0, of: name, settings, names: names) }
@@ -59,8 +68,11 @@ extension ConfigurationReader {
 }
 
 extension KeyTable {
+    fileprivate static let anyDelivery = KeyTable("any_channel_delivery", including: [.delivery, .threshold], [])
+
     static let delivery = KeyTable(
         "channel_delivery",
+        including: [.selector],
         [
             Key("fallback", .text, "The channel that gets a copy of each notification that this one fails to deliver."),
             Key(

@@ -19,6 +19,7 @@ extension ConfigurationReader {
         /// The channels that have no recipients of their own.
         let unaddressed: [String]
         let delay: Milliseconds
+        let clusters: [String]
     }
 
     /// A channel as the file declares it, even if it is invalid or its secrets are unavailable.
@@ -54,7 +55,8 @@ extension ConfigurationReader {
             directory: directory,
             channels: channels,
             unaddressed: configuration.unaddressedChannels,
-            delay: .seconds(Int64(seconds))
+            delay: .seconds(Int64(seconds)),
+            clusters: configuration.clusters.map(\.clusterName)
         )
         let named = reader.named("policies", "a mapping of names to policies") ?? []
         if let extra = named.dropFirst(EscalationPolicy.policyLimit).first {
@@ -101,6 +103,7 @@ extension ConfigurationReader {
         }
         defer { reader.finish() }
         var policy = EscalationPolicy(name: name.value, levels: [])
+        policy.selector = self.selector(&reader, clusters: site.clusters)
         if let names = self.nonEmpty("runbooks", reader) {
             policy.runbooks = names.compactMap { self.name($0, "runbook")?.value }
             runbooks += names
@@ -125,7 +128,7 @@ extension ConfigurationReader {
         return policy
     }
 
-    private func nonEmpty(_ key: String, _ reader: MappingReader) -> [Spanned<String>]? {
+    func nonEmpty(_ key: String, _ reader: MappingReader) -> [Spanned<String>]? {
         if let node = reader.take(key), node.sequence?.isEmpty == true {
             self.sink.report(.badEscalation("'\(key)' is empty", at: node.span, help: "remove it to cover all \(key)"))
         }

@@ -185,7 +185,7 @@ extension ConfigurationReader {
     }
 
     /// Converts a value of `body`; only JSON can have nested values and types.
-    private func template(_ node: YAMLNode, isFlat: Bool) -> JSON {
+    func template(_ node: YAMLNode, isFlat: Bool) -> JSON {
         if isFlat, node.scalar == nil {
             let help = "put a placeholder in quotes; only 'format: json' can send lists and mappings"
             self.sink.report(.badChannelSetting("body", "has a nested value", at: node.span, help: help))

@@ -71,9 +71,25 @@ extension ConfigurationReader {
                 )
             }
         }
+        if reader.keySpan("concurrent_jobs") == nil {
+            settings.limitsOnJobs = Set(MonitorSettings.Limit.allCases.filter { reader.keySpan($0.rawValue) != nil })
+        }
         self.load(&reader, &load)
         settings.maintenance = self.maintenance(&reader)
         return self.runbookPaths("runbooks", &reader)
+    }
+
+    /// Refuses a fault that no monitor reports, because a misspelled one would never page.
+    func checkFaults(_ watch: YAMLNode?, in inventory: Inventory) {
+        let usual = MonitorSettings()
+        let known = Set(inventory.nodes.flatMap(\.symptoms).map(\.name) + usual.faults + usual.lostService).sorted()
+        for key in inventory.nodes.isEmpty ? [] : ["faults", "lost_service"] {
+            for node in watch?[key].map({ $0.sequence ?? [$0] }) ?? [] {
+                if let name = node.scalar?.text, !node.isNull, !known.contains(name) {
+                    self.sink.report(.unknownWord(name, for: key, at: node.span, known: known))
+                }
+            }
+        }
     }
 
     func runbookPaths(_ key: String, _ reader: inout MappingReader) -> [Spanned<String>] {

@@ -68,7 +68,6 @@ struct ConfigurationReader {
         let names = Set(site.channels.map(\.name) + written + self.channelsLeftOut.map(\.name)).sorted()
         reader.section("security") { security, _ in site.oidc = self.oidc(&security) }
         let reachable = Reachable(people: site.possibleApprovers, channels: names)
-        site.channels = self.withDelivery(site.channels, from: root["notifications"]?["channels"], names: names)
         var load = LoadSections()
         var monitoring: (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) = (nil, [])
         reader.section("monitoring") { section, _ in monitoring = self.monitoring(&section, &site.watch, &load) }
@@ -86,11 +85,19 @@ struct ConfigurationReader {
         cluster?.vantage = vantage
         let all = self.withRoles(reader, cluster ?? site.inventory, monitoring.monitors, site.watch)
         site.clusters = self.distribute(all, over: clusters ?? [site.inventory])
+        site.channels = self.withDelivery(
+            site.channels,
+            from: root["notifications"]?["channels"],
+            names: names,
+            clusters: site.clusters.map(\.clusterName)
+        )
+        self.checkFaults(root["watch"], in: all)
         reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
         self.security(&reader, &site, channels: names)
         self.requireRecipients(root, site)
         self.logging(&reader, &site)
         self.escalation(root["notifications"], &site)
+        self.checkOutagesAreSelected(root["watch"]?["channels"], in: site)
         self.metrics(&reader, &site.http)
         self.checkListenerSecurity(root, site)
         site.storePostgres = self.sharedStore(&reader)
@@ -154,6 +161,10 @@ struct ConfigurationReader {
             self.skip(UnsupportedKeys.security, &security)
             site.permissions = self.permissions(&security, site)
             site.network = self.network(&security)
+            if site.sessionLifetime > .minutes(31 * 24 * 60), let span = security.keySpan("session_lifetime") {
+                let value = "'\(site.sessionLifetime)'"
+                self.sink.report(.badValue("session_lifetime", value, at: span, help: "write at most 31d"))
+            }
             site.audit = self.audit(&security, channels: channels)
             security.section("ssl") { ssl, _ in
                 let reason = "to trust your own CA, set 'kafka: { tls: { ca_file: … } }'"

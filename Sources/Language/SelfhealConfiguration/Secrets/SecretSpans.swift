@@ -66,7 +66,7 @@ struct SecretSpans {
         }
         // A channel named "pagerduty" has these keys.
         if !path.contains("body"), !path.contains("headers"),
-            ["kind", "min_severity", "ca_file", "certificate", "server_name"].contains(path.last)
+            ["kind", "min_severity", "clusters", "sources", "ca_file", "certificate", "server_name"].contains(path.last)
         {
             return false
         }

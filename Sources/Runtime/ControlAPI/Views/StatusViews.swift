@@ -61,7 +61,7 @@ package struct ProblemEntry: Hashable, Sendable, Codable {
     package var id: String
     /// `nil` for a problem of the daemon, or of a runbook across clusters.
     package var cluster: String?
-    /// `node`, `trigger`, `alert`, `webhook`, `schedule`, `run` or `daemon`.
+    /// `node`, `symptom`, `trigger`, `alert`, `webhook`, `schedule`, `run` or `daemon`.
     package var source: String
     package var runbook: String?
     package var severity: String
@@ -76,6 +76,10 @@ package struct ProblemEntry: Hashable, Sendable, Codable {
     package var run: String?
     /// Whether the caller can close it.
     package var isClosable: Bool
+    /// `lost_service`, `crash_loop`, `down` or `degraded`; `nil` unless it is an outage without a planned hold.
+    package var harm: String?
+    /// Whether an escalation policy has further pages for it, if that was looked up.
+    package var isPaging: Bool?
 
     package init(
         id: String,
@@ -118,6 +122,8 @@ package struct ProblemEntry: Hashable, Sendable, Codable {
         case detail = "detail"
         case run = "run"
         case isClosable = "is_closable"
+        case harm = "harm"
+        case isPaging = "is_paging"
     }
 }
 

@@ -27,7 +27,11 @@ extension ControlService {
             return nil
         }
         return try await ControlFailure.describing {
-            try await self.credentials.startSession(of: principal.name, certificate: name)
+            try await self.credentials.startSession(
+                of: principal.name,
+                certificate: name,
+                for: self.configuration.sessionLifetime
+            )
         }
     }
 

@@ -12,7 +12,8 @@ import SystemIO
 /// Issues, checks and revokes API tokens, sign-in links and sessions.
 struct CredentialService: Sendable {
     private static let linkLifetime = Milliseconds.minutes(10)
-    private static let sessionLifetime = Milliseconds.minutes(12 * 60)
+    /// A sign-in that lasts longer than this is listed with the tokens, so that it can be revoked.
+    private static let shortSession = Milliseconds.minutes(12 * 60)
     private static let maxTokenLifetime = Milliseconds.minutes(366 * 24 * 60)
     /// The maximum number of valid credentials of each kind.
     private static let limit = 500
@@ -116,14 +117,15 @@ struct CredentialService: Sendable {
         case .listTokens:
             let now = self.now
             let tokens = try await self.stored.elements().filter {
-                $0.kind == .token && $0.expiresAt > now && isOwn($0)
+                ($0.kind == .token || $0.kind == .session && $0.createdAt + Self.shortSession < $0.expiresAt)
+                    && $0.expiresAt > now && isOwn($0)
             }
             return .tokens(
                 tokens.map {
                     TokenEntry(
                         id: $0.id,
                         person: $0.person.text,
-                        label: $0.label,
+                        label: $0.kind == .session ? "console sign-in" : $0.label,
                         createdAt: $0.createdAt.milliseconds,
                         expiresAt: $0.expiresAt.milliseconds
                     )
@@ -250,23 +252,23 @@ struct CredentialService: Sendable {
         }
     }
 
-    func startSession(withLink code: Secret<String>) async throws -> Session? {
+    func startSession(withLink code: Secret<String>, for lifetime: Milliseconds) async throws -> Session? {
         guard let link = try await self.remove(code, .link), link.expiresAt > self.now else {
             self.accessLog.count(anonymous: AccessRecord(principal: nil, operation: "sign-in link", refusal: ""))
             return nil
         }
-        let secret = try await self.issue(.session, to: (link.person, link.isListed), for: Self.sessionLifetime).secret
-        return Session(secret: secret, lifetime: Self.sessionLifetime)
+        let secret = try await self.issue(.session, to: (link.person, link.isListed), for: lifetime).secret
+        return Session(secret: secret, lifetime: lifetime)
     }
 
-    func startSession(of person: PersonName, certificate: String) async throws -> Session {
+    func startSession(of person: PersonName, certificate: String, for lifetime: Milliseconds) async throws -> Session {
         let issued = try await self.issue(
             .session,
             to: (person, true),
-            for: Self.sessionLifetime,
+            for: lifetime,
             certificate: certificate
         )
-        return Session(secret: issued.secret, lifetime: Self.sessionLifetime)
+        return Session(secret: issued.secret, lifetime: lifetime)
     }
 
     /// Signs in a user whom the identity provider has verified, and replaces the groups of their earlier sign-ins.

@@ -16,9 +16,9 @@ extension ControlService {
         do {
             progress = await self.start(try self.run(of: order, for: principal), named: nil, isOwn: true, as: principal)
         } catch {
-            let follower = RunFollower()
+            let (follower, stream) = RunFollower.make()
             follower.end(.refused(error))
-            return follower.stream
+            return stream
         }
         let removal = ControlFailure(.forbidden, "the access of \(principal.name) was removed; the run continues")
         return progress.mapped { update in

@@ -77,7 +77,8 @@ extension RunHistory {
             report.add(
                 runbook: run.runbook,
                 outcome: run.outcome.flatMap { RunOutcome(rawValue: $0) },
-                took: Instant(milliseconds: run.updatedAt).elapsed(since: start)
+                took: Instant(milliseconds: run.updatedAt).elapsed(since: start),
+                isJob: try await self.isJob(run)
             )
             guard index < Self.failureJournalLimit else { continue }
             guard let events = try? await self.store.events(of: id) else {
@@ -98,8 +99,16 @@ extension RunHistory {
                 "Failing nodes are not counted in \(unreadable.count.counted("unreadable journal")), such as \(first)."
             )
         }
+        try await self.addOutages(since: since, until: now, to: &report)
         try await self.addObservedFirings(since: since, to: &report)
         return Document(isJSON ? report.json.prettyText : report.markdown)
+    }
+
+    private func isJob(_ run: RunSummary) async throws -> Bool {
+        guard run.requestedBy == Engine.daemonName.text else {
+            return false
+        }
+        return try await self.store.trigger(ofRun: run.id)?.hasPrefix(Alert.cronTextPrefix) == true
     }
 
     private func addObservedFirings(since: Instant, to report: inout PeriodReport) async throws {

@@ -20,6 +20,11 @@ extension ControlService: ControlAPI {
         as principal: Principal
     ) async throws(ControlFailure) -> ControlResult {
         do {
+            if case .acknowledge(let name, let reason) = request,
+                let result = try await self.acknowledge(problem: name, because: reason, as: principal)
+            {
+                return result
+            }
             let run = try await self.engine.findRun(request.run)
             if case .previewRetry(_, let options, let runbook) = request {
                 let retry = try await self.prepareRetry(of: run, options, runbook: runbook, as: principal)

@@ -34,9 +34,10 @@ extension ControlService {
         _ order: ManualRunOrder,
         named id: RunID?,
         isOwn: Bool = false,
+        isWatched: Bool = true,
         as principal: Principal
     ) async -> AsyncStream<RunProgress> {
-        let follower = RunFollower()
+        let (follower, stream) = RunFollower.make(isWatched: isWatched)
         do throws(ControlFailure) {
             let configuration = try self.configuration.cluster(named: order.cluster)
             let isSpanning = configuration.hasSeveralClusters && order.plan.spansClusters
@@ -68,7 +69,7 @@ extension ControlService {
         } catch {
             follower.end(.refused(error))
         }
-        return follower.stream
+        return stream
     }
 
     /// Validates and binds an order for an engine that is no daemon, whose own process then drives the run.

@@ -30,7 +30,9 @@ extension ControlService: RemoteControl {
     }
 
     package func startSession(withLink code: Secret<String>) async throws(ControlFailure) -> Session? {
-        try await ControlFailure.describing { try await self.credentials.startSession(withLink: code) }
+        try await ControlFailure.describing {
+            try await self.credentials.startSession(withLink: code, for: self.configuration.sessionLifetime)
+        }
     }
 
     package func endSession(_ session: Secret<String>) async throws(ControlFailure) {

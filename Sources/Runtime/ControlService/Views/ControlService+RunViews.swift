@@ -44,7 +44,7 @@ extension ControlService {
             detail.cause = try await self.store.trigger(ofRun: summary.id)
             detail.diagnosis = detail.cause == nil ? nil : try await self.diagnosisDetail(of: RunID(summary.id))
             detail.retriedBy = summary.outcome == nil ? nil : try await self.store.retry(ofRun: summary.id)?.text
-            detail.isPaging = try await self.engine.pendingPages.exist(for: RunID(summary.id))
+            detail.isPaging = try await self.engine.pendingPages.exist(under: summary.id)
             detail.gates = view.gates(
                 for: principal,
                 in: try await self.configurationWithGroups(),

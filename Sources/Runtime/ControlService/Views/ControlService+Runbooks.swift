@@ -140,7 +140,8 @@ extension ControlService {
 
     /// Returns once the run is stored; it continues without the caller.
     func launch(_ order: ManualRunOrder, named id: RunID, as principal: Principal) async throws(ControlFailure) {
-        switch await self.start(order, named: id, isOwn: true, as: principal).first(where: { _ in true }) {
+        let progress = await self.start(order, named: id, isOwn: true, isWatched: false, as: principal)
+        switch await progress.first(where: { _ in true }) {
         case .began: return
         case .refused(let failure) where failure.help == ControlFailure.anyway:
             throw ControlFailure(.conflict, failure.text, help: "force the start to begin another run anyway")

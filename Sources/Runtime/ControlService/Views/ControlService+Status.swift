@@ -15,6 +15,8 @@ import SystemIO
 /// Lists the open problems, and closes them for operators.
 extension ControlService {
     private static let problemLimit = 500
+    /// The number of problems whose pending pages are looked up.
+    private static let pagingLimit = 20
     private static let reasonLimit = 1_000
     private static let waitingStates = [
         RunState.waitingForApproval, .waitingForAnswer, .paused, .inDoubt, .endedInDoubt,
@@ -31,7 +33,12 @@ extension ControlService {
             cluster.map { monitor.clusterKeys.contains($0.home) } ?? true
         }
         let isSelected = { (other: String?) in other == nil || cluster == nil || other == cluster?.clusterName }
-        let problems = self.problems(for: principal).map(\.entry).filter { isSelected($0.cluster) }
+        let found = self.problems(for: principal).filter { isSelected($0.entry.cluster) }
+        var problems = found.map(\.entry)
+        let mayPage = principal.may(.approve, on: nil)
+        for index in found.indices.filter({ mayPage && found[$0].status.isEscalated }).prefix(Self.pagingLimit) {
+            problems[index].isPaging = try? await self.engine.pendingPages.exist(under: found[index].status.incident)
+        }
         var runs: [RunEntry] = []
         for state in ["unfinished", RunState.endedInDoubt.rawValue] {
             runs += try await self.runs(RunQuery(state: state, cluster: name, limit: Self.problemLimit), as: principal)
@@ -66,7 +73,7 @@ extension ControlService {
         guard self.engine.daemon != nil else {
             throw ControlFailure.noDaemon
         }
-        guard let (monitor, problem) = self.problems(for: principal).first(where: { $0.entry.id == id }) else {
+        guard let (monitor, _, problem) = self.problems(for: principal).first(where: { $0.entry.id == id }) else {
             throw ControlFailure(
                 .notFound,
                 "there is no open problem '\(id.prefix(100))'; 'selfheal status' lists them"
@@ -88,16 +95,48 @@ extension ControlService {
         return .closed(problem: id, summary: problem.summary)
     }
 
-    /// Returns the problems that the caller may read, those that need an operator first.
-    private func problems(for principal: Principal) -> [(monitor: any AttachedMonitor, entry: ProblemEntry)] {
+    /// Stops the pages of an open problem, or returns `nil` if there is none with that id.
+    func acknowledge(problem id: String, because reason: String, as principal: Principal) async throws -> ControlResult?
+    {
+        guard let (_, status, entry) = self.problems(for: principal).first(where: { $0.status.isNamed(id) }) else {
+            if id.count == 8, id.allSatisfy(\.isHexDigit), (try? await self.engine.findRun(id)) == nil {
+                throw ControlFailure(
+                    .notFound,
+                    "there is no open problem or run '\(id)'; a problem's pages end when it closes"
+                )
+            }
+            return nil
+        }
+        try principal.requireOperator()
+        try principal.require(.approve, on: nil)
+        let (resource, scope) = (entry.runbook ?? Permission.everything, Self.scope(of: entry.cluster))
+        let wasPaging = try await self.engine.pendingPages.acknowledge(
+            status,
+            by: principal.name,
+            because: reason.prefix(Self.reasonLimit).printable,
+            onlyIfPaged: !principal.may(.approve, on: resource, in: scope)
+        )
+        return .explanation(
+            wasPaging
+                ? "acknowledged: the remaining pages of problem \(id) are cancelled"
+                : "problem \(id) has no pending pages"
+        )
+    }
+
+    private typealias Found = (monitor: any AttachedMonitor, status: ProblemStatus, entry: ProblemEntry)
+
+    /// Returns the problems that the caller may read: the outages by their harm, then those that need an operator.
+    private func problems(for principal: Principal) -> [Found] {
         let configuration = self.configuration
-        var found: [(monitor: any AttachedMonitor, entry: ProblemEntry)] = []
+        var found: [Found] = []
         for monitor in self.engine.daemon?.attachedMonitors ?? [] {
             let own = monitor.scope == .spanning ? nil : configuration.seen(by: monitor.scope).inventory.clusterName
             for problem in monitor.problems {
                 let key = problem.key
                 let cluster = key.source == .daemon ? nil : own
-                let resource = key.runbook ?? (key.source == .node ? Self.nodesResource : Permission.everything)
+                let resource =
+                    key.runbook
+                    ?? (key.source == .node || key.source == .symptom ? Self.nodesResource : Permission.everything)
                 guard principal.may(.read, on: resource, in: Self.scope(of: cluster)) else {
                     continue
                 }
@@ -106,7 +145,7 @@ extension ControlService {
                     on: key.runbook ?? Permission.everything,
                     in: Self.scope(of: cluster)
                 )
-                let entry = ProblemEntry(
+                var entry = ProblemEntry(
                     id: problem.id,
                     cluster: cluster,
                     source: key.source.rawValue,
@@ -120,11 +159,15 @@ extension ControlService {
                     run: problem.run?.text,
                     isClosable: problem.isClosable && mayClose
                 )
-                found.append((monitor, entry))
+                entry.harm = problem.harm?.rawValue
+                found.append((monitor, problem, entry))
             }
         }
-        let urgent = ProblemStatus.State.needsOperator.rawValue
-        return found.filter { $0.entry.state == urgent } + found.filter { $0.entry.state != urgent }
+        return (Harm.allCases.reversed().map(Optional.some) + [nil]).flatMap { harm in
+            let alike = found.filter { $0.status.harm == harm }
+            return alike.filter { $0.status.state == .needsOperator }
+                + alike.filter { $0.status.state != .needsOperator }
+        }
     }
 
     private static func scope(of cluster: String?) -> Permission.Scope {

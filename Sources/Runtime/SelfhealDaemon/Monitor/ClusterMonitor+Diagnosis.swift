@@ -4,13 +4,28 @@
 import Logging
 import Monitoring
 import RootCauses
+import RunCore
 import RunPlan
+import RunPorts
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 
-/// Diagnoses the nodes of a triggered run while the run proceeds.
+/// Diagnoses the nodes of a triggered run while the run proceeds, and the services of nodes that are down.
 extension ClusterMonitor {
+    private static let inspectionTime = Milliseconds.seconds(8)
+
+    func inspect(_ node: NodeName, _ sources: ProbeSources) async {
+        guard self.dependencies.diagnose != nil, self.engine.configuration.diagnosis.isAutomatic else {
+            return
+        }
+        let question = ProbeRequest.Question.generic(ProbeCall(.service, [:]))
+        let request = ProbeRequest(question: question, targets: [node], timeout: Self.inspectionTime)
+        for report in await sources.prober.probe(request, in: sources.inventory) {
+            self.inbox.yield(.event(.inspected(node, report.facts, at: self.now)))
+        }
+    }
+
     /// Queues the diagnosis and returns at once.
     func requestDiagnosis(of binding: RunBinding) {
         guard self.dependencies.diagnose != nil, self.engine.configuration.diagnosis.isAutomatic else {

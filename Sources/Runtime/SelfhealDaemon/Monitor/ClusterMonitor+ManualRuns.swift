@@ -78,24 +78,3 @@ final class ManualRunQueue: Sendable {
         self.runs.withLock { $0.removeValue(forKey: run) }
     }
 }
-
-/// Forwards to two observers.
-struct CombinedObserver: RunObserver {
-    let first: any RunObserver
-    let second: any RunObserver
-
-    func happened(_ event: RunEvent, in run: RunID) {
-        self.first.happened(event, in: run)
-        self.second.happened(event, in: run)
-    }
-
-    func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
-        self.first.decided(effect, at: moment, in: run)
-        self.second.decided(effect, at: moment, in: run)
-    }
-
-    func printed(_ output: CommandOutput, in run: RunID) {
-        self.first.printed(output, in: run)
-        self.second.printed(output, in: run)
-    }
-}

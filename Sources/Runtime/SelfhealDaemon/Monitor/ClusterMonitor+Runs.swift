@@ -30,6 +30,8 @@ extension ClusterMonitor {
             requesterMayApprove: configuration.requesterMayApprove
         )
         draft.incident = launch.incident
+        draft.headline = launch.headline
+        draft.isScheduled = launch.alert?.alert.kind == .cron ? true : nil
         let isPersisted = Atomic(false)
         let observer = self.observer(of: run, name)
         do {
@@ -78,15 +80,15 @@ extension ClusterMonitor {
         of runbook: String,
         for manualRun: ManualRun? = nil
     ) async -> Result<RunOutcome, EngineError> {
-        let observer = self.observer(of: run, runbook)
+        let observer = self.observer(of: run, runbook, for: manualRun?.follower)
         do {
             let outcome = try await self.engine.drive(
                 run,
-                observer: manualRun.map { CombinedObserver(first: observer, second: $0.follower) } ?? observer,
+                observer: observer,
                 despiteDoubt: manualRun?.isAnyway ?? false,
                 waitsForLock: self.waits(of: run)
             )
-            await self.ended(run, of: runbook, outcome)
+            await self.ended(run, of: runbook, outcome, wasSeen: observer.isFollowed)
             self.logFailure(observer)
             return .success(outcome)
         } catch {
@@ -103,11 +105,12 @@ extension ClusterMonitor {
         }
     }
 
-    private func observer(of run: RunID, _ runbook: String) -> GateWatcher {
+    private func observer(of run: RunID, _ runbook: String, for follower: RunFollower? = nil) -> GateWatcher {
         self.metrics.expectRuns(of: runbook, cluster: self.label)
         return GateWatcher(
             run: run,
             runbook: runbook,
+            follower: follower,
             labelled: { self.labelled($0) },
             base: self.dependencies.observer(run),
             metrics: self.metrics,
@@ -136,8 +139,9 @@ extension ClusterMonitor {
         { isWaiting in self.inbox.yield(.event(.runWaits(run, isWaiting, at: self.now))) }
     }
 
-    private func ended(_ run: RunID, of runbook: String, _ outcome: RunOutcome) async {
-        let remarks = await self.engine.remarks(of: run)
+    private func ended(_ run: RunID, of runbook: String, _ outcome: RunOutcome, wasSeen: Bool = false) async {
+        var remarks = await self.engine.remarks(of: run)
+        remarks.wasSeen = wasSeen
         let hasLeftDoubt = await self.engine.hasLeftDoubt(run)
         self.metrics.ended(runbook, outcome, cluster: self.label)
         self.log(.warning, "run_ended", "run \(run) ended as \(outcome.rawValue)", self.about(run.text))

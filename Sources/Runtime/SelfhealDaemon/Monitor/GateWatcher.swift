@@ -39,10 +39,13 @@ final class GateWatcher: RunObserver, RunNoticeSource {
     private let doubted: @Sendable () -> Void
     private let delivered: @Sendable (NoticeID, [Delivery]) -> Void
     private let state: Mutex<State>
+    /// The requester of a manual run.
+    private let follower: RunFollower?
 
     init(
         run: RunID,
         runbook: String,
+        follower: RunFollower? = nil,
         labelled: @escaping @Sendable (String) -> String,
         base: any RunObserver,
         metrics: DaemonMetrics,
@@ -53,6 +56,7 @@ final class GateWatcher: RunObserver, RunNoticeSource {
     ) {
         self.state = Mutex(State(failures: FailureWatch(run: run, runbook: runbook)))
         self.acted = acted
+        self.follower = follower
         self.labelled = labelled
         self.delivered = delivered
         self.doubted = doubted
@@ -66,9 +70,12 @@ final class GateWatcher: RunObserver, RunNoticeSource {
         self.state.withLock { $0.failureNotice }
     }
 
+    var isFollowed: Bool { self.follower?.isFollowed ?? false }
+
     func notice(after event: RunEvent, causing effects: [RunEffect]) -> MonitorNotice? {
         let notice = self.state.withLock { state in
-            let notice = state.failures.notice(after: event, causing: effects)
+            let found = state.failures.notice(after: event, causing: effects)
+            let notice = self.isFollowed ? nil : found
             state.failureNotice = notice ?? state.failureNotice
             return notice
         }
@@ -88,6 +95,7 @@ final class GateWatcher: RunObserver, RunNoticeSource {
             }
         }
         self.base.happened(event, in: run)
+        self.follower?.happened(event, in: run)
     }
 
     func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
@@ -118,6 +126,7 @@ final class GateWatcher: RunObserver, RunNoticeSource {
 
     func printed(_ output: CommandOutput, in run: RunID) {
         self.base.printed(output, in: run)
+        self.follower?.printed(output, in: run)
     }
 
     private func change<Result: Sendable>(_ body: (inout State) -> Result) -> Result {

@@ -20,15 +20,27 @@ package final class RunFollower: RunObserver {
     private static let maxChunkSize = 64 << 10
 
     private let update: AsyncStream<RunProgress>.Continuation
-    package let stream: AsyncStream<RunProgress>
     /// Whether the requester is still connected.
     ///
     /// The run may continue for hours afterwards.
     private let isHeard = Atomic(true)
+    private let isWatched: Bool
 
-    package init() {
-        (self.stream, self.update) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.backlog))
+    /// Creates a follower and its stream; without `isWatched`, the requester waits only for the start.
+    ///
+    /// The follower does not keep the stream, which therefore ends when the requester drops it.
+    package static func make(isWatched: Bool = true) -> (follower: RunFollower, stream: AsyncStream<RunProgress>) {
+        let (stream, update) = AsyncStream<RunProgress>.makeStream(bufferingPolicy: .bufferingOldest(self.backlog))
+        return (RunFollower(update, isWatched: isWatched), stream)
     }
+
+    private init(_ update: AsyncStream<RunProgress>.Continuation, isWatched: Bool) {
+        (self.update, self.isWatched) = (update, isWatched)
+        self.update.onTermination = { [weak self] _ in self?.isHeard.store(false, ordering: .relaxed) }
+    }
+
+    /// Whether the requester sees the run's progress now.
+    package var isFollowed: Bool { self.isWatched && self.isHeard.load(ordering: .relaxed) }
 
     package func happened(_ event: RunEvent, in run: RunID) {
         let record = event.record

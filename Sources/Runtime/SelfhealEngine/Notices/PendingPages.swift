@@ -3,7 +3,9 @@
 
 import AuditLog
 import ControlAPI
+package import Monitoring
 import Outbox
+import RunPlan
 import RunStorage
 package import RunVocabulary
 import SystemIO
@@ -19,31 +21,71 @@ package struct PendingPages: Sendable {
         self.dispatcher = dispatcher
     }
 
-    package func exist(for run: RunID) async throws -> Bool {
-        try await self.audit.store.outbox(.escalation(run.text)).contains { $0.state == .pending }
+    /// Whether any page is pending under the id of a run, or under an incident.
+    package func exist(under key: String) async throws -> Bool {
+        try await self.audit.store.outbox(.escalation(key)).contains { $0.state == .pending }
     }
 
-    /// Cancels the pages of a run in one transaction with the audit record, and returns whether there were any.
-    @Sendable package func acknowledge(
+    /// Cancels the pages of a run and of its problem, and returns whether there were any.
+    @Sendable
+    package func acknowledge(
         _ run: RunID,
         by person: PersonName,
         because reason: String,
         onlyIfPaged: Bool
     ) async throws -> Bool {
-        let pages = try await self.audit.store.outbox(.escalation(run.text))
+        let incident = try await self.audit.store.binding(of: run).incident
+        let refusal =
+            "\(person) cannot acknowledge run \(run): that needs an approver of its open gate, a person whom it pages, or the permission 'cancel'"
+        let event = AuditEvent(
+            .escalationAcknowledged,
+            at: SystemWallClock().now,
+            by: person.text,
+            run: run.text,
+            ["reason": reason]
+        )
+        return try await self.cancel([run.text, incident], for: person, onlyIfPaged ? refusal : nil, recording: event)
+    }
+
+    /// Cancels the pages of a problem's incident and of its run, and returns whether there were any.
+    package func acknowledge(
+        _ problem: ProblemStatus,
+        by person: PersonName,
+        because reason: String,
+        onlyIfPaged: Bool
+    ) async throws -> Bool {
+        let refusal =
+            "\(person) cannot acknowledge problem \(problem.id): that needs a person whom it pages, or the permission 'approve' for its subject"
+        let details: KeyValuePairs<String, String?> = ["problem": problem.id, "reason": reason]
+        let event = AuditEvent(
+            .escalationAcknowledged,
+            at: SystemWallClock().now,
+            by: person.text,
+            run: problem.run?.text,
+            details
+        )
+        let keys = [problem.incident, problem.run?.text]
+        return try await self.cancel(keys, for: person, onlyIfPaged ? refusal : nil, recording: event)
+    }
+
+    /// Cancels pages in one transaction with the audit record; with a `refusal`, one of them must be for the person.
+    private func cancel(
+        _ keys: [String?],
+        for person: PersonName,
+        _ refusal: String?,
+        recording event: AuditEvent
+    ) async throws -> Bool {
+        var (pages, changes) = ([OutboxRow](), OutboxChanges())
+        for case let key? in keys {
+            pages += try await self.audit.store.outbox(.escalation(key))
+            changes.cancel(key, at: SystemWallClock().now)
+        }
         guard pages.contains(where: { $0.state == .pending }) else {
             return false
         }
-        guard !onlyIfPaged || pages.contains(where: { $0.escalation?.hasSuffix(" \(person)") == true }) else {
-            throw ControlFailure(
-                .forbidden,
-                "\(person) cannot acknowledge run \(run): that needs an approver of its open gate, a person whom it pages, or the permission 'cancel'"
-            )
+        if let refusal, !pages.contains(where: { $0.escalation?.hasSuffix(" \(person)") == true }) {
+            throw ControlFailure(.forbidden, refusal)
         }
-        let now = SystemWallClock().now
-        var changes = OutboxChanges()
-        changes.cancel(run.text, at: now)
-        let event = AuditEvent(.escalationAcknowledged, at: now, by: person.text, run: run.text, ["reason": reason])
         try await self.audit.store.appendAudit(self.audit.rows([event]), with: nil, outbox: changes)
         self.dispatcher?.didStore(changes)
         return true

@@ -12,6 +12,8 @@ import Synchronization
 package protocol RunNoticeSource: Sendable {
     /// Returns the notice that an event causes; it is called before the event is journaled.
     func notice(after event: RunEvent, causing effects: [RunEffect]) -> MonitorNotice?
+    /// Whether the operator who started the run sees its progress now.
+    var isFollowed: Bool { get }
 }
 
 /// Adds the notifications of one run to its transactions, under the current configuration.
@@ -41,7 +43,9 @@ final class RunNotices: Sendable {
                 messages.routes = self.configuration().noticeRoutes
                 messages.routes.hasFollowUps = self.dispatcher?.channels.withFollowUps.isEmpty != true
             }
-            messages.add(event, causing: effects, failure: failure, to: &changes)
+            // Without a daemon, the command that drives a run shows it.
+            let isFollowed = self.source?.isFollowed ?? true
+            messages.add(event, causing: effects, failure: failure, isFollowed: isFollowed, to: &changes)
         }
     }
 }

@@ -2,9 +2,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Monitoring
-import RunStorage
+package import RunStorage
 import RunVocabulary
 import SystemIO
+
+extension Store {
+    /// Returns the open problems that a monitor has stored, and its log of closed ones.
+    package func problemRecords(in scope: MonitorScope) async throws -> (open: [Problem], log: ProblemLog?) {
+        (
+            try await self.value(for: StateKeys.problems(scope))?.problems ?? [],
+            try await self.value(for: StateKeys.closedProblems(scope))
+        )
+    }
+}
 
 /// Keeps the closed problems, for the console's history.
 extension Engine {

@@ -76,9 +76,6 @@ extension Engine {
             for event in try await self.store.events(of: run.run) {
                 for effect in try machine.handle(event) {
                     run.remarks.add(effect)
-                    if case .act(let action) = effect, action.effectClass.isMutating, let node = action.target {
-                        run.changedNodes.insert(node)
-                    }
                 }
             }
         } catch {
