@@ -92,6 +92,24 @@ import Testing
         #expect(Loaded.withCluster("monitoring: { interval: 2s }").configuration?.watch.timeout == Milliseconds(1_600))
     }
 
+    @Test func `the autonomy is chosen for all clusters, or by a cluster's name or key`() throws {
+        let loaded = Loaded(
+            """
+            clusters:
+              primary: { name: east, kafka_brokers: [{ host: e1 }] }
+              west: { kafka_brokers: [{ host: w1 }] }
+            watch:
+              unattended_repairs: true
+              autonomy: { a: automatic, b: { primary: observe }, c: { east: approve, west: automatic } }
+            """
+        )
+        let watch = try #require(loaded.configuration, "\(loaded.diagnostics)").watch
+        let names = ["a", "b", "c", "d"]
+        #expect(names.map { watch.chosenAutonomy(of: $0, in: "east") } == [.automatic, .observe, .approve, nil])
+        #expect(names.map { watch.chosenAutonomy(of: $0, in: "west") } == [.automatic, nil, .automatic, nil])
+        #expect(watch.repairsUnattended)
+    }
+
     @Test func `intervals in seconds are read, and a method that matches no node is reported`() {
         let loaded = Loaded.withCluster(
             "monitoring: { interval_seconds: 30, timeout_seconds: 15, methods: [socket, jmx] }"
@@ -109,7 +127,8 @@ import Testing
         ("watch: { channels: [❶pager❶] }", 537), ("watch: { cooldown: ❶-5s❶ }", 533),
         ("watch: { limit: { runs: ❶1001❶ } }", 106), ("watch: { brake: { refuse_after: ❶0❶ } }", 106),
         ("watch: { heartbeat: ❶10s❶ }", 533), ("watch: { flap: { changes: ❶0❶ } }", 106),
-        ("watch: { flap: { within: ❶0s❶ } }", 533),
+        ("watch: { flap: { within: ❶0s❶ } }", 533), ("watch: { autonomy: { a: ❶automatc❶ } }", 104),
+        ("watch: { autonomy: { a: { ❶elsewhere❶: observe } } }", 104),
         ("watch: { maintenance: [❶{ from: 2026-11-22 01:00 }❶] }", 544), ("watch: { maintenance: [❶{}❶] }", 544),
         ("watch: { maintenance: [❶{ cron: 0 3 * * * }❶] }", 544),
         ("watch: { maintenance: [{ from: 2026-11-22 01:00, to: ❶2026-11-22 01:00❶ }] }", 544),

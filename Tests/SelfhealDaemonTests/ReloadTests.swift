@@ -7,6 +7,7 @@ import ProjectFiles
 import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 import Synchronization
 import Testing
 
@@ -87,6 +88,51 @@ import Testing
 
     private static func people(_ files: LoadedFiles) -> [String] {
         files.configuration.people.map(\.name.text)
+    }
+
+    private func choose(_ autonomy: String) throws {
+        let text = """
+            clusters:
+              staging: { nodes: [{ name: s1, host: 127.0.0.1, port: 1, roles: [web] }] }
+              production: { nodes: [{ name: p1, host: 127.0.0.1, port: 2, roles: [web] }] }
+            people: [{ name: ada, roles: [sre] }, { name: lin, roles: [sre] }]
+            watch: { runbooks: [web.yaml, gated.yaml], autonomy: { \(autonomy) } }
+            """
+        try self.write("selfheal.yaml", text)
+    }
+
+    private static func autonomy(_ files: LoadedFiles) -> [String] {
+        files.runbooks.filter { $0.plan.runbook == "web" }.map {
+            "\($0.scope.home ?? "") \($0.plan.autonomy.rawValue)\($0.objection == nil ? "" : " with approval")"
+        }
+    }
+
+    @Test func `the site's autonomy applies in each cluster, and automatic needs a simulation`() async throws {
+        // Its own autonomy would need approvers, which the site does not have.
+        let web = """
+            runbook: web
+            targets: { all: { role: web } }
+            triggers: [{ cron: "0 3 * * *" }]
+            steps: [{ id: a, probe: { targets: all, tcp: { port: main } } }]
+            """
+        try self.write("web.yaml", web)
+        try self.choose("web: { staging: automatic, production: observe }")
+        let reloader = try await self.start()
+        let first = ["production observe", "staging automatic"]
+        #expect(Self.autonomy(reloader.current) == first)
+        #expect(self.source().restore(reloader.current.snapshot).map(Self.autonomy) == first)
+
+        for (choice, reason) in [("gatde: observe", "not a watched runbook"), ("gated: { staging: observe }", "once")] {
+            try self.choose("web: observe, \(choice)")
+            let files = self.reloaded(reloader)
+            #expect(files.refusalNotice?.contains(reason) == true && Self.autonomy(files) == first)
+        }
+
+        try self.write("web.yaml", "[")
+        try self.choose("web: automatic")
+        #expect(Self.autonomy(self.reloaded(reloader)) == ["production automatic with approval", "staging automatic"])
+        try self.write("web.yaml", web)
+        #expect(Self.autonomy(self.reloaded(reloader)) == ["production automatic", "staging automatic"])
     }
 
     @Test func `a called runbook is watched, also while it is missing`() async throws {

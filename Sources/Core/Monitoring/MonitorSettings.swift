@@ -13,6 +13,14 @@ package struct MonitorSettings: Hashable, Settings {
         case rate = "limit"
         case cooldown = "cooldown"
     }
+
+    /// The site's replacement for a runbook's `autonomy`.
+    package enum AutonomyChoice: Hashable, Sendable {
+        case everywhere(Autonomy)
+        /// By ``Inventory/clusterName``; the other clusters keep the runbook's value.
+        case byCluster([String: Autonomy])
+    }
+
     /// The probe interval of each node.
     package var every = Milliseconds.seconds(10)
     /// The probe timeout.
@@ -25,6 +33,10 @@ package struct MonitorSettings: Hashable, Settings {
     /// The maximum number of concurrent probes.
     package var width = 256
 
+    /// The choices under `watch.autonomy`, by the runbook's name.
+    package var autonomy: [String: AutonomyChoice] = [:]
+    /// Whether a trigger without an objection starts its run without approval, even if most nodes are down.
+    package var repairsUnattended = false
     /// The approvers of triggered runs that need approval to start.
     package var entryApprovers: [Approver] = []
     package var approvalTimeout = Milliseconds.minutes(30)
@@ -79,9 +91,10 @@ package struct MonitorSettings: Hashable, Settings {
     /// The symptoms that are outages; the defaults are those of the monitors that `init --kafka` writes.
     package var faults = [
         "hung", "unregistered", "offline_directory", "disk_full", "empty_disk", "hanging_transaction", "failed_task",
+        "sick_leader", "unknown_broker",
     ]
     /// The symptoms that mean that clients are refused.
-    package var lostService = ["offline_partitions", "refused_writes"]
+    package var lostService = ["offline_partitions", "refused_writes", "refused_clients"]
     /// A waiting alert expires when its sender has not repeated it for this long.
     package var alertExpiry = Milliseconds.minutes(30)
     /// The retention policy.
@@ -90,6 +103,15 @@ package struct MonitorSettings: Hashable, Settings {
     package var retention = Retention()
 
     package init() {}
+
+    /// Returns the autonomy that the site has chosen for a runbook in a cluster, or `nil` if the runbook's own applies.
+    package func chosenAutonomy(of runbook: String, in cluster: String) -> Autonomy? {
+        switch self.autonomy[runbook] {
+        case .everywhere(let autonomy): autonomy
+        case .byCluster(let choices): choices[cluster]
+        case nil: nil
+        }
+    }
 
     func isFault(_ symptom: String) -> Bool {
         self.faults.contains(symptom) || self.lostService.contains(symptom)
@@ -169,6 +191,12 @@ extension MonitorSettings {
     package static let watchKeys: [Key] = [
         Key("channels", .texts, \Self.channels, "The channels for the daemon's decisions and approval requests."),
         Key("ask", .table(askKeys), "The approval that a triggered run may need before it starts."),
+        Key(
+            "unattended_repairs",
+            .bool,
+            \Self.repairsUnattended,
+            "Whether a trigger without an 'objection' starts its run without an approval, even if most nodes are down. The built-in Kafka runbooks then start crashed nodes and restart hung ones."
+        ),
         Key(
             "cooldown",
             .duration(atLeast: .zero),

@@ -24,6 +24,8 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package var escalation = EscalationRules()
     /// The runbooks that escalation policies name.
     package var escalatedRunbooks: [Spanned<String>] = []
+    /// The names under `watch.autonomy`, which can be checked only when the runbooks have been read.
+    package var autonomyNames: [AutonomyNames] = []
     /// The store's directory, which defaults to `.selfheal` next to the configuration file.
     package var storeDirectory = ".selfheal"
     /// The unix group whose members may connect to the engine.

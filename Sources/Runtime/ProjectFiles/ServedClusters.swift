@@ -25,7 +25,7 @@ package struct ServedClusters {
         incomplete: [IncompleteChannel] = []
     ) {
         let selections = plan.allSelections
-        guard configuration.hasSeveralClusters, !plan.spansClusters, !selections.isEmpty else {
+        guard configuration.hasSeveralClusters, plan.isWatchedInEachCluster else {
             self.configurations = [configuration.selecting(home: nil) ?? configuration]
             return
         }
@@ -34,7 +34,7 @@ package struct ServedClusters {
         }
         for candidate in candidates {
             let mismatches = RunbookFit.mismatches(
-                of: plan,
+                of: WatchRules.asked(plan, in: candidate),
                 in: file,
                 requestedBy: Engine.daemonName,
                 candidate,
@@ -50,6 +50,12 @@ package struct ServedClusters {
         if self.configurations.isEmpty {
             (self.configurations, self.omissions) = ([candidates.first ?? configuration], [])
         }
+    }
+}
+
+extension Plan {
+    var isWatchedInEachCluster: Bool {
+        !self.spansClusters && !self.allSelections.isEmpty
     }
 }
 

@@ -15,7 +15,20 @@ import SelfhealEngine
 ///
 /// `serve` monitors nothing if a check fails, and other commands run the same checks in advance.
 package enum WatchRules {
-    package static func obstacle(toWatching plan: Plan, _ configuration: SelfhealConfiguration) -> String? {
+    /// Returns the plan with the autonomy that applies in the selected cluster.
+    package static func effective(_ plan: Plan, in cluster: SelfhealConfiguration) -> Plan {
+        var plan = plan
+        plan.autonomy =
+            cluster.watch.chosenAutonomy(of: plan.runbook, in: cluster.inventory.clusterName) ?? plan.autonomy
+        return plan
+    }
+
+    /// Returns the first reason that the plan cannot be watched in one of these clusters.
+    package static func obstacle(toWatching plan: Plan, in clusters: [SelfhealConfiguration]) -> String? {
+        clusters.lazy.compactMap { self.obstacle(toWatching: self.effective(plan, in: $0), $0) }.first
+    }
+
+    private static func obstacle(toWatching plan: Plan, _ configuration: SelfhealConfiguration) -> String? {
         if let obstacle = plan.monitoringObstacle(configuration.watch) {
             return obstacle
         }
@@ -37,8 +50,9 @@ package enum WatchRules {
 
     /// Returns the plan with its entry gate, so that the approvers and channels under `watch:` are validated like the
     /// runbook's own.
-    package static func asked(_ plan: Plan, _ watch: MonitorSettings) -> Plan {
-        plan.autonomy == .observe || watch.entryApprovers.isEmpty
+    package static func asked(_ plan: Plan, in cluster: SelfhealConfiguration) -> Plan {
+        let (plan, watch) = (self.effective(plan, in: cluster), cluster.watch)
+        return plan.autonomy == .observe || watch.entryApprovers.isEmpty
             ? plan
             : plan.asking(
                 watch.entryApprovers,
@@ -46,6 +60,33 @@ package enum WatchRules {
                 notifying: watch.channels,
                 because: "May it start?"
             )
+    }
+
+    /// Returns an error for each name under `watch.autonomy` that would have no effect.
+    ///
+    /// `plans` are those of the watched runbooks, if the caller has them. A runbook that cannot be read is reported by its
+    /// own check, and may be the one that is named.
+    package static func ineffectiveAutonomy(
+        _ configuration: SelfhealConfiguration,
+        among plans: [Plan]? = nil
+    ) -> [Diagnostic] {
+        guard !configuration.autonomyNames.isEmpty else {
+            return []
+        }
+        let watched =
+            plans
+            ?? configuration.watchedRunbooks.compactMap {
+                RunbookFile.load($0.value).variant(for: configuration).plan
+            }
+        let isComplete = plans != nil || watched.count == configuration.watchedRunbooks.count
+        return configuration.autonomyNames.flatMap { names -> [Diagnostic] in
+            guard let plan = watched.first(where: { $0.runbook == names.runbook.value }) else {
+                return isComplete ? [.autonomyOfUnwatchedRunbook(names.runbook, known: watched.map(\.runbook))] : []
+            }
+            return names.clusters
+                .filter { !plan.isWatchedInEachCluster && $0.value != configuration.clusters[0].clusterName }
+                .map { .autonomyOfSiteWideRunbook(plan.runbook, in: $0) }
+        }
     }
 
     /// Returns a problem for each unknown name in a maintenance window.
@@ -101,6 +142,7 @@ package enum WatchRules {
             loaded.diagnostics += Suppressions.applyAgain(to: late, in: file.file, file.root).map { $0.moved(to: path) }
         }
         loaded.diagnostics += self.unknownEscalatedRunbooks(configuration) + self.unknownFixedRunbooks(configuration)
+        loaded.diagnostics += self.ineffectiveAutonomy(configuration)
         loaded.diagnostics = loaded.diagnostics.inSourceOrder()
         if loaded.diagnostics.hasErrors {
             loaded.configuration = nil
@@ -153,8 +195,10 @@ package enum WatchRules {
         let manual = configuration.manualRunbooks.flatMap {
             self.firstError(of: RunbookFile.load($0.value).diagnostics, in: $0)
         }
-        return (watched + manual).filter { $0.severity == .error || $0.code == .unmetNeed }
-            .map { Finding("runbook", .wrong, $0.message, remedy: $0.help) }
+        return (watched + manual + self.ineffectiveAutonomy(configuration)).filter {
+            $0.severity == .error || $0.code == .unmetNeed
+        }
+        .map { Finding("runbook", .wrong, $0.message, remedy: $0.help) }
             + self.omissions(configuration, incomplete).map { Finding("runbook", .note, $0) }
     }
 
@@ -166,8 +210,8 @@ package enum WatchRules {
             guard let written = file.plan else {
                 return []
             }
-            let asked = self.asked(ResolvedPlan(written, by: configuration).plan, configuration.watch)
-            return ServedClusters(of: asked, in: file, configuration, incomplete: incomplete).omissions
+            let plan = ResolvedPlan(written, by: configuration).plan
+            return ServedClusters(of: plan, in: file, configuration, incomplete: incomplete).omissions
         }
     }
 
@@ -184,20 +228,26 @@ package enum WatchRules {
         guard !settled.diagnostics.hasErrors else {
             return settled.diagnostics
         }
-        if let obstacle = self.obstacle(toWatching: settled.plan, configuration) {
+        let served = ServedClusters(of: settled.plan, in: file, configuration, incomplete: incomplete)
+        if let obstacle = self.obstacle(toWatching: settled.plan, in: served.configurations) {
             return settled.diagnostics + [.unwatchableRunbook(path, obstacle)]
         }
-        let asked = self.asked(settled.plan, configuration.watch)
-        let served = ServedClusters(of: asked, in: file, configuration, incomplete: incomplete)
         let mismatches = served.configurations.flatMap { cluster in
-            RunbookFit.mismatches(of: asked, in: file, requestedBy: Engine.daemonName, cluster, incomplete: incomplete)
-                .map { mismatch in
-                    var mismatch = mismatch
-                    if cluster.hasSeveralClusters, !asked.spansClusters {
-                        mismatch.message = "in cluster \(cluster.inventory.clusterName), \(mismatch.message)"
-                    }
-                    return mismatch
+            let asked = self.asked(settled.plan, in: cluster)
+            return RunbookFit.mismatches(
+                of: asked,
+                in: file,
+                requestedBy: Engine.daemonName,
+                cluster,
+                incomplete: incomplete
+            )
+            .map { mismatch in
+                var mismatch = mismatch
+                if cluster.hasSeveralClusters, !asked.spansClusters {
+                    mismatch.message = "in cluster \(cluster.inventory.clusterName), \(mismatch.message)"
                 }
+                return mismatch
+            }
         }
         let needs = mismatches.filter { $0.code == .unmetNeed || $0.code == .lateEscalation }.map { $0.moved(to: path) }
         let superseded = file.diagnostics.filter { $0.code == .supersededCopy }.map { $0.moved(to: path) }

@@ -3,6 +3,7 @@
 
 import KeyTables
 import Monitoring
+import RunPlan
 import RunVocabulary
 
 /// The keys of `watch`; those that are stored directly are in `MonitorSettings.swift`.
@@ -15,6 +16,11 @@ extension KeyTable {
             "manual",
             .oneOrList(.path),
             "Further runbooks that operators may start through the daemon. Their triggers are ignored."
+        ),
+        Key(
+            "autonomy",
+            .map(.either(.word(of: Autonomy.self), .map(.word(of: Autonomy.self)))),
+            "Replaces the 'autonomy' of watched runbooks, by runbook: one value, or one for each cluster. A runbook's own gates remain."
         ),
         Key(
             "heartbeat_url",

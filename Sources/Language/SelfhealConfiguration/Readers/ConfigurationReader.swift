@@ -71,7 +71,9 @@ struct ConfigurationReader {
         var load = LoadSections()
         var monitoring: (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) = (nil, [])
         reader.section("monitoring") { section, _ in monitoring = self.monitoring(&section, &site.watch, &load) }
+        var autonomy: [(name: Spanned<String>, value: YAMLNode)] = []
         reader.section("watch") { section, _ in
+            autonomy = section.named("autonomy", "a mapping of runbooks to their autonomy") ?? []
             if root["watch"]?["heartbeat_url"] != nil {
                 site.heartbeatURL = self.webAddress(&section, "heartbeat_url", isSecret: true)
             }
@@ -92,6 +94,7 @@ struct ConfigurationReader {
             clusters: site.clusters.map(\.clusterName)
         )
         self.checkFaults(root["watch"], in: all)
+        self.chooseAutonomy(autonomy, reader, &site, checksClusters: clusters != nil)
         reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
         self.security(&reader, &site, channels: names)
         self.requireRecipients(root, site)

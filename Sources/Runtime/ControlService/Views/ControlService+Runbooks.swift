@@ -170,11 +170,25 @@ extension ControlService {
             name: plan.runbook,
             title: plan.title,
             severity: plan.severity.rawValue,
-            autonomy: copies[0].scope == nil ? "manual" : plan.autonomy.rawValue,
+            autonomy: copies[0].scope == nil ? "manual" : self.autonomy(of: copies, in: clusters),
             clusters: clusters,
             mayStart: principal.may(.start, on: plan.runbook, in: .anyCluster)
                 && !plan.parameters.contains { $0.kind == .secret }
         )
+    }
+
+    /// Returns the autonomy of a watched runbook, with the cluster's name if it differs between these clusters.
+    private func autonomy(of copies: [LoadedRunbook], in clusters: [String]) -> String {
+        let values = copies.map { copy in
+            (
+                cluster: self.configuration.seen(by: copy.scope ?? .main).inventory.clusterName,
+                word: copy.plan.autonomy.rawValue
+            )
+        }.filter { clusters.contains($0.cluster) }
+        guard Set(values.map(\.word)).count > 1 else {
+            return values.first?.word ?? copies[0].plan.autonomy.rawValue
+        }
+        return values.map { "\($0.word) in \($0.cluster)" }.joined(separator: ", ")
     }
 
     func clusters(servedBy copies: [LoadedRunbook]) -> [String] {
@@ -192,7 +206,10 @@ extension ControlService {
     /// Resolves a remote request to the daemon's own plan and typed parameters.
     func order(_ name: String, _ options: RunOptions) throws(ControlFailure) -> ManualRunOrder {
         let copies = try self.copies(of: name)
-        let (plan, clusters) = (copies[0].plan, self.clusters(servedBy: copies))
+        // The copies differ in their autonomy, which a simulation applies.
+        let home = (try? self.configuration.selecting(options.cluster))?.inventory.home
+        let plan = (copies.first { $0.scope == .cluster(home) } ?? copies[0]).plan
+        let clusters = self.clusters(servedBy: copies)
         guard options.cluster != nil || clusters.count == 1 else {
             throw ControlFailure(.invalid, "name the cluster: one of \(clusters.joined(separator: ", "))")
         }

@@ -63,7 +63,10 @@ extension ClusterMonitor: AttachedMonitor {
     }
 
     func watches(_ plan: Plan) -> Bool {
-        self.current.watched.contains { $0.plan.digest == plan.digest }
+        // The site may have replaced the autonomy, which does not matter to a manual run.
+        var chosen = plan
+        chosen.autonomy = self.current.watched.first { $0.plan.runbook == plan.runbook }?.plan.autonomy ?? plan.autonomy
+        return self.current.watched.contains { $0.plan.digest == chosen.digest }
             || self.current.loaded.contains { $0.scope == nil && $0.plan.digest == plan.digest }
     }
 

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunPlan
 import RunVocabulary
 
 /// The contents of the files that are in effect, from which they can be loaded again after a bad edit.
@@ -42,10 +43,13 @@ package struct FileSnapshot: Sendable, Codable {
         let clusterKey: String?
         /// The reason that it needs approval to start there, regardless of its own autonomy.
         let objection: String?
+        /// The autonomy with which it was checked; `nil` from a program that only knew the runbook's own.
+        let autonomy: Autonomy?
 
         private enum CodingKeys: String, CodingKey {
             case clusterKey = "cluster"
             case objection = "objection"
+            case autonomy = "autonomy"
         }
     }
 

@@ -58,11 +58,20 @@ struct ServedRunbooks {
             }
             let isSpanning = self.configuration.hasSeveralClusters && entry.plan.spansClusters
             return entry.version.placements.map { placement in
-                runbook.objection = placement.objection
+                runbook.plan = WatchRules.effective(entry.plan, in: self.cluster(of: placement))
+                // The site may have chosen `automatic` while a previous version stays in use.
+                let isUntried =
+                    runbook.plan.autonomy == .automatic && (placement.autonomy ?? entry.plan.autonomy) != .automatic
+                runbook.objection =
+                    isUntried ? "its file has errors, so it could not be simulated" : placement.objection
                 runbook.scope = isSpanning ? .spanning : .cluster(placement.clusterKey)
                 return runbook
             }
         }
+    }
+
+    private func cluster(of placement: FileSnapshot.Placement) -> SelfhealConfiguration {
+        self.configuration.seen(by: .cluster(placement.clusterKey))
     }
 
     /// Loads the configured runbooks and those in `more` from their files, and reports their errors.
@@ -110,8 +119,8 @@ struct ServedRunbooks {
             errors += self.restore(old) ? [] : [reason]
             self.rejections.append("\(reason) (the previous one stays in use)")
         }
-        // A maintenance window may name a runbook that is left out.
-        for text in self.conflicts(checkingWindows: isComplete || previous == nil) {
+        // A maintenance window or `watch.autonomy` may name a runbook that is left out.
+        for text in self.conflicts(checkingNames: isComplete || previous == nil) {
             self.report(text)
             errors.append(text)
         }
@@ -126,7 +135,7 @@ struct ServedRunbooks {
     mutating func restore(_ version: FileSnapshot.Runbook) -> Bool {
         let file = InputReader(replaying: version.inputs).runbook(at: version.path).variant(for: self.configuration)
         guard let settled = file.plan.map({ ResolvedPlan($0, by: self.configuration) }), !settled.diagnostics.hasErrors,
-            version.isManual || WatchRules.obstacle(toWatching: settled.plan, self.configuration) == nil
+            WatchRules.obstacle(toWatching: settled.plan, in: version.placements.map(self.cluster)) == nil
         else {
             return false
         }
@@ -134,11 +143,18 @@ struct ServedRunbooks {
         return true
     }
 
-    private func conflicts(checkingWindows: Bool) -> [String] {
+    private func conflicts(checkingNames: Bool) -> [String] {
         let names = self.entries.map(\.version.name)
         let repeated = Set(names).filter { name in names.count { $0 == name } > 1 }.sorted()
-        return repeated.map { "two of the watched runbooks are called '\($0)'" }
-            + (checkingWindows ? WatchRules.problems(in: self.configuration.watch.maintenance, runbooks: names) : [])
+        let duplicates = repeated.map { "two of the watched runbooks are called '\($0)'" }
+        guard checkingNames else {
+            return duplicates
+        }
+        let watched = self.entries.filter { !$0.version.isManual }.map(\.plan)
+        return duplicates + WatchRules.problems(in: self.configuration.watch.maintenance, runbooks: names)
+            + WatchRules.ineffectiveAutonomy(self.configuration, among: watched).map { error in
+                error.locatedText + (error.help.map { "; \($0)" } ?? "")
+            }
     }
 
     private mutating func read(
@@ -174,20 +190,26 @@ struct ServedRunbooks {
         in file: RunbookFile,
         at path: String
     ) throws(Rejection) -> [FileSnapshot.Placement] {
-        if let obstacle = WatchRules.obstacle(toWatching: plan, self.configuration) {
+        let served = ServedClusters(of: plan, in: file, self.configuration)
+        if let obstacle = WatchRules.obstacle(toWatching: plan, in: served.configurations) {
             throw self.rejection(of: path, obstacle)
         }
-        let asked = WatchRules.asked(plan, self.configuration.watch)
-        let served = ServedClusters(of: asked, in: file, self.configuration)
         for omission in served.omissions {
             self.report("\(path): \(omission)")
         }
         var placements: [FileSnapshot.Placement] = []
         for cluster in served.configurations {
+            let (plan, asked) = (WatchRules.effective(plan, in: cluster), WatchRules.asked(plan, in: cluster))
             let mismatches = RunbookFit.mismatches(of: asked, in: file, requestedBy: Engine.daemonName, cluster)
             try self.requireNoErrors(mismatches, in: file.files, of: path)
             let objection = plan.autonomy == .automatic ? self.objection(to: plan, at: path, cluster) : nil
-            placements.append(FileSnapshot.Placement(clusterKey: cluster.inventory.home, objection: objection))
+            placements.append(
+                FileSnapshot.Placement(
+                    clusterKey: cluster.inventory.home,
+                    objection: objection,
+                    autonomy: plan.autonomy
+                )
+            )
         }
         return placements
     }
