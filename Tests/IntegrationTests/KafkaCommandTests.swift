@@ -91,6 +91,37 @@ import Testing
         #expect(try await pair.canary("w1", "--expect", "refused").status == 0)
     }
 
+    @Test func `the canary probe blames only a live broker that refuses clients`() async throws {
+        let (pair, closed) = (try MirroredPair(), try ClosedPort())
+        defer { withExtendedLifetime(closed) {} }
+        func expect(_ reply: MirroredPair.Reply, accepted: Bool?, refuses: Bool?) {
+            #expect(
+                ["accepted", "refuses_clients"].map { reply.object[$0] as? Bool } == [accepted, refuses],
+                "\(reply)"
+            )
+        }
+        // The west's brokers have no ids, and are recognized by their addresses.
+        for node in ["e1", "e2", "w2"] {
+            expect(try await pair.probeCanary(node), accepted: true, refuses: false)
+        }
+        for partition: Int32 in [0, 1] {
+            #expect(try pair.east.client.fetch("selfheal-canary", partition, from: 0).count == 1)
+        }
+        try pair.east.client.ensureTopic("single")
+        for node in ["e1", "e2"] {
+            expect(try await pair.probeCanary(node, "--arg", "topic=single"), accepted: true, refuses: false)
+        }
+        #expect(try pair.east.client.fetch("single", from: 0).count == 1, "only its leader writes")
+
+        expect(try await pair.probeCanary("e1", "--port", "\(closed.port)"), accepted: false, refuses: true)
+        try pair.east.mark("fenced")
+        expect(try await pair.probeCanary("e1"), accepted: nil, refuses: nil)
+        pair.east.brokers[0].kill()
+        expect(try await pair.probeCanary("e1", "--port", "\(closed.port)"), accepted: nil, refuses: false)
+        pair.east.kill()
+        expect(try await pair.probeCanary("e1"), accepted: nil, refuses: false)
+    }
+
     @Test func `a broker that does not answer is unreachable, not refused`() async throws {
         let silent = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
         defer { silent.stop() }

@@ -101,6 +101,10 @@ final class MirroredPair {
         try await self.run(["probe", "mirror", "w1"] + (["source_alias=east"] + arguments).flatMap { ["--arg", $0] })
     }
 
+    func probeCanary(_ words: String...) async throws -> Reply {
+        try await self.run(["probe", "kafka_canary"] + words)
+    }
+
     func offsets(_ words: String...) async throws -> Reply {
         try await self.run(["kafka", "offsets", "w1", "--source-alias", "east"] + words)
     }

@@ -51,6 +51,11 @@ extension SimulatedCluster {
         case (.generic(let call), _)
         where call.descriptor == .service && !process.isCut && self.answer(of: node, to: question) == nil:
             return self.serviceFacts(of: node, asking: call, process)
+        case (.generic(let call), _)
+        where call.descriptor == .kafkaCanary && process.phase != .up && !self.isSilent(node, to: question):
+            return self.scriptedFacts(of: node, asking: question).merging(["refuses_clients": .bool(false)]) { own, _ in
+                own
+            }
         case (.http, _), (.ssh, _), (.generic, _):
             return self.isSilent(node, to: question)
                 ? SimulatedProcess.silence : self.scriptedFacts(of: node, asking: question)

@@ -37,6 +37,7 @@ struct ProbeCommand: AsyncParsableCommand {
         discussion: """
             selfheal probe zookeeper zk1 zk2
             selfheal probe kafka role:kafka_broker --ask metadata --ask replication
+            selfheal probe kafka_canary kafka1 --port clients
             selfheal probe tcp role:kafka_broker --port broker
             selfheal probe http kafka1 --port 8080 --path /health
             selfheal probe tls kafka1 --port 9093
@@ -257,8 +258,10 @@ struct ProbeCommand: AsyncParsableCommand {
         }
         for argument in arguments {
             let option = values.keys.contains(argument.name) ? "--\(argument.name)" : "--arg \(argument.name)=VALUE"
+            // The canary chooses a port of each target.
+            let isNeeded = argument.isRequired || argument.type == .port && descriptor != .kafkaCanary
             switch (argument.type, call[argument.name]) {
-            case (_, let value) where (argument.isRequired || argument.type == .port) && (value ?? "").isEmpty:
+            case (_, let value) where isNeeded && (value ?? "").isEmpty:
                 throw ValidationError("'\(descriptor)' needs \(option)")
             case (.choice(let choices), let value?) where !choices.contains(value):
                 throw ValidationError("'\(argument.name)' must be one of \(choices.joined(separator: ", "))")

@@ -40,6 +40,8 @@ package struct CanaryReport: Hashable, Sendable {
 /// Writes one record through each broker that leads a partition of the canary topic, and reads it back.
 package struct KafkaCanary: Sendable {
     package static let defaultTopic = "selfheal-canary"
+    /// The replication factor of a new topic, if the cluster has that many brokers.
+    static let replicas = 3
     private static let topicSettings = [
         (name: "retention.ms", value: "86400000"), (name: "compression.type", value: "uncompressed"),
     ]
@@ -119,40 +121,36 @@ package struct KafkaCanary: Sendable {
     /// Returns the topic's partitions, and creates the topic if it does not exist.
     private func partitions(_ client: KafkaClient) async throws(KafkaProblem) -> [TopicPartition] {
         let existing = try await client.partitions(of: [self.topic])
-        guard existing.isEmpty else { return existing }
+        return existing.isEmpty ? try await self.createTopic(client, option: "--topic") : existing
+    }
+
+    /// Creates the topic with a partition for each live broker; `option` is the caller's way to name another topic.
+    func createTopic(_ client: KafkaClient, option: String) async throws(KafkaProblem) -> [TopicPartition] {
         let request = CreateTopicRequest(
             name: self.topic,
             partitions: Int32(clamping: client.brokers.count),
-            replicas: Int16(min(client.brokers.count, 3)),
+            replicas: Int16(min(client.brokers.count, Self.replicas)),
             settings: Self.topicSettings
         )
         do throws(KafkaProblem) {
             try await client.create(request)
         } catch {
             // This is not a refused write: the controller may be down, or the user may lack the right to create topics.
-            let text = "\(error); create the topic, or name an existing one with --topic"
+            let text = "\(error); create the topic, or name an existing one with \(option)"
             throw client.problem(.unexpected(text), "create the topic '\(self.topic)'")
         }
         return try await client.partitions(ofNew: self.topic)
     }
 
     private func write(to partition: TopicPartition, _ client: KafkaClient) async -> CanaryReport.Attempt {
-        let value = Self.uniqueValue()
         var written: Int64?
         do throws(KafkaProblem) {
-            let (leader, offset) = try await self.send(self.request(partition, value: value), client)
-            written = offset
-            if !self.testsFence {
-                guard try await client.records(of: partition, offset..<offset + 1).first?.value == value else {
-                    let text = "the record at offset \(offset) is not the one that was written"
-                    throw client.problem(.unexpected(text), "read \(partition.text)", at: leader)
-                }
-            }
+            let leader = try await self.roundTrip(partition, client) { written = $0 }
             return CanaryReport.Attempt(
                 broker: leader.text,
                 partition: partition.partition,
                 outcome: .accepted,
-                offset: offset
+                offset: written
             )
         } catch {
             var attempt = CanaryReport.Attempt(error)
@@ -161,6 +159,23 @@ package struct KafkaCanary: Sendable {
             if written != nil || !self.testsFence && error.reason == .connection(.refused) { attempt.outcome = .failed }
             return attempt
         }
+    }
+
+    /// Writes a record, reads it back unless a fence is tested, and returns the broker that took it.
+    func roundTrip(
+        _ partition: TopicPartition,
+        _ client: KafkaClient,
+        didWrite: (_ offset: Int64) -> Void = { _ in }
+    ) async throws(KafkaProblem) -> KafkaEndpoint {
+        let value = Self.uniqueValue()
+        let (leader, offset) = try await self.send(self.request(partition, value: value), client)
+        didWrite(offset)
+        guard !self.testsFence else { return leader }
+        guard try await client.records(of: partition, offset..<offset + 1).first?.value == value else {
+            let text = "the record at offset \(offset) is not the one that was written"
+            throw client.problem(.unexpected(text), "read \(partition.text)", at: leader)
+        }
+        return leader
     }
 
     /// Sends the record, and repeats it only after an error that shows that it was not written.
