@@ -7,7 +7,7 @@
 # make test-failover KAFKA_HOME=DIR   fails over and back with real MirrorMaker and clients; select with CASES= (docs/tested.md)
 # make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/tested.md)
 # make test            runs every test, including those with real servers
-# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers and hosts, then the game day; needs root; select with MODES=, CASES= and FAULTS= (docs/kafka/incidents.md)
+# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers and hosts, then a night of faults; needs root; select with MODES=, CASES= and FAULTS= (docs/kafka/night.md)
 # make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/get-started/install.md)
 # make package         builds the Debian package, the rpm and the tarball in dist/; BINARY=FILE packages an existing release build
 # make test-release    runs the tests of the operators' commands against the release build
@@ -91,8 +91,9 @@ test: packages-test .build/optimized
 	mkdir --parents .build
 	touch $@
 
-# CASES selects among the cases and FAULTS among the game day's faults. Either one alone skips the other part.
-GAME_MODES = $(filter kraft zookeeper,$(or $(subst $(COMMA), ,$(MODES)),kraft zookeeper))
+# CASES selects among the cases and FAULTS among the night's faults. Either one alone skips the other part.
+# The mode kraft has no night, so it plays only named faults.
+GAME_MODES = $(if $(MODES),$(filter combined zookeeper $(if $(FAULTS),kraft),$(subst $(COMMA), ,$(MODES))),default)
 test-kafka: packages-kafka
 ifeq ($(PROGRAM),)
 	scripts/build --product selfheal
@@ -101,7 +102,9 @@ ifneq ($(or $(CASES),$(if $(FAULTS),,all)),)
 	KAFKA_HOME='$(KAFKA_HOME)' MODES='$(MODES)' CASES='$(CASES)' scripts/test-kafka
 endif
 ifneq ($(and $(GAME_MODES),$(or $(FAULTS),$(if $(CASES),,all))),)
-	KAFKA_HOME='$(KAFKA_HOME)' MODES='$(if $(MODES),$(GAME_MODES))' SEED='$(SEED)' JOBS='$(JOBS)' scripts/game-day $(FAULTS)
+	for mode in $(GAME_MODES); do \
+		KAFKA_HOME='$(KAFKA_HOME)' scripts/game-day $(if $(MODES),--mode $$mode) $(or $(FAULTS),--part 1 --part 2 --part 3) || exit; \
+	done
 endif
 
 # It has a build directory of its own, which is never optimized, so that an edit compiles quickly.

@@ -145,6 +145,7 @@ let package = Package(
         // Core: the plan and the state machines that make every decision. Pure.
         module("Core/Failover", ["RunVocabulary"]),
         module("Core/KafkaSurvey", ["RunPlan", "RunVocabulary"]),
+        module("Core/KafkaAssessment", ["RunPlan", "RunVocabulary"]),
         module("Core/Outbox", ["RunVocabulary"]),
         module("Core/RunPlan", ["CELExpressions", "RunVocabulary"]),
         module("Core/Escalations", ["RunCore", "RunPlan", "RunVocabulary"]),
@@ -161,11 +162,15 @@ let package = Package(
         module(
             "Analysis/RunSimulator",
             [
-                "CELExpressions", "Escalations", "KeyTables", "Monitoring", "RunCore", "RunPlan", "RunVocabulary",
+                "CELExpressions", "Escalations", "KafkaAssessment", "KeyTables", "Monitoring", "RunCore", "RunPlan",
+                "RunVocabulary",
                 "RunbookCompiler", "RunbookSource", "RunbookYAML",
             ]
         ),
-        module("Analysis/RunVerifier", ["CELExpressions", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary"]),
+        module(
+            "Analysis/RunVerifier",
+            ["CELExpressions", "KafkaAssessment", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary"]
+        ),
         module(
             "Analysis/RunbookTesting",
             [
@@ -220,7 +225,8 @@ let package = Package(
         module(
             "Runtime/NodeDiagnosis",
             [
-                "CurlTransfer", "Doctor", "HostCommands", "LiveProbes", "Monitoring", "Probes", "RootCauses", "RunCore",
+                "CurlTransfer", "Doctor", "HostCommands", "KafkaAssessment", "LiveProbes", "Monitoring", "Probes",
+                "RootCauses", "RunCore",
                 "RunPlan", "RunVocabulary", "SSHClient", "SelfhealConfiguration", "SystemIO",
             ]
         ),
@@ -346,12 +352,15 @@ let package = Package(
         wrapper("Adapters/Probes/Probes", ["CLinux", "RunVocabulary", "SystemIO"]),
         module("Adapters/Probes/JMXWire"),
         module("Adapters/Probes/ProbeZooKeeper", ["Probes", "RunVocabulary"]),
-        module("Adapters/Probes/ProbeKafka", ["Crypto", "CryptoExtras", "Failover", "Probes", "RunVocabulary"]),
+        module(
+            "Adapters/Probes/ProbeKafka",
+            ["Crypto", "CryptoExtras", "Failover", "KafkaAssessment", "Probes", "RunVocabulary"]
+        ),
         module(
             "Adapters/Probes/LiveProbes",
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Failover", "HTTPRequests", "HostCommands",
-                "JMXWire",
+                "JMXWire", "KafkaAssessment",
                 "KafkaSurvey", "KubernetesAPI", "LocalPrograms", "PostgresClient", "ProbeKafka", "ProbeZooKeeper",
                 "Probes", "RunCore",
                 "RunExecutor",
@@ -479,7 +488,10 @@ let package = Package(
         tests("CELExpressionsTests", ["CELExpressions"]),
         tests(
             "MonitoringTests",
-            ["CELExpressions", "CronCalendar", "Monitoring", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary"]
+            [
+                "CELExpressions", "CronCalendar", "KafkaAssessment", "Monitoring", "RunCore", "RunPlan",
+                "RunTestSupport", "RunVocabulary",
+            ]
         ),
         tests("CommandReceiptsTests", ["CommandReceipts", "TestSupport"]),
         tests(
@@ -567,6 +579,7 @@ let package = Package(
             ]
         ),
         tests("LabBrokersTests", ["LabBrokers", "ProbeKafka", "Probes", "ServerFixtures"]),
+        tests("KafkaAssessmentTests", ["KafkaAssessment", "RunPlan", "RunVocabulary"]),
         tests("LabClusterTests", ["LabCluster", "ProbeZooKeeper"]),
         tests(
             "ProbeKafkaTests",

@@ -19,7 +19,7 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  cluster_is_up: quorum_is_up && brokers.all(b, b.serving && !has_symptom(b, 'unregistered'))
+  cluster_is_up: brokers.all(b, b.serving && !(symptom(b, 'focus') in ['quorum', 'brokers', 'nodes']))
   hanging: steps.check.results.map(r, r.hanging_transactions).flatten()
   still_hanging: steps.check_again.results.map(r, r.hanging_transactions).flatten().filter(t, t in hanging)
 

@@ -280,6 +280,29 @@ cases:
     timeline: [{ at: 1m35s, kill: kafka2 }]
     expect: { outcome: escalated, path: [..., start_broker, it_takes_connections, escalate, ...], ends_within: 1m }
 
+  - case: without an approval the reserve is deleted, and only a crashed broker is started
+    watch: { unattended_repairs: true }
+    cluster: { brokers: { kafka2: { labels: { log_dirs: /var/lib/kafka } } } }
+    answers: [{ ssh: has-room, on: kafka2, from: 1m2s, stdout: "82 % used\n" }]
+    table:
+      - row: it has crashed
+        answers: [{ service: own, state: crashed }]
+        expect: { outcome: succeeded, commands: [{ kafka2: script }, { kafka2: start kafka }], notices: [{ severity: warning }] }
+      - row: it was stopped
+        answers: [{ service: own, state: stopped }]
+        expect: { outcome: escalated, reason: stopped on request, commands: [{ kafka2: script }] }
+      - row: its restart is approved
+        timeline: [{ at: 40s, start: kafka2 }, { at: 1m1s, fail_directory: kafka2 }]
+        expect: { outcome: succeeded, commands: [{ kafka2: script }, { kafka2: restart kafka }] }
+      - row: its restart is denied
+        timeline: [{ at: 40s, start: kafka2 }, { at: 1m1s, fail_directory: kafka2 }]
+        people: { ada: { answer: deny } }
+        expect: { outcome: escalated, commands: [{ kafka2: script }] }
+      - row: its restart is not answered
+        timeline: [{ at: 40s, start: kafka2 }, { at: 1m1s, fail_directory: kafka2 }]
+        people: { ada: { answer: never }, dana: { answer: never } }
+        expect: { outcome: escalated, commands: [{ kafka2: script }] }
+
 cannot_be_walked:
   - { step: give_up_reserves, on: skipped, because: is_any_full leads here only if a disk is full }
   - { step: start_brokers, on: [skipped, refused], because: down_or_not leads here only if a port is known to be closed }

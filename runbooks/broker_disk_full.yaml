@@ -51,6 +51,7 @@ define:
 triggers:
   - title: A broker's disk is full
     condition: brokers.exists(b, has_symptom(b, 'disk_full'))
+    objection: "''"                        # an unattended run deletes only the reserve files, and starts only a crashed broker
     for: 1m
     cooldown: 1h
     limit: 3 per 24h
@@ -138,6 +139,7 @@ steps:
         timeout: 2m
       - id: tell_what_is_full
         title: Report what uses the space
+        when: "!run.unattended"
         notify:
           channels: [oncall]
           severity: critical
@@ -365,6 +367,16 @@ steps:
       - title: Is one of them down?
         if: steps.has_it_room.results.exists(r, !r.open)
         then:
+          - id: assess
+            title: Check that they have crashed, and may be started without an approval
+            when: run.unattended
+            probe: { targets: full, kafka: { ask: [assessment] } }
+            timeout: 20s
+          - title: The evidence for the starts is complete
+            ensure: "!run.unattended || steps.assess.results.all(r, r.answered || r.objection == '')"
+            else: >-
+              ${{ full }} of ${{ cluster.name }} have free disk space again, but were not started without an approval:
+              ${{ steps.assess.results.map(r, r.objection).filter(o, o != '').join('; ') }}. Use runbook restart_service.
           # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
           - id: session_expires
             title: Wait until its ZooKeeper session has expired
@@ -400,6 +412,17 @@ steps:
           as: broken
           in: steps.look_at_directories.results.filter(r, r.offline_replicas > 0).map(r, r.target)
         steps:
+          - id: allow_restart
+            title: Restart the broker, in a run that began without an approval?
+            when: run.unattended
+            approve:
+              message: |
+                ${{ broken }} of ${{ cluster.name }} has free disk space again, but a log directory stays offline until it is
+                restarted. Restart the broker?
+              from: [role:sre]
+              timeout: 30m
+              on_timeout: refused
+              channels: [oncall]
           - id: others_in_sync
             title: Wait until only this broker's replicas are out of sync
             wait:

@@ -92,12 +92,13 @@ cases:
     until: 10m
     expect: { outcome: not_started }
 
-  - case: brokers are brought back one at a time
-    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }]
+  - case: brokers are brought back one at a time while writes work
+    cluster: &spare { min_insync_replicas: 1 }
+    timeline: [&four { at: 1s, kill: [kafka1, kafka2, kafka4, kafka5] }]
     expect:
       outcome: succeeded
       path: [look, ..., announce_start, ..., look_again, ..., recover_brokers, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., start_broker, ..., broker_recovers, broker_catches_up, ..., validate_cluster, ...]
-      commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka3: start kafka }, { kafka4: start kafka }]
+      commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka4: start kafka }, { kafka5: start kafka }]
       notices: [{ severity: critical, says: conservative recovery }, { severity: info, says: has recovered }]
       # Includes three pauses of two minutes.
       ends_after: 6m
@@ -134,77 +135,87 @@ cases:
 
   - case: unreachable brokers may still be serving clients
     timeline: [{ at: 1s, cut: [kafka1, kafka2, kafka3, kafka4] }]
-    expect: { outcome: escalated, reason: too many nodes are unreachable, commands: [] }
+    expect: { outcome: escalated, reason: may still be serving clients, commands: [] }
 
-  - case: nothing is started while brokers keep failing
-    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }]
+  - case: nothing is started while brokers keep failing and writes work
+    cluster: *spare
+    timeline: [{ at: 1s, kill: [kafka1, kafka4] }]
     table:
       - row: the brokers recover on their own
-        timeline: [{ at: 19s500ms, start: [kafka1, kafka2, kafka3, kafka4] }]
+        timeline: [{ at: 19s500ms, start: [kafka1, kafka4] }]
         expect: { outcome: not_needed, reason: recovered on their own }
       - row: another broker fails
         timeline: [{ at: 20s, kill: kafka5 }]
         expect: { outcome: escalated, reason: "'No other broker has failed' failed" }
-      - row: the others become unreachable
-        timeline: [{ at: 20s, cut: [kafka5, kafka6] }]
-        expect: { outcome: escalated, reason: too many nodes are unreachable }
+      - row: another becomes unreachable
+        timeline: [{ at: 20s, cut: kafka5 }]
+        expect: { outcome: escalated, reason: "'No other broker has failed' failed" }
     expect: { commands: [] }
 
   - case: some recover on their own, and the others are started
-    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 19s500ms, start: [kafka1, kafka2] }]
-    expect: { outcome: succeeded, commands: [{ kafka3: start kafka }, { kafka4: start kafka }] }
+    cluster: *spare
+    timeline: [*four, { at: 19s500ms, start: [kafka1, kafka2] }]
+    expect: { outcome: succeeded, commands: [{ kafka4: start kafka }, { kafka5: start kafka }] }
 
-  - case: the run stops at the first broker that does not come back
-    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }]
+  - case: a broker that an operator starts in the meantime is passed over
+    cluster: *spare
+    timeline: [{ at: 1s, kill: [kafka1, kafka4] }, { at: 2m, start: kafka4 }]
+    expect: { outcome: succeeded, commands: [{ kafka1: start kafka }] }
+
+  - case: the delay ends when another failure stops the writes
+    cluster: *spare
+    timeline: [{ at: 1s, kill: [kafka1, kafka4] }, { at: 2m, kill: [kafka5, kafka6] }]
+    expect: { outcome: escalated, reason: kafka5 is down, commands: [{ kafka1: start kafka }, { kafka4: start kafka }], ends_within: 3m }
+
+  - case: a broker that does not come back does not keep the others down
+    cluster: *spare
+    timeline: [{ at: 1s, kill: [kafka1, kafka4] }]
     table:
       - row: its command fails
         commands: [{ on: kafka1, do: start, fails: always }]
-        expect: { path: [..., start_broker, escalate] }
       - row: its command hangs
         commands: [{ on: kafka1, do: start, hangs: always }]
-        expect: { path: [..., start_broker, escalate] }
       - row: it crashes again
-        timeline: [{ at: 1m5s, kill: kafka1 }]
-        expect: { path: [..., start_broker, ..., broker_recovers, escalate], commands: [{ kafka1: start kafka }] }
+        timeline: [{ at: 50s, kill: kafka1 }]
     expect:
       outcome: escalated
-      commands: [{ kafka1: start kafka }, { kafka1: start kafka }]
-      notices: [..., { severity: critical, says: "Stopped at 'Start the brokers, one at a time'" }]
+      reason: kafka1 is down
+      commands: [..., { kafka4: start kafka }]
 
   - case: no broker is started if ZooKeeper fails in the meantime
-    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 20s, kill: [zk1, zk2] }]
-    expect: { outcome: escalated, path: [..., start_broker, escalate], commands: [] }
-
-  - case: an unreachable broker blocks the next start
-    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 2m30s, cut: kafka6 }]
-    expect:
-      outcome: escalated
-      path: [..., "recover_brokers[1]/start_broker", escalate]
-      commands: [{ kafka1: start kafka }]
+    cluster: *spare
+    timeline: [{ at: 1s, kill: [kafka1, kafka4] }]
+    table:
+      - { row: during the wait, timeline: [{ at: 20s, kill: [zk1, zk2] }] }
+      - { row: just before the start, durations: { probe: 1s }, timeline: [{ at: 42s500ms, kill: [zk1, zk2] }], expect: { path: [..., start_broker, ...] } }
+    expect: { outcome: escalated, commands: [] }
 
   - case: the run escalates if the cluster does not recover fully
-    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 9m50s, kill: kafka6 }]
-    expect:
-      outcome: escalated
-      path: [..., recover_brokers, ..., validate_cluster, escalate]
-      ends_after: 30m
-
-  - case: a cluster that lost its quorum in the meantime is not reported as recovered
-    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 9m50s, kill: [zk1, zk2] }]
-    expect: { outcome: escalated, reason: "'The quorum is still up' failed" }
-
-  - case: a cluster whose quorum is unknown is not reported as recovered
-    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 9m50s, cut: [zk1, zk2] }]
-    expect: { outcome: escalated, reason: "'The quorum is still up' has no result" }
+    cluster: *spare
+    timeline: [{ at: 1s, kill: [kafka1, kafka4] }]
+    table:
+      - row: a broker that it started crashes again
+        timeline: [{ at: 4m15s, kill: kafka1 }]
+        expect: { path: [..., validate_cluster, escalate] }
+      - row: a broker never catches up
+        durations: { catch_up: 2h }
+        expect: { path: [..., validate_cluster, escalate], ends_after: 30m }
+      - row: the quorum is lost
+        timeline: [{ at: 4m15s, kill: [zk1, zk2] }]
+        expect: { reason: "'The quorum is still up' failed" }
+      - row: the quorum is unknown
+        timeline: [{ at: 4m15s, cut: [zk1, zk2] }]
+        expect: { reason: "'The quorum is still up' has no result" }
+    expect: { outcome: escalated }
 
   - case: an inventory without brokers
     cluster: { brokers: 0 }
     expect: { outcome: failed, path: [look], notices: [{ severity: critical, says: Failed at 'Check every broker }] }
 
-  - case: a broker that runs and never serves stops the recovery
+  - case: brokers that run and never serve are escalated
     timeline: [{ at: 1s, kill: [kafka1, kafka2] }]
     durations: { start_broker: 1h }
-    expect: { outcome: escalated, path: [..., broker_recovers, escalate], commands: [{ kafka1: start kafka }], ends_after: 5m }
+    expect: { outcome: escalated, reason: kafka1 is starting, commands: [{ kafka1: start kafka }, { kafka2: start kafka }], ends_after: 5m }
 
   - case: a broker with an empty disk is not started, and the others are
     cluster: { brokers: { kafka1: { labels: { log_dirs: /var/lib/kafka } } } }
@@ -214,8 +225,31 @@ cases:
       - { row: it cannot be checked, answers: [{ kafka_storage: log_dirs, silent: true }], expect: { reason: may not have } }
     expect: { outcome: escalated, commands: [{ kafka2: start kafka }, { kafka3: start kafka }] }
 
+  - case: a lost host does not stop the start that restores the quorum
+    cluster: { zookeeper: 0, brokers: 3, controllers: combined }
+    timeline: [{ at: 1s, cut: kafka1 }, { at: 2s, kill: kafka2 }]
+    expect: { outcome: escalated, reason: kafka1 does not answer, commands: [{ kafka2: start kafka }] }
+
+  - case: brokers that restore writes are started without a pause
+    cluster: { zookeeper: 0, controllers: 3, brokers: 3, min_insync_replicas: 2 }
+    timeline: [{ at: 1s, kill: [kafka2, kafka3] }]
+    expect: { outcome: succeeded, avoids: [tell_it_is_behind], ends_within: 100s }
+
+  - case: without an approval only the crashed brokers are started, and no one is paged
+    watch: { unattended_repairs: true }
+    cluster: { brokers: { kafka1: { labels: { log_dirs: /data } }, kafka2: { labels: { log_dirs: /data } } } }
+    timeline: [{ at: 1s, kill: [kafka1, kafka2] }]
+    answers: [{ service: own, state: stopped }]
+    table:
+      - row: one has crashed
+        answers: [{ service: own, on: kafka2, state: crashed }]
+        expect: { outcome: succeeded, commands: [{ kafka2: start kafka }], notices: [{ severity: info }] }
+      - row: none has
+        expect: { outcome: escalated, reason: stopped on request, commands: [] }
+
 cannot_be_walked:
   - { step: recover_brokers, on: skipped, because: it follows a probe that found a broker down }
   - { step: broker_recovers, on: refused, because: its targets are nodes that are known to have been down }
   - { step: broker_catches_up, on: refused, because: its targets are nodes that are known to have been down }
-  - { step: find_empty_disks, on: refused, because: its 'when' has found a broker with the label }
+  - { step: wait_for_further_failures_and_for_the_old, on: refused, because: the assessment says of every broker whether it restores writes }
+  - { step: recover_brokers, on: failed, because: the failure of one broker does not end the loop }

@@ -6,11 +6,11 @@ owner: kafka-platform
 description: |
   Recovers a cluster in which two or more brokers are down. The cause may still be present, and a starting broker adds
   replication load to the remaining ones. The runbook therefore waits until no more brokers fail, then starts one broker
-  at a time and waits for it to serve and catch up. It escalates at the first broker that does not come back.
+  at a time and waits for it to serve and catch up.
 
-  A combined node (broker and KRaft controller in one process) cannot serve until a majority of the controllers is
-  running. If the quorum was lost with the brokers, the nodes that it needs are started first, with no pause between
-  them.
+  It does not pause while a start would restore writes. Such brokers are started first and together, like the combined
+  nodes (broker and KRaft controller in one process) of a lost quorum. A broker that is unreachable, lacks its data or
+  does not come back is escalated, and does not keep the others down.
 
 parameters:
   settle_time:
@@ -44,28 +44,41 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  spare_voters: size(controllers) - quorum(controllers)
-  fallen_voters: steps.look.results.filter(r, !r.open && 'kraft_controller' in r.target.roles)
-  down: steps.look_again.results.filter(r, !r.open).map(r, r.target)
+  found: steps.look.results
+  to_start: >-
+    steps.look_again.results.filter(r, r.start_position >= 0 && !(r.target.name in run.left_out)
+    && (!run.unattended || r.objection == ''))
   started: "node in first ? first : [node]"
+  is_down: "!(r.finding in ['', 'sick_leader', 'offline_directory', 'lagging'])"
+  is_coming: "!is_down || r.finding == 'starting'"
+  # An unattended run leaves the starts that need an approval, and new crashes, to the next run.
+  remaining: steps.look_at_the_end.results.filter(r, is_down && (r.target in fallen || !run.unattended || r.repair != 'start'))
   # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
   session_expiry: settings.zookeeper_session_timeout + duration('3s')
-  # A start helps neither a broker that is starting, nor one whose disk is full or empty.
-  needs_start: "!has_symptom(b, 'starting') && !has_symptom(b, 'disk_full') && !has_symptom(b, 'empty_disk')"
-  # Combined nodes get their quorum back from this runbook, and the others from their own.
-  is_our_incident: >-
-    !settings.one_runbook_per_incident || size(brokers.filter(b, b.health == 'down' && needs_start)) >= 2
-    && (quorum_is_up || controllers.exists(n, 'kafka_broker' in n.roles))
+  startable: brokers.filter(b, symptom(b, 'focus') == 'brokers' && symptom(b, 'repair') == 'start')
+  has_crashes: startable.exists(b, has_symptom(b, 'crashed'))
+  is_ours: >-
+    !has_crashes && (size(startable) > 0 || !settings.one_runbook_per_incident || !brokers.exists(b, has_symptom(b, 'focus')))
+  objections: startable.map(b, symptom(b, 'objection'))
 
 triggers:
-  # An unreachable broker is unknown, not down. Neither trigger fires while too many brokers are unknown.
+  # Their service managers will not restart them, so there is nothing to wait for.
+  - title: Brokers have crashed
+    condition: has_crashes
+    objection: &objection "size(objections) == 0 || '' in objections ? '' : objections[0]"
+    for: 3s
+    cooldown: 1h
+    limit: 2 per 24h
+  # An unreachable broker is unknown, not down.
   - title: More than the threshold of brokers are down
-    condition: size(brokers.filter(b, b.health == 'down')) * 100 > parameters.threshold_percentage * size(brokers) && is_our_incident
+    condition: size(brokers.filter(b, b.health == 'down')) * 100 > parameters.threshold_percentage * size(brokers) && is_ours
+    objection: *objection
     for: 15s
     cooldown: 1h
     limit: 2 per 24h
   - title: At least two brokers are down
-    condition: size(brokers.filter(b, b.health == 'down')) >= 2 && is_our_incident
+    condition: (size(brokers.filter(b, b.health == 'down')) >= 2 || size(startable) > 0) && is_ours
+    objection: *objection
     for: 1m
     cooldown: 1h
     limit: 2 per 24h
@@ -94,128 +107,134 @@ steps:
     steps:
       - id: look
         title: Check every broker before changing anything
-        probe: { targets: brokers, tcp: { port: broker } }
-        timeout: 10s
+        probe: &assess { targets: brokers, kafka: { ask: [assessment] } }
+        timeout: 20s
         if_failed: fail
-      - title: Does every broker accept connections?
-        if: steps.look.results.all(r, r.open)
+      - title: Does every broker run?
+        if: found.all(r, is_coming)
         then:
-          - finish: { outcome: not_needed, message: every broker accepts connections }
-      - title: Must the quorum be up before the brokers start?
-        if: size(controllers) == 0 || size(fallen_voters) <= spare_voters
-        then:
-          - title: ZooKeeper or the controllers have a quorum
-            ensure: quorum_is_up
-            else: >-
-              No action taken on the brokers of ${{ cluster.name }}: a broker that starts without a quorum exits, and
-              ${{ size(ensemble) > 0 ? 'ZooKeeper has' : 'its controllers have' }} no quorum. Restore it first with
-              runbook ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
+          - finish: { outcome: not_needed, message: every broker accepts connections or is starting }
+      - title: The brokers have a quorum, or bring their own
+        ensure: found.all(r, r.focus != 'quorum')
+        else: >-
+          No action taken on the brokers of ${{ cluster.name }}: a broker that starts without a quorum exits, and
+          ${{ size(ensemble) > 0 ? 'ZooKeeper has' : 'its controllers have' }} no quorum. Restore it first with
+          runbook ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
+          ${{ found.filter(r, is_down).map(r, r.evidence).join('; ') }}
+      - title: A start can help
+        ensure: found.exists(r, r.repair == 'start')
+        else: "No action taken on ${{ cluster.name }}, because no start can help: ${{ found.filter(r, is_down).map(r, r.evidence).join('; ') }}"
       - id: announce_start
         title: Announce the recovery
+        when: "!run.unattended"
         notify:
           channels: [oncall]
           severity: critical
           message: >-
-            Brokers ${{ steps.look.results.filter(r, !r.open).map(r, r.target) }} of ${{ cluster.name }} are down. A
-            conservative recovery, one broker at a time, begins in ${{ parameters.settle_time }} if no other broker fails.
-      - title: Wait for further failures
-        pause: "size(ensemble) > 0 ? [parameters.settle_time, session_expiry].max() : parameters.settle_time"
+            Brokers ${{ found.filter(r, is_down).map(r, r.target) }} of ${{ cluster.name }} are down. A conservative
+            recovery begins ${{ found.exists(r, r.repair == 'start' && r.restores_writes) ? 'now, because writes are refused'
+            : 'in ' + string(parameters.settle_time) + ' if no other broker fails' }}.
+      - title: Wait for further failures, and for the old ZooKeeper sessions to expire
+        pause: >-
+          [found.exists(r, r.repair == 'start' && r.restores_writes) ? duration('0s') : parameters.settle_time,
+          size(ensemble) > 0 ? session_expiry : duration('0s')].max()
       - id: look_again
         title: Check the brokers again
-        probe: { targets: brokers, tcp: { port: broker } }
-        timeout: 10s
+        probe: *assess
+        timeout: 20s
       - title: Have the brokers recovered on their own?
-        if: steps.look_again.results.all(r, r.open)
+        if: steps.look_again.results.all(r, is_coming)
         then:
           - finish:
               outcome: not_needed
               severity: warning
               message: The brokers of ${{ cluster.name }} recovered on their own. No action taken.
       - title: No other broker has failed
-        ensure: steps.look.results.filter(r, r.open).all(r, steps.look_again.results.exists(s, s.target == r.target && s.open))
-    if_unknown:                            # an unreachable broker may still be serving clients
-      escalate: >-
-        No action taken on ${{ cluster.name }}: too many nodes are unreachable, so their state is unknown. Check the
-        network. Details: ${{ run.reason }}
+        ensure: >-
+          to_start.exists(r, r.restores_writes)
+          || steps.look_again.results.filter(r, is_down).all(s, found.exists(r, r.target == s.target && is_down))
+      - title: Order the brokers, those that restore writes first
+        set:
+          fallen: to_start.sortBy(r, r.start_position).map(r, r.target)
+          first: to_start.filter(r, r.restores_writes).sortBy(r, r.start_position).map(r, r.target)
+      - title: A broker can be started
+        ensure: size(fallen) > 0
+        else: "No action taken on ${{ cluster.name }}: ${{ steps.look_again.results.filter(r, is_down).map(r, r.objection).join('; ') }}"
 
-  - title: Recover the brokers
+  - id: recover_brokers
+    title: Start the brokers, one at a time
+    for_each: { as: node, in: fallen }
     steps:
-      # An empty broker could be elected as a leader, and the other replicas would then be truncated to match. A disk that
-      # cannot be checked may be empty too.
-      - id: find_empty_disks
-        title: Look for empty log directories
-        when: down.exists(b, 'log_dirs' in b.labels)
-        probe: { targets: "down.filter(b, 'log_dirs' in b.labels)", kafka_storage: {} }
-        timeout: 1m
-      - title: Select the brokers with an empty disk, which are not started
-        set:
-          empty: "steps.find_empty_disks.succeeded ? steps.find_empty_disks.results.filter(r, r.problem != '' || !r.has_data).map(r, r.target) : []"
-      - title: Select the combined nodes that a controller majority needs
-        set:
-          first: >-
-            cel.bind(voters, down.filter(b, 'kraft_controller' in b.roles),
-            size(voters) == 0 ? voters : voters.filter(b, !(b in empty))
-            .slice(0, math.least(size(voters) - size(voters.filter(b, b in empty)), math.greatest(0, size(voters) - spare_voters))))
-      - title: Order the brokers that are down, those nodes first
-        set: { fallen: "down.filter(b, !(b in empty)).sortBy(b, b.name).sortBy(b, !(b in first))" }
-      - id: recover_brokers
-        title: Start the brokers, one at a time
-        for_each: { as: node, in: fallen }
-        steps:
-          - title: Give the recovered brokers time to take their load
-            when: node != fallen[0] && !(node in first)
-            pause: parameters.inter_recovery_delay
-          - id: start_broker
-            title: Start the broker
-            run: { targets: node, service: kafka, do: start }
-            # A broker that starts without a quorum exits. The run also stops if another broker has failed since.
-            require: >-
-              node in first ? brokers.filter(b, !(b in fallen + empty)).all(b, b.answered)
-              : quorum_is_up && brokers.filter(b, !(b in empty) && (!(b in fallen) || b in first || b.name < node.name)).all(b, b.serving)
-            timeout: 2m
-            retry: { attempts: 2, backoff: fixed, initial: 10s }
-          - title: Can the broker serve yet?
-            if: "!(node in first) || node == first[size(first) - 1]"
-            then:
-              - id: broker_recovers
-                title: Wait until the cluster lists the broker as alive
-                wait: { targets: started, kafka: { ask: [metadata, process] }, until: result.serving, abort_if: result.exited, consecutive: 3 }
-                timeout: parameters.validation_timeout   # includes log recovery after an unclean shutdown
-              # Only its own replicas count, because the cluster's counts may not improve until the last broker is back.
-              # Partitions without a leader wait for their last in-sync replica, which may be on a later broker.
-              - id: broker_catches_up
-                title: Wait until its replicas are in sync
-                wait:
-                  targets: started
-                  kafka: { ask: [replication] }
-                  until: result.serving && result.lagging_replicas == 0
-                  consecutive: 2
-                timeout: parameters.validation_timeout
-                if_timed_out:              # catching up can take hours, so do not leave the other brokers down
-                  - id: tell_it_is_behind
-                    title: Warn that the broker is behind
-                    notify:
-                      channels: [oncall]
-                      severity: warning
-                      message: >-
-                        ${{ node }} of ${{ cluster.name }} has not caught up after ${{ parameters.validation_timeout }}
-                        (replicas behind: ${{ steps.broker_catches_up.results.map(r, r.lagging_replicas) }}). The
-                        recovery continues if it is still serving.
+      - id: take_load
+        title: Give the recovered brokers time to take their load, unless writes are refused
+        when: node != fallen[0] && !(node in first) && parameters.inter_recovery_delay > duration('0s')
+        wait: { targets: node, kafka: { ask: [assessment] }, until: result.restores_writes, every: 10s }
+        timeout: parameters.inter_recovery_delay
+        if_timed_out: continue
+      - id: check_broker
+        title: Check the broker again
+        when: node != fallen[0]
+        probe: { targets: node, kafka: { ask: [assessment] } }
+        timeout: 20s
+      - id: start_broker
+        title: Start the broker
+        when: node == fallen[0] || steps.check_broker.results.all(r, r.repair == 'start' && (!run.unattended || r.objection == ''))
+        run: { targets: node, service: kafka, do: start }
+        # A broker that starts without a quorum exits, unless it is one of the voters.
+        require: "quorum_is_up || 'kraft_controller' in node.roles"
+        timeout: 2m
+        retry: { attempts: 2, backoff: fixed, initial: 10s }
+        if_failed: continue
+        if_timed_out: continue
+      - title: Can the broker serve yet?
+        if: "!(node in first) || node == first[size(first) - 1]"
+        then:
+          - id: broker_recovers
+            title: Wait until the cluster lists the broker as alive, or it has exited
+            wait: { targets: started, kafka: { ask: [metadata, process] }, until: result.serving || result.exited, consecutive: 3 }
+            timeout: parameters.validation_timeout   # includes log recovery after an unclean shutdown
+            if_timed_out: continue
+          # Only its own replicas count, because the cluster's counts may not improve until the last broker is back.
+          # Partitions without a leader wait for their last in-sync replica, which may be on a later broker.
+          - id: broker_catches_up
+            title: Wait until its replicas are in sync
+            when: steps.broker_recovers.succeeded
+            wait:
+              targets: started
+              kafka: { ask: [replication] }
+              until: "!result.answered || result.serving && result.lagging_replicas == 0"
+              consecutive: 2
+            timeout: parameters.validation_timeout
+            if_timed_out:                  # catching up can take hours, so do not leave the other brokers down
+              - id: tell_it_is_behind
+                title: Warn that the broker is behind
+                notify:
+                  channels: [oncall]
+                  severity: warning
+                  message: >-
+                    ${{ node }} of ${{ cluster.name }} has not caught up after ${{ parameters.validation_timeout }}
+                    (replicas behind: ${{ steps.broker_catches_up.results.map(r, r.lagging_replicas) }}). The
+                    recovery continues.
 
   - title: Validate the cluster
     steps:
-      - title: No broker has an empty disk
-        ensure: size(empty) == 0
+      - id: look_at_the_end
+        title: Check every broker
+        probe: *assess
+        timeout: 20s
+      - title: No broker remains down
+        ensure: size(remaining) == 0
         else: >-
-          ${{ empty }} of ${{ cluster.name }} were not started, because they may not have their data:
-          ${{ steps.find_empty_disks.results.filter(r, r.target in empty).map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.details)) }}.
-          For an empty disk, use runbook replace_broker_disk. Brokers started: ${{ fallen }}
+          ${{ remaining.map(r, r.evidence).join('; ') }}.
+          ${{ remaining.exists(r, r.finding == 'empty_disk') ? 'For an empty disk, use runbook replace_broker_disk. ' : '' }}Brokers
+          of ${{ cluster.name }} that serve again: ${{ steps.look_at_the_end.results.filter(r, r.target in fallen && !is_down).map(r, r.target) }}
       - id: validate_cluster
-        title: Wait until all brokers serve and all partitions are fully replicated
+        title: Wait until the brokers serve and their replicas are in sync
         wait:
-          targets: brokers
+          targets: fallen
           kafka: { ask: [metadata, replication] }
-          until: results.all(r, r.serving && r.offline == 0 && r.under_replicated == 0)
+          until: result.serving && result.lagging_replicas == 0 && result.offline_replicas == 0
+          abort_if: "!result.answered || result.offline_replicas > 0"
           every: 10s
           consecutive: 3
         timeout: 30m

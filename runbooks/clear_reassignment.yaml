@@ -23,7 +23,7 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  cluster_is_up: quorum_is_up && brokers.all(b, b.serving && !has_symptom(b, 'unregistered'))
+  cluster_is_up: brokers.all(b, b.serving && !(symptom(b, 'focus') in ['quorum', 'brokers', 'nodes']))
   is_moving: brokers.exists(b, has_symptom(b, 'reassigning'))
   is_stalled: brokers.exists(b, has_symptom(b, 'stalled_reassignment'))
   is_throttled: brokers.exists(b, has_symptom(b, 'throttled'))

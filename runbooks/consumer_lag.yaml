@@ -39,9 +39,7 @@ triggers:
   # The symptom is the age of the oldest unread record, so the run measures against the lag that it finds.
   - title: A consumer group lags on a healthy cluster
     for_each: { as: broker, in: brokers }
-    condition: >-
-      has_symptom(broker, 'lagging_group') && brokers.all(b, b.serving && !has_symptom(b, 'unregistered')
-      && !has_symptom(b, 'offline_partitions') && !has_symptom(b, 'lagging_follower') && !has_symptom(b, 'hanging_transaction'))
+    condition: has_symptom(broker, 'lagging_group') && !brokers.exists(b, has_symptom(b, 'focus') || has_symptom(b, 'hanging_transaction'))
     parameters: { group: "symptom(broker, 'lagging_group')", most: "0", remaining_percent: "20" }
     for: parameters.lagging_for
     cooldown: 1h

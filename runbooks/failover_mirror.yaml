@@ -47,6 +47,7 @@ steps:
 
   # Every connector gets its request before any is waited for, because one whose source is gone can take minutes.
   - id: each_connector
+    when: size(connectors) > 0
     for_each: { as: connector, in: connectors, keep_going: true }
     steps:
       - id: connector_exists
@@ -65,7 +66,7 @@ steps:
     if_failed: not_done
   # Connect accepts a request before its tasks have changed.
   - id: each_follows
-    when: parameters.action != 'ready'
+    when: parameters.action != 'ready' && size(connectors) > 0
     for_each: { as: connector, in: connectors, serial: 100% }
     steps:
       - id: connector_follows

@@ -159,5 +159,21 @@ cases:
         cluster: { brokers: 0 }
     expect: { outcome: succeeded, path: [..., look_at_brokers, ...] }
 
+  - case: the question is passed over only for controllers that have crashed
+    watch: { unattended_repairs: true }
+    cluster:
+      nodes:
+        controller1: { roles: kraft_controller, labels: { metadata_dir: /data } }
+        controller2: { roles: kraft_controller, labels: { metadata_dir: /data } }
+    answers: [{ kafka_storage: log_dirs, has_data: true }, { service: own, state: crashed }]
+    table:
+      - row: both have
+        expect: { outcome: succeeded, notices: [{ severity: info }] }
+      - row: one was stopped
+        answers: [{ service: own, on: controller2, state: stopped }]
+        people: { ada: { answer: deny } }
+        expect: { outcome: escalated, commands: [] }
+
 cannot_be_walked:
+  - { step: may_i_start, on: refused, because: the assessment always has a repair and an objection }
   - { step: start_controllers, on: skipped, because: a majority with logs and a majority that is down always overlap }

@@ -30,12 +30,22 @@ define:
   logs: "disks.map(r, r.target.name + ': ' + r.stdout.trim())"
   # Only the leader reports which voters are in sync.
   is_in_sync: results.exists(r, r.serving && r.quorum_leader >= 0 && r.synced_voters >= quorum(controllers))
+  has_crashes: controllers.exists(n, has_symptom(n, 'crashed') && symptom(n, 'focus') == 'quorum')
+  objections: controllers.filter(n, symptom(n, 'repair') == 'start').map(n, symptom(n, 'objection')).filter(o, o != '')
   advice: >-
     'Check the network between them, their certificates and their disks. Do not restart any broker: it would stay down.'
 
 triggers:
+  # Their service managers will not restart them, so there is nothing to wait for.
+  - title: Controllers have crashed, and the quorum is lost
+    condition: has_crashes
+    objection: &objection "size(objections) == 0 ? '' : objections[0]"
+    for: 3s
+    cooldown: 30m
+    limit: 2 per 24h
   - title: At least half of the controllers are down
-    condition: size(controllers.filter(n, n.health == 'down')) * 2 >= size(controllers) && size(controllers) > 0
+    condition: size(controllers.filter(n, n.health == 'down')) * 2 >= size(controllers) && size(controllers) > 0 && !has_crashes
+    objection: *objection
     for: 1m                                # an election takes seconds, a restart less than a minute
     cooldown: 30m
     limit: 2 per 24h
@@ -119,8 +129,14 @@ steps:
             disks.filter(r, has_log && steps.look.results.exists(l, l.target == r.target && !l.answered))
             .sortBy(r, r.target.name).sortBy(r, r.stdout).reverse().map(r, r.target)
           holders: disks.filter(r, has_log).map(r, r.target)
+      - id: assess
+        title: Check that the controllers have crashed, and may be started without an approval
+        when: run.unattended_repairs
+        probe: { targets: controllers, kafka: { ask: [assessment] } }
+        timeout: 20s
       - id: may_i_start
         title: Start the controllers that are down?
+        when: "!run.unattended_repairs || steps.assess.results.exists(r, r.target in order && (r.repair != 'start' || r.objection != ''))"
         approve:
           message: |
             The controllers of ${{ cluster.name }} have no leader; ${{ down.map(r, r.target) }} are down.

@@ -34,8 +34,8 @@ triggers:
   # A broker that is down with its data, or whose disk is full, has a runbook that loses nothing.
   - title: Partitions are offline, and no broker that is down has its data
     condition: >-
-      quorum_is_up && brokers.exists(b, b.serving && !has_symptom(b, 'unregistered') && has_symptom(b, 'offline_partitions'))
-      && brokers.all(b, b.serving ? !has_symptom(b, 'unregistered') && !has_symptom(b, 'disk_full') : has_symptom(b, 'empty_disk'))
+      brokers.exists(b, symptom(b, 'focus') == 'offline' && has_symptom(b, 'offline_partitions'))
+      && !brokers.exists(b, has_symptom(b, 'disk_full'))
     for: parameters.offline_for
     cooldown: 30m
     limit: 3 per 24h

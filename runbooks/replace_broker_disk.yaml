@@ -41,9 +41,7 @@ define:
 triggers:
   - title: A broker is down with an empty disk
     for_each: { as: broker, in: brokers }
-    condition: >-
-      broker.health == 'down' && has_symptom(broker, 'empty_disk') && !has_symptom(broker, 'starting') && quorum_is_up
-      && brokers.all(b, b == broker || b.serving && !has_symptom(b, 'offline_partitions'))
+    condition: symptom(broker, 'repair') == 'format'
     parameters: { node: broker.name }
     for: 1m
     cooldown: 1h

@@ -30,6 +30,7 @@ triggers:
   # A task that needs a broker that is down would fail again.
   - title: A connector or task is in the failed state
     condition: workers.exists(w, w.serving && has_symptom(w, 'failed_task')) && brokers.all(b, b.serving)
+    objection: "''"                        # the repair loses nothing, and takes nothing down
     for: parameters.failed_for
     cooldown: 30m
     limit: 6 per 24h

@@ -194,7 +194,7 @@ cases:
   - case: an unreachable broker is not touched
     parameters: { node: kafka3 }
     timeline: [{ at: 1s, cut: kafka3 }]
-    expect: { outcome: escalated, reason: "'The broker hangs, and its host is reachable' has no result", commands: [] }
+    expect: { outcome: escalated, reason: may still be serving clients, commands: [] }
 
   - case: starting a broker does not work
     parameters: { node: kafka3 }
@@ -248,7 +248,8 @@ cases:
 
   - case: a broker that responds but is not serving is restarted after an approval
     parameters: { node: kafka3 }
-    timeline: [{ at: 1s, hang: kafka3 }]
+    timeline: [{ at: 10s5ms, hang: kafka3 }]
+    answers: [{ kafka: { finding: "", repair: "" } }]   # the cluster has not dropped it yet
     expect:
       outcome: succeeded
       path: [..., look_at_brokers, ..., does_the_broker_serve, ..., keep_evidence, ..., ask_about_broker, ..., restart_broker, ..., broker_still_serves, ...]
@@ -337,21 +338,51 @@ cases:
       - { row: it cannot be checked, answers: [{ kafka_storage: log_dirs, silent: true }], expect: { reason: may not have } }
     expect: { outcome: escalated, avoids: [start_broker] }
 
-  - case: a broker that no longer accepts connections
+  - case: a broker that has dropped its followers is restarted after an approval
+    parameters: { node: kafka2 }
+    answers: [{ kafka: { finding: sick_leader, repair: restart, evidence: kafka2 has dropped its followers }, on: kafka2 }]
+    expect: { outcome: succeeded, path: [..., ask_about_broker, ..., restart_broker, ...] }
+
+  - case: a broker that comes back with an offline log directory is reported
+    parameters: { node: kafka2 }
+    timeline: [{ at: 1s, kill: kafka2 }, { at: 1m, fail_directory: kafka2 }]
+    expect: { outcome: escalated, reason: in an offline log directory, commands: [{ kafka2: script }, { kafka2: start kafka }] }
+
+  # ── Without an approval ──
+  - case: a node is started without an approval only if it has crashed
+    watch: { unattended_repairs: true }
+    cluster: { brokers: { kafka2: { labels: { log_dirs: /var/lib/kafka } } } }
+    parameters: { node: kafka2 }
+    timeline: [{ at: 1s, kill: kafka2 }]
+    table:
+      - row: a broker has crashed
+        answers: [{ service: own, state: crashed }]
+        expect: { outcome: succeeded, commands: [{ kafka2: script }, { kafka2: start kafka }], notices: [{ severity: info }] }
+      - row: it was stopped
+        answers: [{ service: own, state: stopped }]
+        expect: { outcome: escalated, reason: stopped on request, commands: [] }
+      - row: that is unknown
+        expect: { outcome: escalated, reason: does not say whether it crashed, commands: [] }
+      - row: another broker has crashed too
+        timeline: [{ at: 1s, kill: kafka3 }]
+        expect: { outcome: not_needed, commands: [] }
+
+  - case: a broker is restarted without an approval once the cluster has dropped it
+    watch: { unattended_repairs: true }
     parameters: { node: kafka2 }
     timeline: [{ at: 1s, hang: kafka2 }]
-    probe_results: [{ step: look_at_brokers, on: kafka2, result: { problem: timed out } }]
+    start: { at: 1m }
     table:
-      - row: is restarted after an approval if it hangs
-        answers: [{ kafka: { hung: true }, on: kafka2 }]
-        expect: { outcome: succeeded, path: [..., does_it_hang, ..., ask_about_broker, ..., restart_broker, ...] }
-      - row: is left alone while the cluster lists it
-        answers: [{ kafka: { hung: false }, on: kafka2 }]
-        expect: { outcome: escalated, commands: [] }
+      - row: it still hangs
+        expect: { outcome: succeeded, commands: [{ kafka2: script }, { kafka2: restart kafka }], notices: [{ severity: info }] }
+      - row: it is stopped while the diagnostics are saved
+        durations: { command: 10s }
+        timeline: [{ at: 1m8s, kill: kafka2 }]
+        expect: { outcome: escalated, reason: was not restarted without an approval, commands: [{ kafka2: script }] }
 
 cannot_be_walked:
+  - { step: look_at_brokers, on: refused, because: the chosen node is always a target }
   - step: are_its_partitions_healthy
     on: unknown
     because: a simulated broker that serves also reports its partitions
   - { step: look_at_member, on: refused, because: two nodes cannot have one name }
-  - { step: find_empty_disks, on: refused, because: its 'when' has found a broker with the label }

@@ -34,41 +34,56 @@ define:
   is_chosen: n.name == parameters.node
   other_members_suffice: size(ensemble.filter(n, n.serving && !is_chosen)) >= quorum(ensemble)
   other_controllers_suffice: size(controllers.filter(n, n.serving && !is_chosen)) >= quorum(controllers)
-  ports: steps.look_at_brokers.results
-  broker_is_down: ports.exists(r, r.target == chosen[0] && !r.open)
-  # A start helps neither a broker that is starting, nor one whose disk is full or empty.
-  needs_start: "!has_symptom(b, 'starting') && !has_symptom(b, 'disk_full') && !has_symptom(b, 'empty_disk')"
+  found: steps.look_at_brokers.results.filter(r, r.target == chosen[0])[0]
+  broker_is_down: found.finding in ['crashed', 'stopped', 'down', 'starting', 'stopping', 'crash_loop', 'full_disk']
+  # The assessment leaves a lost quorum, and brokers that must start together, to other runbooks.
+  is_ours: >-
+    symptom(node, 'repair') == 'start' && symptom(node, 'focus') != 'quorum'
+    && !(symptom(node, 'focus') == 'brokers' && node in brokers)
+  is_down: node.health == 'down' && !(has_symptom(node, 'crashed') && is_ours)
 
 triggers:
-  # A lost quorum has its own runbooks.
+  # Its service manager will not restart it, so there is nothing to wait for.
+  - title: A node has crashed
+    for_each: { as: node, in: (ensemble + controllers + brokers).distinct() }
+    condition: has_symptom(node, 'crashed') && is_ours
+    parameters: { node: node.name }
+    objection: symptom(node, 'objection')
+    for: 3s
+    cooldown: 10m
+    limit: 6 per 24h
   - title: A ZooKeeper member is down while the quorum holds
     for_each: { as: node, in: ensemble }
-    condition: node.health == 'down' && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
+    condition: is_down && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
     parameters: { node: node.name }
+    objection: symptom(node, 'objection')
     for: 30s                               # give the node's service manager time to restart it
     cooldown: 10m
     limit: 6 per 24h
   - title: A controller is down while the quorum holds
     for_each: { as: node, in: "controllers.filter(n, !('kafka_broker' in n.roles))" }
-    condition: node.health == 'down' && size(controllers.filter(n, n.serving)) >= quorum(controllers)
+    condition: is_down && size(controllers.filter(n, n.serving)) >= quorum(controllers)
     parameters: { node: node.name }
+    objection: symptom(node, 'objection')
     for: 30s
     cooldown: 10m
     limit: 6 per 24h
   - title: A broker is down
     for_each: { as: node, in: brokers }
     condition: >-
-      node.health == 'down' && [node].all(b, needs_start) && (!settings.one_runbook_per_incident
-      || quorum_is_up && !brokers.exists(b, b != node && b.health == 'down' && needs_start))
+      is_down && (!has_symptom(node, 'focus') || (settings.one_runbook_per_incident ? is_ours : symptom(node, 'repair') == 'start'))
     parameters: { node: node.name }
+    objection: symptom(node, 'objection')
     for: 1m
     cooldown: 10m
     limit: 6 per 24h
-  # A broker that hangs accepts connections until its queue is full, and the cluster stops listing it.
-  - title: A broker hangs or is unregistered
+  - title: A broker hangs, is unregistered, or has dropped its followers
     for_each: { as: node, in: brokers }
-    condition: (has_symptom(node, 'hung') || node.health == 'up' && has_symptom(node, 'unregistered')) && quorum_is_up
+    condition: >-
+      symptom(node, 'repair') == 'restart'
+      && (has_symptom(node, 'hung') || has_symptom(node, 'unregistered') || has_symptom(node, 'sick_leader'))
     parameters: { node: node.name }
+    objection: symptom(node, 'objection')
     for: 1m
     cooldown: 10m
     limit: 6 per 24h
@@ -106,12 +121,29 @@ steps:
       member: ensemble.filter(n, is_chosen)
       broker: brokers.filter(n, is_chosen)
       controller: controllers.filter(n, is_chosen && !('kafka_broker' in n.roles) && !(n in ensemble))
-      hangs: "false"
   - title: The node has a known service
     ensure: size(chosen) > 0
     else:
       severity: warning
       escalate: "No action taken on ${{ parameters.node }}: it is not a ZooKeeper member, a controller or a broker."
+
+  - id: look_at_brokers
+    title: Assess the cluster
+    when: size(broker) > 0 || run.unattended
+    probe: { targets: (brokers + chosen).distinct(), kafka: { ask: [assessment] } }
+    timeout: 20s
+  - title: Did the run start without an approval?
+    if: run.unattended
+    then:
+      - title: Is its fault over, or one for another runbook?
+        if: "!(found.repair in ['start', 'restart']) || found.focus == 'quorum' || found.focus == 'brokers' && size(broker) > 0"
+        then:
+          - finish: { outcome: not_needed, message: "no start or restart of this node alone helps now" }
+      - title: The evidence for the repair is complete
+        ensure: found.objection == ''
+        else: >-
+          ${{ found.evidence }}. It was not repaired without an approval, because ${{ found.objection }}. To repair it:
+          selfheal run builtin:restart_service node=${{ parameters.node }}
 
   - title: Is it a ZooKeeper member?
     if: size(member) > 0
@@ -144,23 +176,24 @@ steps:
               because ${{ size(ensemble) > 0 ? 'ZooKeeper has no quorum' : 'the controllers have no leader' }}. Restore the
               quorum first with runbook ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
         else:
-          - id: look_at_brokers
-            title: Check which brokers accept connections
-            probe: { targets: brokers, tcp: { port: broker } }
-            timeout: 10s
+          - title: ZooKeeper or the controllers have a quorum
+            ensure: quorum_is_up
+            else: *quorum_first
+          # An empty broker could be elected as a leader, and the other replicas would then be truncated to match.
+          - title: The broker is reachable, and has its data
+            ensure: "!(found.finding in ['unreachable', 'empty_disk', 'unknown_data'])"
+            else: >-
+              No action taken: ${{ found.evidence }}.${{ found.finding == 'empty_disk' ? ' Use runbook replace_broker_disk.' : '' }}
           - title: The fault is not on other brokers
             ensure: >-
-              !ports.exists(r, r.target != chosen[0] && !r.open)
-              || (!ports.exists(r, r.target == chosen[0] && r.open) && ports.exists(r, r.open))
+              broker_is_down ? size(brokers) == 1 || steps.look_at_brokers.results.exists(r, r.answered)
+              : steps.look_at_brokers.results.all(r, r.target == chosen[0] || r.answered)
             else: &not_this_one >-
               No action taken on ${{ parameters.node }}: other brokers are down, or another broker's replicas are out of
               sync. Use runbook cascade_failure to start several brokers, or under_replicated_partitions to find the
               broker that is out of sync.
-          - title: ZooKeeper or the controllers have a quorum
-            ensure: quorum_is_up
-            else: *quorum_first
-          - title: Does the broker accept connections?
-            if: "!broker_is_down"
+          - title: Does the broker run, without a fault that a restart repairs?
+            if: "!broker_is_down && found.repair != 'restart'"
             then:
               - id: does_the_broker_serve
                 title: Read its state
@@ -176,16 +209,6 @@ steps:
                       - finish: { outcome: escalated, message: *not_this_one }
                     if_unknown: continue
                 if_unknown: continue       # a hung broker does not answer, and its restart needs an approval
-            if_unknown:
-              - id: does_it_hang
-                title: Ask its host and the other brokers
-                probe: { targets: broker, kafka: { ask: [metadata, process] } }
-                timeout: 10s
-              - title: The broker hangs, and its host is reachable
-                ensure: steps.does_it_hang.results.all(r, r.hung)
-              - title: Treat it as a broker that runs
-                set: { hangs: "true" }
-                next: keep_evidence
 
   - id: keep_evidence
     title: Save diagnostics before a restart erases them
@@ -226,6 +249,7 @@ steps:
             retry: { attempts: 3, backoff: exponential, initial: 5s, max: 1m, jitter: true }
             verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
         else:
+          # selfheal: allow RB0436 because keep_evidence has saved them
           - id: restart_member
             title: Restart the member, which responds but is not serving
             run: { targets: member, service: zookeeper, do: restart }
@@ -250,8 +274,8 @@ steps:
       - finish: &repaired
           outcome: succeeded
           message: >-
-            ${{ chosen }} of ${{ cluster.name }} is serving again after ${{ run.elapsed }}. Diagnostics from before the
-            repair: ${{ steps.keep_evidence.results.map(r, r.stdout.trim()) }}
+            ${{ parameters.node }} of ${{ cluster.name }} is serving again${{ run.unattended ? ', without an approval. The fault: '
+            + found.evidence : '' }}. Diagnostics from before the repair: ${{ steps.keep_evidence.results.map(r, r.stdout.trim()).join(', ') }}
 
   # Kafka refuses to start a controller whose metadata log is gone, and this runbook formats nothing.
   - title: Is a controller to be repaired?
@@ -272,6 +296,7 @@ steps:
                 The service of ${{ parameters.node }} was not started: ${{ run.reason }}. This needs a quorum of the
                 other controllers, SSH access and the service 'kafka_controller'.
         else:
+          # selfheal: allow RB0436 because keep_evidence has saved them
           - id: restart_controller
             title: Restart the controller, which responds but is not serving
             run: { targets: controller, service: kafka_controller, do: restart }
@@ -288,19 +313,8 @@ steps:
       - finish: *repaired
 
   - title: Is the broker down?
-    if: "!hangs && broker_is_down"
+    if: broker_is_down
     then:
-      # An empty broker could be elected as a leader, and the other replicas would then be truncated to match.
-      - id: find_empty_disks
-        title: Look for empty log directories
-        when: broker.exists(b, 'log_dirs' in b.labels)
-        probe: { targets: "broker.filter(b, 'log_dirs' in b.labels)", kafka_storage: {} }
-        timeout: 1m
-      - title: The broker has its data
-        ensure: "!steps.find_empty_disks.succeeded || steps.find_empty_disks.results.all(r, r.has_data)"
-        else: "${{ broker }} was not started: it has an empty log directory. Use runbook replace_broker_disk."
-        if_unknown:
-          escalate: "${{ broker }} was not started, because it may not have its data: ${{ problems(steps.find_empty_disks.results) }}"
       # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
       - id: session_expires
         title: Wait until the cluster no longer lists the broker
@@ -324,25 +338,30 @@ steps:
         verify: { kafka: { ask: [metadata, process] }, expect: result.serving, abort_if: result.exited, every: 5s }
     else:
       - id: ask_about_broker
-        title: Restart a broker that is still responding?
+        title: Restart a broker that is still running?
+        when: "!run.unattended_repairs"
         approve:
           message: |
-            ${{ chosen }} of ${{ cluster.name }} is running but does not appear to be serving.
-            It may be recovering its logs after an unclean shutdown, and a restart would start that over. Restart it anyway?
-            Probe result: ${{ (hangs ? steps.does_it_hang.results : steps.does_the_broker_serve.results).map(r, r.problem) }}
+            ${{ found.finding == 'sick_leader' ? found.evidence + '. Its partitions are offline while it restarts.'
+            : parameters.node + ' of ' + cluster.name + ' is running but does not appear to be serving.' }}
+            ${{ found.finding == 'sick_leader' ? 'Check its network and its disk first.'
+            : 'It may be recovering its logs after an unclean shutdown, and a restart would start that over.' }} Restart it?
           from: [role:sre]
           timeout: 30m
           on_timeout: refused
           channels: [oncall]
       - id: check_broker_again
         title: Read its state again, because it may have recovered during the wait
-        probe: { targets: broker, kafka: { ask: [metadata] } }
-        timeout: 10s
+        probe: { targets: broker, kafka: { ask: [metadata, assessment] } }
+        timeout: 20s
       - title: Has the broker recovered?
-        if: steps.check_broker_again.results.all(r, r.serving)
+        if: steps.check_broker_again.results.all(r, r.serving && r.finding != 'sick_leader')
         then:
           - finish: { outcome: not_needed, severity: info, message: "${{ chosen }} has recovered, and was not restarted." }
         if_unknown: continue
+      - title: The evidence for the restart is still complete
+        ensure: "!run.unattended_repairs || steps.check_broker_again.results.all(r, r.finding == 'hung' && r.objection == '')"
+        else: "${{ parameters.node }} was not restarted without an approval: ${{ steps.check_broker_again.results[0].objection }}."
       - id: restart_broker
         title: Restart the broker
         run: { targets: broker, service: kafka, do: restart }
@@ -356,4 +375,13 @@ steps:
     title: Check that the cluster still lists it as alive
     wait: { targets: broker, kafka: { ask: [metadata] }, until: result.serving, consecutive: 3 }
     timeout: 5m
+  - id: assess_again
+    title: Assess the broker again
+    probe: { targets: broker, kafka: { ask: [assessment] } }
+    timeout: 20s
+  - title: Its log directories are online
+    ensure: steps.assess_again.results.all(r, r.finding != 'offline_directory')
+    else: >-
+      ${{ parameters.node }} of ${{ cluster.name }} is serving again, but ${{ steps.assess_again.results[0].evidence }}.
+      Its log has the error.
   - finish: *repaired

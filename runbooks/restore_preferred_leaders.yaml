@@ -20,16 +20,13 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  cluster_is_up: quorum_is_up && brokers.all(b, b.serving && !has_symptom(b, 'unregistered'))
   found: steps.check.results
   displaced: "found.filter(r, r.displaced_leaders > 0).map(r, r.target.name + ': ' + string(r.displaced_leaders))"
 
 triggers:
   - title: Partitions are not led by their preferred leaders
-    condition: >-
-      cluster_is_up && brokers.exists(b, has_symptom(b, 'displaced_leaders'))
-      && !brokers.exists(b, has_symptom(b, 'lagging_follower') || has_symptom(b, 'offline_directory')
-      || has_symptom(b, 'offline_partitions') || has_symptom(b, 'reassigning'))
+    condition: brokers.exists(b, has_symptom(b, 'displaced_leaders')) && !brokers.exists(b, has_symptom(b, 'focus') || has_symptom(b, 'reassigning'))
+    objection: "''"                        # the repair loses nothing, and takes nothing down
     for: parameters.displaced_for
     cooldown: 1h
     limit: 6 per 24h

@@ -34,7 +34,6 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  cluster_is_up: quorum_is_up && brokers.all(b, b.serving && !has_symptom(b, 'unregistered'))
   is_in_sync: r.serving && r.under_replicated == 0 && r.offline == 0
   found: steps.which_are_missed.results
   not_serving: found.filter(r, !r.serving)
@@ -48,12 +47,11 @@ triggers:
     for: 5m                                # long enough to ignore a planned restart
     cooldown: 1h
     limit: 3 per 24h
-  # A full disk, a throttle and offline partitions have their own runbooks.
+  # A full disk, a throttle and a move have their own runbooks.
   - title: A follower lags or a log directory is offline
     condition: >-
-      brokers.exists(b, has_symptom(b, 'lagging_follower') || has_symptom(b, 'offline_directory')) && cluster_is_up
-      && !brokers.exists(b, has_symptom(b, 'disk_full') || has_symptom(b, 'throttled') || has_symptom(b, 'reassigning')
-      || has_symptom(b, 'offline_partitions'))
+      brokers.exists(b, symptom(b, 'focus') == 'replicas' && (has_symptom(b, 'lagging_follower') || has_symptom(b, 'offline_directory')))
+      && !brokers.exists(b, has_symptom(b, 'disk_full') || has_symptom(b, 'throttled') || has_symptom(b, 'reassigning'))
     for: parameters.lagging_for
     cooldown: 1h
     limit: 3 per 24h

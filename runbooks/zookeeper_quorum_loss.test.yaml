@@ -276,6 +276,17 @@ cases:
     parameters: { settle_time: 1s, broker_pause: 1s }
     expect: { outcome: succeeded, ends_after: 5m35s }
 
+  - case: members are started without an approval only if they have crashed
+    watch: { unattended_repairs: true }
+    timeline: [{ at: 1s, kill: [zk1, zk2] }]
+    table:
+      - row: they have
+        answers: [{ service: own, state: crashed }]
+        expect: { outcome: succeeded, notices: [{ severity: info }] }
+      - row: they were stopped
+        answers: [{ service: own, state: stopped }]
+        expect: { outcome: escalated, reason: stopped on request, commands: [] }
+
 cannot_be_walked:
   - { step: start_holders, on: skipped, because: the trusted member is always among the holders }
   - { step: start_empty_members, on: skipped, because: "if a majority has data, the run takes the other branch" }

@@ -45,6 +45,11 @@ define:
   empty_voters: members.filter(r, r.target.voter && r.data == 'lost')
   is_still_intact: r.data == 'intact' && steps.look_once_more.results.exists(s, s.target == r.target && s.data == 'intact')
   missing_voters: quorum(ensemble) - size(holders)
+  objections: ensemble.filter(n, symptom(n, 'repair') == 'start').map(n, symptom(n, 'objection')).filter(o, o != '')
+  to_start: members.filter(r, !r.answered && is_still_intact && !(r.target.name in run.left_out))
+  unproved: >-
+    steps.assess.results.filter(a, to_start.exists(m, m.target == a.target)
+    && (a.repair != 'start' || a.objection != '' || 'kafka_broker' in a.target.roles))
   last_reading: >-
     steps.look_again.succeeded ? steps.look_again.results
     : steps.look_once_more.succeeded ? steps.look_once_more.results : members
@@ -52,6 +57,7 @@ define:
 triggers:
   - title: ZooKeeper has no quorum
     condition: size(ensemble.filter(n, n.serving)) < quorum(ensemble)
+    objection: "size(objections) == 0 ? '' : objections[0]"
     for: 30s                               # long enough to ignore an election
     cooldown: 30m
     limit: 2 per 24h
@@ -109,11 +115,22 @@ steps:
         timeout: 1m
       - title: Both readings find a majority with data
         ensure: size(members.filter(r, r.target.voter && is_still_intact)) >= quorum(ensemble)
+      - id: assess
+        title: Check that the members have crashed, and may be started without an approval
+        when: run.unattended
+        probe: { targets: ensemble, kafka: { ask: [assessment] } }
+        timeout: 20s
+      - title: The evidence for the starts is complete
+        ensure: "!run.unattended || size(unproved) == 0"
+        else: >-
+          The members of ${{ cluster.name }} were not started without an approval, because
+          ${{ unproved[0].objection != '' ? unproved[0].objection : unproved[0].target.name + ' is not known to have crashed' }}.
+          To start them: selfheal run builtin:zookeeper_quorum_loss
       - id: start_members
         title: Start the members that are down, newest data first
         for_each:
           as: node
-          in: members.filter(r, !r.answered && is_still_intact).sortBy(r, -r.zxid).sortBy(r, -r.epoch).map(r, r.target)
+          in: to_start.sortBy(r, -r.zxid).sortBy(r, -r.epoch).map(r, r.target)
         steps:
           - id: start_member
             title: Start the member

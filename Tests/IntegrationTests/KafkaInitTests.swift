@@ -74,7 +74,9 @@ extension IntegrationTests {
             )
             try await self.expectValid()
 
-            let misspelled = cluster.replacing("disk_full:", with: "disk_ful:")
+            let own =
+                "{ name: disk, roles: [kafka_broker], kafka_storage: {}, symptoms: { disk_ful: result.used_percent > 90 } }"
+            let misspelled = cluster.replacing("[kafka_cluster]", with: "[kafka_cluster, \(own)]")
             _ = try Selfheal.write(misspelled, "kafka.yaml", in: self.project.directory)
             let check = try await self.project.run("config", "check")
             #expect("\(check)".contains("the symptom 'disk_full', but the monitors report 'disk_ful'"), "\(check)")

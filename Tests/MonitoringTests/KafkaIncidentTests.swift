@@ -1,10 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Foundation
 import Monitoring
 import RunPlan
-import RunTestSupport
 import RunVocabulary
 import Testing
 
@@ -28,28 +26,6 @@ import Testing
             (self.testDescription, self.runbook, self.down, self.symptoms, self.minutes) = (
                 name, runbook, down, symptoms, minutes
             )
-        }
-    }
-
-    private static let processSymptoms = ["starting", "unregistered", "hung", "disk_full", "empty_disk"]
-    /// A broker that does not answer cannot report these.
-    private static let partitionSymptoms = [
-        "lagging_follower", "offline_directory", "offline_partitions", "displaced_leaders", "reassigning",
-        "stalled_reassignment", "throttled", "hanging_transaction", "lagging_group",
-    ]
-    private static let plans = Result {
-        try [
-            "restart_service", "cascade_failure", "kraft_quorum_loss", "under_replicated_partitions",
-            "broker_disk_full",
-            "consumer_lag", "replace_broker_disk", "recover_offline_partitions", "restore_preferred_leaders",
-            "clear_reassignment", "abort_hanging_transaction",
-        ].map { name in
-            let file = URL(filePath: #filePath).deletingLastPathComponent().appending(
-                path: "../../runbooks/\(name).yaml"
-            )
-            var plan = try PlanFixture.plan(String(contentsOf: file, encoding: .utf8))
-            #expect(plan.settle(["one_runbook_per_incident": "true"]).isEmpty)
-            return plan
         }
     }
 
@@ -95,37 +71,20 @@ import Testing
         Incident("leaders are displaced", "restore_preferred_leaders", ["b1": ["displaced_leaders"]]),
         Incident("a transaction hangs", "abort_hanging_transaction", ["b1": ["hanging_transaction", "lagging_group"]]),
         Incident("a group lags", "consumer_lag", ["b1": ["lagging_group"]]),
+        Incident(
+            "a leader has dropped its followers",
+            "restart_service",
+            ["b1": ["sick_leader"], "b2": ["lagging_follower"]]
+        ),
         Incident("a planned move", nil, ["*": ["reassigning", "throttled"]], minutes: 32),
         Incident("a slow start", nil, down: ["b1"], ["b1": ["starting", "unregistered"], "*": fallout], minutes: 25),
     ]
 
     @Test(arguments: incidents)
     func `an incident starts its own runbook and no other`(_ incident: Incident) throws {
-        let brokers = (1...5).map { "b\($0)" }
-        let nodes = (brokers + ["c1", "c2", "c3"]).map { name in
-            let isBroker = brokers.contains(name)
-            var node = Node(name: NodeName(name), host: name, roles: [isBroker ? "kafka_broker" : "kraft_controller"])
-            node.monitor = .tcp(port: "app")
-            return isBroker ? node.reporting(Self.processSymptoms + Self.partitionSymptoms, every: .minutes(1)) : node
-        }
-        var fixture = MonitorFixture(
-            try Self.plans.get(),
-            inventory: Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: []),
-            settings: MonitorFixture.settings { $0.every = .minutes(1) },
-            parameters: {
-                Dictionary(uniqueKeysWithValues: $0.parameters.map { ($0.name, $0.defaultValue) }).compactMapValues {
-                    $0
-                }
-            },
-            down: incident.down.map { NodeName($0) }
-        )
-        for broker in brokers {
-            let answers = !incident.down.contains(broker) && incident.symptoms[broker]?.contains("unregistered") != true
-            let present = incident.symptoms[broker, default: []] + (answers ? incident.symptoms["*"] ?? [] : [])
-            for symptom in Self.processSymptoms + (answers ? Self.partitionSymptoms : []) {
-                fixture.report(symptom, .bool(present.contains(symptom)), from: broker)
-            }
-        }
+        var site = try KafkaSite(down: incident.down)
+        site.show(down: incident.down, incident.symptoms)
+        var fixture = site.fixture
         fixture.wait(.minutes(incident.minutes))
         #expect(fixture.launches.map(\.plan.runbook) == [incident.runbook].compactMap { $0 })
         // An outage may page, but in the alert of its run.

@@ -58,6 +58,14 @@ import Testing
         #expect(run.acts.map { $0.premises != nil } == [isChecked, false])
     }
 
+    @Test func `a pause outdates the evidence of a run that needed no approval`() throws {
+        var run = try Transcript.onFleet(Self.install) { $0.onEvidence = .unattendedRepairs }
+        try run.start()
+        try Self.deferNext(in: &run, by: .freeze)
+        try run.unpause(.unfreeze)
+        #expect(try Self.lapse(in: run, given: [:])?.contains("is out of date") == true)
+    }
+
     @Test func `a stop must still hold, and the guard that it has falsified need not`() throws {
         var run = try Transcript.onFleet(Self.ensure + Self.stop + Self.install)
         try run.start()

@@ -33,7 +33,7 @@ import Testing
 
     @Test func `a quorum that is lost between two brokers stops the recovery`() throws {
         let result = try Self.simulateRun(
-            "timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3] }, { at: 5m, kill: [zk1, zk2] }]"
+            "timeline: [{ at: 1m, kill: [kafka1, kafka2] }, { at: 4m, kill: [zk1, zk2] }]"
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka1: start kafka"])
@@ -49,12 +49,12 @@ import Testing
     @Test func `unreachable brokers are left alone`() throws {
         let result = try Self.simulateRun("timeline: [{ at: 1m, cut: [kafka1, kafka2, kafka3] }]")
         #expect(result.outcome == .escalated)
-        #expect(result.commands == [] && result.text.contains("too many nodes are unreachable"))
+        #expect(result.commands == [] && result.text.contains("kafka1 does not answer, and may still be serving"))
     }
 
     @Test func `another broker failure during the wait escalates`() throws {
         let result = try Self.simulateRun(
-            "timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3] }, { at: 130s, kill: kafka4 }]"
+            "timeline: [{ at: 1m, kill: [kafka1, kafka2] }, { at: 130s, kill: kafka4 }]"
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == [])
@@ -72,7 +72,7 @@ import Testing
         #expect(result.commands == [])
     }
 
-    @Test func `the first broker that does not come back ends the recovery`() throws {
+    @Test func `a broker that does not come back is escalated, and does not keep the others down`() throws {
         let result = try Self.simulateRun(
             """
             timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3] }]
@@ -82,10 +82,10 @@ import Testing
         #expect(result.outcome == .escalated)
         #expect(
             result.commands == [
-                "kafka1: start kafka", "kafka2: start kafka", "kafka2: start kafka (attempt 2)",
+                "kafka1: start kafka", "kafka2: start kafka", "kafka2: start kafka (attempt 2)", "kafka3: start kafka",
             ]
         )
-        #expect(try result.entry(.act, "No space left on device").at <= result.entry(.notice, "Stopped at").at)
+        #expect(try result.entry(.act, "No space left on device").at <= result.entry(.notice, "kafka2 is down").at)
     }
 
     @Test func `a cluster in which every broker failed is recovered too`() throws {

@@ -29,7 +29,7 @@ import Testing
         )
         #expect(validated.at.elapsed(since: Instant(milliseconds: 0)).isAbout(seconds: 300))
         #expect(try result.moment(of: "recover_brokers[1]/start_broker").isAbout(seconds: 420))
-        #expect(result.commands == ["kafka1: start kafka", "kafka2: start kafka", "kafka3: start kafka"])
+        #expect(result.commands == ["kafka1: start kafka", "kafka2: start kafka", "kafka4: start kafka"])
         #expect(result.text.contains("info to oncall: kafka-prod has recovered"))
     }
 

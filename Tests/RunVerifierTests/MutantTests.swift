@@ -73,8 +73,8 @@ import Testing
         Mutant(
             name: "the start is not announced",
             runbook: cascade,
-            old: "  - id: announce_start\n",
-            new: "  - id: announce_start\n        when: 1 > 2\n",
+            old: #"when: "!run.unattended""#,
+            new: "when: 1 > 2",
             breaks: "'announce_start' before 'start_broker'"
         ),
         Mutant(
@@ -87,8 +87,8 @@ import Testing
         Mutant(
             name: "the quorum is not looked at before a broker starts",
             runbook: cascade,
-            old: ": quorum_is_up && brokers",
-            new: ": brokers",
+            old: "quorum_is_up || 'kraft_controller' in node.roles",
+            new: "size(brokers) > 0",
             breaks: "never 'start_broker'"
         ),
         Mutant(
@@ -129,8 +129,8 @@ import Testing
         Mutant(
             name: "nobody is asked before controllers start",
             runbook: controllers,
-            old: "  - id: may_i_start\n",
-            new: "  - id: may_i_start\n        when: 1 > 2\n",
+            old: "!run.unattended_repairs || steps",
+            new: "run.unattended_repairs && steps",
             breaks: "'may_i_start' before 'start_controller'"
         ),
         Mutant(
@@ -143,8 +143,8 @@ import Testing
         Mutant(
             name: "nobody hears what fills the disks",
             runbook: disk,
-            old: "  - id: tell_what_is_full\n",
-            new: "  - id: tell_what_is_full\n        when: 1 > 2\n",
+            old: #"when: "!run.unattended""#,
+            new: "when: 1 > 2",
             breaks: "'tell_what_is_full' before 'give_up_reserve'"
         ),
         Mutant(

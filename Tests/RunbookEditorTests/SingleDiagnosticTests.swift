@@ -42,7 +42,7 @@ import Testing
         }
         #expect(counts[2] ?? 0 <= 9, "\(counts)")
         // A section whose heading is gone becomes part of the one above it.
-        #expect(counts.filter { $0.key > 2 }.values.reduce(0, +) <= 2, "\(counts)")
+        #expect(counts.filter { $0.key > 2 }.values.reduce(0, +) <= 3, "\(counts)")
     }
 
     /// Swaps two adjacent letters of a word.

@@ -74,9 +74,9 @@ import Testing
         #expect(checked.diagnostics == [], "\(problems)")
         #expect(checked.plan != nil)
         // These run an unclean election, a format, and moves that keep their throttle, each after an approval.
-        let mayAllow = ["recover_offline_partitions.yaml", "replace_broker_disk.yaml", "drain_broker.yaml"].contains(
-            name
-        )
+        // The last one saves its diagnostics with a command that writes files.
+        let mayAllow = ["recover_offline_partitions", "replace_broker_disk", "drain_broker", "restart_service"].contains
+        { name == "\($0).yaml" }
         #expect(file.text.contains("# selfheal: allow") == mayAllow, "other runbooks must not silence a warning")
     }
 }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# Three of five brokers fail within 45 seconds. Recovery begins at T+90s. The first broker is validated by T+5m, and the
-# second is started two minutes later.
+# Three of five brokers fail within 45 seconds, and every partition still takes writes. Recovery begins at T+90s. The first
+# broker is validated by T+5m, and the second is started two minutes later.
 scenario: cascade
 title: A cascade of broker failures, recovered conservatively
 
@@ -14,7 +14,7 @@ cluster:
 timeline:
   - { at: 0s, kill: kafka1 }
   - { at: 30s, kill: kafka2 }
-  - { at: 45s, kill: kafka3 }              # 60% are down, so the trigger's condition is true
+  - { at: 45s, kill: kafka4 }              # 60% are down, so the trigger's condition is true
 
 durations:
   start_broker: 140s                       # an unclean shutdown: logs are recovered before the port opens

@@ -1,1 +1,1 @@
-"""The game day on real Kafka, which scripts/game-day runs (docs/kafka/incidents.md)."""
+"""The night of faults on real Kafka, which scripts/game-day plays (docs/kafka/night.md)."""

@@ -25,8 +25,12 @@ class ExtraBroker:
     def kill(self) -> None:
         self._service.kill()
 
+    def start(self) -> None:
+        self._service.start()
+
     def remove(self) -> None:
-        if self._lab.mode == "kraft":
+        self._service.control("stop")
+        if self._lab.mode != "zookeeper":
             words = ["--bootstrap-server", self._lab.bootstrap, "--id", str(self.ID)]
             self._lab.tool("cluster", "unregister", *words)
         self._lab.site.remove(self.HOST)

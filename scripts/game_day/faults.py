@@ -1,72 +1,19 @@
-"""The twenty faults, the three harmless events, and two crashes of a new cluster."""
+"""The faults with one cause, the harmless events, and two crashes of a new cluster."""
 
 import os
-import random
+import re
 import shutil
-from collections.abc import Callable
+import time
+from pathlib import Path
 from typing import ClassVar
 
 from host_lab import wire
-from host_lab.cluster import Cluster
-from host_lab.daemon import Daemon
+from host_lab.cluster import CLIENT_HOST
 from host_lab.support import Failure, pause, wait_for_kafka, wait_until
 
 from . import health
 from .extras import ExtraBroker, Mirror
-
-MODES = ("kraft", "zookeeper")
-
-
-class Fault:
-    """One event of the day. The first line of its description is its title in the table."""
-
-    name: ClassVar[str]
-    modes: ClassVar[tuple[str, ...]] = MODES
-    # A fault that no runbook can heal needs a notification that matches this pattern.
-    cause: str | None = None
-    is_harmless: ClassVar[bool] = False
-    # The number of incidents in the event. Each may start one run.
-    incidents: ClassVar[int] = 1
-    # The runbook that must stop and hand the rest over to another one.
-    escalates: ClassVar[str | None] = None
-    # The fault gets a lab of its own with Kafka's default min.insync.replicas, and precedes the daemon.
-    hits_new_cluster: ClassVar[bool] = False
-    # The address of a Connect worker that the project must include.
-    connect: str | None = None
-
-    def __init__(self, lab: Cluster, choices: random.Random) -> None:
-        self.lab = lab
-        self.choices = choices
-        self.victim, self.second, self.third = choices.sample(self.lab.brokers, 3)
-
-    @classmethod
-    def title(cls) -> str:
-        return (cls.__doc__ or cls.name).splitlines()[0].rstrip(".")
-
-    def prepare(self) -> None:
-        """Sets up a healthy cluster for the fault, before the project is created."""
-
-    def announce(self, daemon: Daemon) -> None:
-        """Tells the daemon about planned work."""
-
-    def inject(self) -> None:
-        """Causes the fault, whose times count from the return. A harmless event returns when it is over."""
-        raise NotImplementedError
-
-    def symptom(self) -> str | None:
-        """Returns what is still wrong, according to Kafka and its clients."""
-        return health.symptom(self.lab)
-
-    def lost_records(self) -> int:
-        """Returns the acknowledged records that the fault's own topic has lost."""
-        return 0
-
-    def clean_up(self) -> None:
-        """Undoes what Cluster.heal and the deletion of topics do not."""
-
-    def await_replicas(self, topic: str, description: str, condition: Callable[[wire.Partition], bool]) -> None:
-        wait_for_kafka(description, lambda: condition(self.lab.metadata().first_partition(topic)), 240)
-
+from .fault import STARTS, Fault
 
 # ── Brokers ──
 
@@ -75,36 +22,70 @@ class BrokerKilled(Fault):
     """Broker killed."""
 
     name = "broker-killed"
+    is_curable = True
+    runbooks = STARTS
 
     def inject(self) -> None:
-        self.lab.kill_brokers(self.victim)
+        self.crash_brokers(self.victim)
 
 
 class BrokerFrozen(Fault):
     """Broker frozen."""
 
     name = "broker-frozen"
+    is_curable = True
+    runbooks = STARTS
 
     def inject(self) -> None:
-        self.lab.freeze(f"kafka{self.victim}")
+        self.lab.freeze(self.host)
 
 
 class TwoBrokersKilled(Fault):
     """Two brokers killed."""
 
     name = "two-brokers-killed"
+    is_curable = True
+    runbooks = STARTS
+    victims = 2
 
     def inject(self) -> None:
-        self.lab.kill_brokers(self.victim, self.second)
+        self.crash_brokers(self.victim, self.second)
+
+
+class Baseline(Fault):
+    """Two brokers killed, and a script starts them at once."""
+
+    name = "baseline"
+    is_baseline = True
+    victims = 2
+
+    def prepare(self) -> None:
+        self.daemon.command("freeze", "--reason", "the baseline")
+
+    def inject(self) -> None:
+        self.crash_brokers(self.victim, self.second)
+
+    def symptom(self) -> str | None:
+        # A broker exits as long as ZooKeeper has the session of its killed process, so one start may not be enough.
+        for host in self.hosts():
+            if not self.is_running(host):
+                self.lab.servers[host].start()
+        return super().symptom()
+
+    def clean_up(self) -> None:
+        self.daemon.attempt("unfreeze")
 
 
 class AllBrokersKilled(Fault):
     """All brokers killed."""
 
     name = "all-brokers-killed"
+    is_curable = True
+    runbooks = STARTS
+    victims = 3
 
     def inject(self) -> None:
-        self.lab.kill_brokers(*self.lab.brokers)
+        self.crash_brokers(*self.lab.brokers)
 
 
 class BrokerExitsAtStart(Fault):
@@ -118,9 +99,9 @@ class BrokerExitsAtStart(Fault):
     def inject(self) -> None:
         with self.lab.server_config(self.victim).open("a") as file:
             file.write(self.SETTING)
-        self.lab.kill_brokers(self.victim)
+        self.crash_brokers(self.victim)
 
-    def clean_up(self) -> None:
+    def repair(self) -> None:
         path = self.lab.server_config(self.victim)
         path.write_text(path.read_text().replace(self.SETTING, ""))
 
@@ -131,8 +112,8 @@ class BrokerCutOff(Fault):
     name = "broker-cut-off"
 
     def inject(self) -> None:
-        self.cause = rf"kafka{self.victim}\b.*other brokers no longer list it, and report [1-9]\d* under-replicated"
-        self.lab.site.hosts[f"kafka{self.victim}"].disconnect()
+        self.cause = rf"{self.host}\b.*other brokers no longer list it, and report [1-9]\d* under-replicated"
+        self.lab.site.hosts[self.host].disconnect()
 
 
 class LaggingFollower(Fault):
@@ -142,6 +123,7 @@ class LaggingFollower(Fault):
     """
 
     name = "lagging-follower"
+    runbooks = ("under_replicated_partitions",)
 
     def inject(self) -> None:
         waits = ("replica.fetch.wait.max.ms", "replica.lag.time.max.ms", "replica.socket.timeout.ms")
@@ -149,96 +131,151 @@ class LaggingFollower(Fault):
         self.lab.restart_after(self.victim, 'set -- "$@" ' + " ".join(f"--override {each}" for each in settings))
         wait_for_kafka("the broker is back", lambda: all(self.victim in view.brokers for view in self.lab.views()))
 
+    def repair(self) -> None:
+        self.lab.broker(self.victim, "restart")
+
 
 # ── The quorum: KRaft controllers or ZooKeeper members ──
 
 
-class QuorumFollowerKilled(Fault):
+class QuorumFault(Fault):
+    """The common parts of the crashes of voters. The victims depend on which voter leads."""
+
+    is_curable = True
+    runbooks = STARTS
+
+    def hosts(self) -> set[str]:
+        return set(self.lab.setup.voters)
+
+    def inject(self) -> None:
+        self.broken = set()
+        self.crash(*self.choose(*self.lab.voters()))
+
+    def choose(self, leader: str, followers: list[str]) -> list[str]:
+        raise NotImplementedError
+
+
+class QuorumFollowerKilled(QuorumFault):
     """Quorum follower killed."""
 
     name = "quorum-follower-killed"
 
-    def inject(self) -> None:
-        self.lab.kill(self.choices.choice(self.lab.voters()[1]))
+    def choose(self, leader: str, followers: list[str]) -> list[str]:
+        return followers[:1]
 
 
-class QuorumLeaderKilled(Fault):
+class QuorumLeaderKilled(QuorumFault):
     """Quorum leader killed."""
 
     name = "quorum-leader-killed"
 
-    def inject(self) -> None:
-        self.lab.kill(self.lab.voters()[0])
+    def choose(self, leader: str, followers: list[str]) -> list[str]:
+        return [leader]
 
 
-class QuorumMajorityKilled(Fault):
+class QuorumMajorityKilled(QuorumFault):
     """Quorum majority killed."""
 
     name = "quorum-majority-killed"
 
-    def inject(self) -> None:
-        leader, followers = self.lab.voters()
-        self.lab.kill(leader, self.choices.choice(followers))
+    def choose(self, leader: str, followers: list[str]) -> list[str]:
+        return [leader, followers[0]]
 
 
 # ── Disks ──
 
 
-class DiskNearlyFull(Fault):
+class DiskFault(Fault):
+    """The common parts of the faults in which a file that is not Kafka's takes the space."""
+
+    FOREIGN, RESERVE = "java_pid1.hprof", "selfheal-reserve"
+
+    def allocate(self, path: Path, size: int) -> None:
+        with path.open("wb") as file:
+            os.posix_fallocate(file.fileno(), 0, size)
+
+    def fill_to(self, percent: int) -> None:
+        disk = self.lab.disk(self.victim)
+        usage = shutil.disk_usage(disk)
+        self.allocate(disk / self.FOREIGN, usage.total * percent // 100 - usage.used)
+
+    def repair(self) -> None:
+        for disk in self.lab.disks(self.victim):
+            for name in (self.FOREIGN, self.RESERVE):
+                (disk / name).unlink(missing_ok=True)
+
+    def clean_up(self) -> None:
+        self.repair()
+
+
+class DiskNearlyFull(DiskFault):
     """Disk at 93 %, with a reserve file."""
 
     name = "disk-nearly-full"
-
-    def allocate(self, broker: int, name: str, size: int) -> None:
-        with (self.lab.disk(broker) / name).open("wb") as file:
-            os.posix_fallocate(file.fileno(), 0, size)
+    is_curable = True
+    runbooks = ("broker_disk_full",)
 
     def prepare(self) -> None:
-        for broker in self.lab.brokers:
-            self.allocate(broker, "selfheal-reserve", (self.lab.setup.disk_mebibytes << 20) // 4)
+        for disk in self.lab.disks(self.victim):
+            self.allocate(disk / self.RESERVE, (self.lab.setup.disk_mebibytes << 20) // 4)
 
     def inject(self) -> None:
-        usage = shutil.disk_usage(self.lab.disk(self.victim))
-        self.allocate(self.victim, "other", usage.total * 93 // 100 - usage.used)
-
-    def clean_up(self) -> None:
-        for broker in self.lab.brokers:
-            for name in ("other", "selfheal-reserve"):
-                (self.lab.disk(broker) / name).unlink(missing_ok=True)
+        self.broken = set()
+        self.fill_to(93)
 
 
 class DiskFull(DiskNearlyFull):
-    """Disk full and broker dead, with a reserve file."""
+    """Disks full and broker dead, with reserve files."""
 
     name = "disk-full"
 
     def inject(self) -> None:
         def fill() -> bool:
-            self.lab.fill(self.lab.disk(self.victim) / "other")
-            return not self.lab.servers[f"kafka{self.victim}"].process()
+            for disk in self.lab.disks(self.victim):
+                self.lab.fill(disk / self.FOREIGN)
+            return not self.is_running(self.host)
 
         wait_until("the broker exits", fill)
+        self.crashes.append((self.host, time.time()))
+
+
+class ForeignFile(DiskFault):
+    """Foreign file fills a disk to 93 %, without a reserve file."""
+
+    name = "foreign-file"
+    cause = re.escape(DiskFault.FOREIGN)
+    # The run can only name the file. The operator refuses any deletion of records.
+    runbooks = ("broker_disk_full",)
+
+    def inject(self) -> None:
+        self.broken = set()
+        self.fill_to(93)
+
+    def needs_manual_repair(self) -> bool:
+        return self.is_cause_named()
 
 
 class DiskEmptied(Fault):
     """Broker with an empty disk."""
 
     name = "disk-emptied"
+    runbooks = ("replace_broker_disk",)
 
     def inject(self) -> None:
-        self.lab.kill_brokers(self.victim)
+        self.crash_brokers(self.victim)
         self.lab.empty_disk(self.victim)
 
 
 class LastReplicaLost(Fault):
     """Last in-sync replica loses its disk.
 
-    The other replica lacks the last 50 records. The offline partition and the empty disk are two incidents.
+    The other replica lacks the last 50 records.
     """
 
     name = "last-replica-lost"
-    incidents = 2
-    TOPIC = "payments"
+    runbooks = ("recover_offline_partitions", "replace_broker_disk")
+    may_lose_records = True
+    own_topic = TOPIC = "payments"
     REPLICATED, UNREPLICATED = 100, 50
 
     def prepare(self) -> None:
@@ -251,7 +288,7 @@ class LastReplicaLost(Fault):
         self.lab.write(self.TOPIC, self.UNREPLICATED, 100)
         words = ["--topic", self.TOPIC, "--group", "accounting", "--from-beginning"]
         self.lab.admin("console-consumer", *words, "--max-messages", str(self.REPLICATED + self.UNREPLICATED))
-        self.lab.kill_brokers(self.victim)
+        self.crash_brokers(self.victim)
         self.lab.empty_disk(self.victim)
         self.lab.broker(self.second, "start")
 
@@ -266,10 +303,16 @@ class DisplacedLeaders(Fault):
     """Leaders displaced by a restart."""
 
     name = "displaced-leaders"
+    is_curable = True
+    runbooks = ("restore_preferred_leaders",)
 
     def inject(self) -> None:
+        self.broken = set()
         self.lab.broker(self.victim, "restart")
         wait_until("the broker is in sync again", lambda: health.symptom(self.lab) is None)
+
+    def repair(self) -> None:
+        wire.elect_preferred_leaders(self.lab.metadata())
 
     def symptom(self) -> str | None:
         displaced = health.displaced_leaders(self.lab.metadata())
@@ -280,6 +323,7 @@ class Reassignment(Fault):
     """The common parts of the events that move a replica of one topic."""
 
     TOPIC = "archive"
+    victims = 0
     megabytes: ClassVar[int]
 
     def prepare(self) -> None:
@@ -292,11 +336,16 @@ class Reassignment(Fault):
     def await_move(self) -> None:
         self.await_replicas(self.TOPIC, "the move ends", lambda each: each.replicas == [self.victim, self.third])
 
+    def repair(self) -> None:
+        # This also removes the throttles.
+        self.lab.reassign(self.TOPIC, [[self.victim, self.third]], "--cancel")
+
 
 class ForgottenThrottle(Reassignment):
     """Throttle left after a reassignment."""
 
     name = "forgotten-throttle"
+    runbooks = ("clear_reassignment",)
     megabytes = 1
 
     def inject(self) -> None:
@@ -308,6 +357,7 @@ class MoveToLostBroker(Reassignment):
     """Reassignment to a broker that is gone."""
 
     name = "stalled-reassignment"
+    runbooks = ("clear_reassignment",)
     megabytes = 10
 
     def inject(self) -> None:
@@ -323,6 +373,8 @@ class HangingTransaction(Fault):
     """Hanging transaction."""
 
     name = "hanging-transaction"
+    runbooks = ("abort_hanging_transaction",)
+    victims = 0
     TOPIC = "ledger"
 
     def prepare(self) -> None:
@@ -350,8 +402,12 @@ class ConsumerKilled(Fault):
     """Consumer killed."""
 
     name = "consumer-killed"
+    is_curable = True
+    runbooks = ("consumer_lag",)
+    victims = 0
 
     def inject(self) -> None:
+        self.broken = {CLIENT_HOST}
         self.lab.clients["consumer"].kill()
 
 
@@ -362,6 +418,9 @@ class MirrorTaskFailed(Fault):
     """
 
     name = "mirror-task-failed"
+    is_curable = True
+    runbooks = ("restart_connect_tasks",)
+    victims = 0
 
     def prepare(self) -> None:
         self.mirror = Mirror(self.lab)
@@ -425,16 +484,19 @@ class Maintenance(Fault):
     name = "maintenance"
     is_harmless = True
 
-    def announce(self, daemon: Daemon) -> None:
-        daemon.command("maintenance", "start", f"kafka{self.victim}", "--for", "30m", "--reason", "new kernel")
+    def prepare(self) -> None:
+        self.hold(self.host)
 
     def inject(self) -> None:
         self.lab.broker(self.victim, "stop")
         pause(HARMLESS_SECONDS)
         self.lab.broker(self.victim, "start")
 
+    def clean_up(self) -> None:
+        self.release(self.host)
 
-# ── Beside the twenty ──
+
+# ── A new cluster ──
 
 
 class NewClusterCrash(TwoBrokersKilled):
@@ -443,6 +505,8 @@ class NewClusterCrash(TwoBrokersKilled):
     name = "new-cluster-crash"
     modes = ("zookeeper",)
     hits_new_cluster = True
+    # The daemon has never seen these brokers, so it lacks the evidence to start them without an approval.
+    is_curable = False
 
 
 class NewClusterEmptyDisk(NewClusterCrash):
@@ -452,18 +516,9 @@ class NewClusterEmptyDisk(NewClusterCrash):
     """
 
     name = "new-cluster-empty-disk"
-    escalates = "cascade_failure"
-    incidents = 2
+    runbooks = (*STARTS, "replace_broker_disk")
+    victims = 3
 
     def inject(self) -> None:
-        self.lab.kill_brokers(*self.lab.brokers)
+        self.crash_brokers(*self.lab.brokers)
         self.lab.empty_disk(self.lab.brokers[0])
-
-
-FAULTS: list[type[Fault]] = [
-    *(BrokerKilled, BrokerFrozen, TwoBrokersKilled, AllBrokersKilled, BrokerExitsAtStart, BrokerCutOff),
-    *(LaggingFollower, QuorumFollowerKilled, QuorumLeaderKilled, QuorumMajorityKilled),
-    *(DiskNearlyFull, DiskFull, DiskEmptied, LastReplicaLost),
-    *(DisplacedLeaders, ForgottenThrottle, MoveToLostBroker, HangingTransaction, ConsumerKilled, MirrorTaskFailed),
-    *(PlannedReassignment, SlowStart, Maintenance, NewClusterCrash, NewClusterEmptyDisk),
-]

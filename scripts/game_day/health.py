@@ -6,7 +6,7 @@ from itertools import pairwise
 
 from host_lab import wire
 from host_lab.cluster import PARTITIONS, TOPIC, Cluster
-from host_lab.records import acknowledgements
+from host_lab.records import Acknowledgement, acknowledgements
 from host_lab.support import complete_lines, wait_for_kafka
 
 # Each partition gets a record at least every 1.2 s, so a longer pause than this is an outage.
@@ -16,9 +16,17 @@ HIGHEST_NORMAL_LAG = 250
 FULL_DISK = 0.85
 
 
-def _client_symptom(lab: Cluster) -> str | None:
+def _recent_writes(lab: Cluster) -> list[Acknowledgement]:
     start = time.time() - LONGEST_NORMAL_PAUSE
-    recent = [each for each in acknowledgements(lab.client_log("producer"), 64_000) if each.at > start]
+    return [each for each in acknowledgements(lab.client_log("producer"), 64_000) if each.at > start]
+
+
+def takes_writes(lab: Cluster) -> bool:
+    return len({each.partition for each in _recent_writes(lab)}) == PARTITIONS
+
+
+def _client_symptom(lab: Cluster) -> str | None:
+    recent = _recent_writes(lab)
     if len({each.partition for each in recent}) < PARTITIONS:
         return "the producer cannot write to every partition"
     read = [int(line) for line in complete_lines(lab.client_log("consumer"), 200) if line.isdigit()]
@@ -30,9 +38,8 @@ def _client_symptom(lab: Cluster) -> str | None:
 def _broker_symptom(lab: Cluster, broker: int) -> str | None:
     if wire.has_throttle(lab.broker_address(broker), broker):
         return f"broker {broker} is throttled"
-    usage = shutil.disk_usage(lab.disk(broker))
-    if usage.used > FULL_DISK * usage.total:
-        return f"the disk of broker {broker} is full"
+    if any(usage.used > FULL_DISK * usage.total for usage in map(shutil.disk_usage, lab.disks(broker))):
+        return f"a disk of broker {broker} is full"
     return None
 
 
@@ -53,14 +60,19 @@ def displaced_leaders(cluster: wire.Metadata) -> list[wire.Partition]:
     return [partition for partition in cluster.partitions if partition.leader != partition.replicas[0]]
 
 
-def worst_partition_pause(lab: Cluster, start: float, end: float) -> float:
-    """Returns the seconds without writes of the partition that had the most."""
+def write_pauses(lab: Cluster, start: float, end: float) -> list[list[tuple[float, float]]]:
+    """Returns for each of the producer's partitions when its outages began and ended."""
     times: dict[int, list[float]] = {partition: [] for partition in range(PARTITIONS)}
     for moment, partition, _, _ in acknowledgements(lab.client_log("producer")):
         if start < moment < end:
             times[partition].append(moment)
-    pauses = ([later - earlier for earlier, later in pairwise([start, *sorted(each), end])] for each in times.values())
-    return max(sum(pause for pause in each if pause > LONGEST_NORMAL_PAUSE) for each in pauses)
+    gaps = (pairwise([start, *sorted(each), end]) for each in times.values())
+    return [[(earlier, later) for earlier, later in each if later - earlier > LONGEST_NORMAL_PAUSE] for each in gaps]
+
+
+def topics(cluster: wire.Metadata) -> set[str]:
+    """Returns the topics, except those of Kafka and of Selfheal's canary."""
+    return {each.topic for each in cluster.partitions if not each.topic.startswith("__") and "canary" not in each.topic}
 
 
 def restore(lab: Cluster) -> None:
@@ -68,8 +80,8 @@ def restore(lab: Cluster) -> None:
 
     def is_restored() -> bool:
         for view in lab.views():
-            if topics := {each.topic for each in view.partitions if not each.topic.startswith("__")} - {TOPIC}:
-                wire.delete_topics(view, topics)
+            if left := topics(view) - {TOPIC}:
+                wire.delete_topics(view, left)
                 return False
             if displaced_leaders(view):
                 wire.elect_preferred_leaders(view)

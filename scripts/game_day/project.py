@@ -1,58 +1,71 @@
-"""Creates the project with 'selfheal init --kafka', and adds the site's values in files beside it."""
+"""Creates the project with 'selfheal init --kafka', and adds the site's values and shortened waits beside it."""
 
 import json
 import re
 from pathlib import Path
 
-from host_lab import access
-from host_lab.cluster import Cluster
-from host_lab.support import Failure
+from host_lab import access, wire
+from host_lab.cluster import TOPIC, Cluster
+from host_lab.support import run
 
-# Everything that the day shortens, for all faults alike. docs/kafka/incidents.md repeats these values.
-SHORTENED: dict[str, dict[str, object]] = {
-    "restart_service": {"settle_time": "5s"},
-    "cascade_failure": {"settle_time": "5s", "inter_recovery_delay": "5s"},
-    "zookeeper_quorum_loss": {"settle_time": "5s"},
-    "kraft_quorum_loss": {"settle_time": "5s"},
-    "under_replicated_partitions": {"lagging_for": "45s", "patience": "10s"},
-    "consumer_lag": {"lagging_for": "20s", "window": "10s"},
-    "recover_offline_partitions": {"offline_for": "30s"},
-    "restore_preferred_leaders": {"displaced_for": "1m"},
-    "clear_reassignment": {"stalled_for": "30s", "throttled_for": "45s", "window": "10s"},
-    "abort_hanging_transaction": {"hanging_for": "10s"},
-    "restart_connect_tasks": {"failed_for": "20s", "settle_time": "5s"},
+# Only cooldowns, the windows of rate limits, the hour, and waits of five minutes or more are shortened, for all faults
+# alike. docs/kafka/night.md repeats these values.
+HOUR_SECONDS = 180
+HOUR = f"{HOUR_SECONDS}s"
+COOLDOWN = "30s"
+WATCH: dict[str, object] = {
+    "cooldown": COOLDOWN,
+    "brake": {"within": HOUR},
+    "flap": {"within": HOUR},
+    "limit": {"within": HOUR},
+    "touch": {"together": {"within": HOUR}},
+    # It stays above two minutes, so that it cannot be what pages an outage of writes in time.
+    "page_after": "3m",
 }
-# The lag above which the monitor 'consumers' reports a group.
-LAG_SECONDS = 30
+WAITS: dict[str, dict[str, object]] = {
+    "under_replicated_partitions": {"lagging_for": "1m"},
+    "consumer_lag": {"lagging_for": "30s"},
+    "restore_preferred_leaders": {"displaced_for": "90s"},
+    "clear_reassignment": {"stalled_for": "30s", "throttled_for": "45s"},
+    "abort_hanging_transaction": {"hanging_for": "10s"},
+}
+CONSUMERS_MONITOR = {
+    "name": "consumers",
+    "roles": ["kafka_broker"],
+    "kafka": {"ask": ["lag"]},
+    "interval": "30s",
+    "timeout": "20s",
+    "symptoms": {"lagging_group": "result.lag_seconds > 60 ? result.lag_group : ''"},
+}
+MONITORS: list[object] = ["kafka_cluster", "kafka_canary", CONSUMERS_MONITOR]
+# A site that lets Selfheal propose to delete records.
+DELETABLE: dict[str, dict[str, object]] = {"broker_disk_full": {"topic": TOPIC, "keep": "1m"}}
 
 
-def _monitors_with_lag_threshold(generated: str) -> str:
-    """Returns init's monitors with another threshold. A later layer can only replace the whole list."""
-    section = re.search(r"^monitoring:.*\n(?:[ #].*\n|\n)+", generated, re.MULTILINE)
-    text, count = re.subn(r"lag_seconds > \d+", f"lag_seconds > {LAG_SECONDS}", section[0] if section else "")
-    if count != 1:
-        raise Failure("the monitors that 'selfheal init --kafka' wrote have no threshold for 'lag_seconds'")
-    return text
+def _copy_runbooks(binary: Path, names: list[str], directory: Path, replacements: Path | None) -> None:
+    """Copies the runbooks with their tests, and shortens the cooldowns and rate limits of their triggers."""
+    for name in names:
+        run(binary, "library", "copy", name, "--folder", directory)
+    for path in replacements.glob("*.yaml") if replacements else ():
+        (directory / path.name).write_text(path.read_text())
+    for path in (directory / f"{name}.yaml" for name in names):
+        text = re.sub(r"^( +cooldown: )\w+", rf"\g<1>{COOLDOWN}", path.read_text(), flags=re.MULTILINE)
+        path.write_text(re.sub(r"^( +limit: \d+ per )\w+", rf"\g<1>{HOUR}", text, flags=re.MULTILINE))
 
 
 def create(binary: Path, lab: Cluster, directory: Path, connect: str | None, runbooks: Path | None) -> Path:
-    """Returns the configuration file. The files in 'runbooks' replace the built-in runbooks of the same names."""
-    options = ["--connect", connect] if connect else []
-    access.init(binary, lab, directory, *options)
-    generated = (directory / "kafka.yaml").read_text()
-    (directory / "lag.yaml").write_text(_monitors_with_lag_threshold(generated))
-
-    defaults = {name: dict(values) for name, values in SHORTENED.items() if f"builtin:{name}" in generated}
-    watch: dict[str, object] = {}
-    if runbooks:
-        watched = re.findall(r"builtin:(\w+)", generated.partition("manual:")[0])
-        copies = {name: runbooks / f"{name}.yaml" for name in watched}
-        watch["runbooks"] = [str(path) if path.exists() else f"builtin:{name}" for name, path in copies.items()]
+    """Returns the configuration file. Projects in the same parent directory share their store."""
+    access.init(binary, lab, directory, *(["--connect", connect] if connect else []))
+    watched = re.findall(r"builtin:(\w+)", (directory / "kafka.yaml").read_text().partition("manual:")[0])
+    _copy_runbooks(binary, watched, directory / "runbooks", runbooks)
+    brokers = [{"name": f"kafka{broker}", "ports": {"clients": wire.PORT}} for broker in lab.brokers]
     site = access.SCRIPTED | {
-        "include": ["selfheal.yaml", "lag.yaml"],
-        "cluster": {"nodes": [access.CONSUMER]},
-        "defaults": defaults,
-        "watch": watch,
+        "include": ["selfheal.yaml"],
+        "store": {"folder": str(directory.parent / "store")},
+        "cluster": {"kafka_brokers": brokers, "nodes": [access.CONSUMER]},
+        "monitoring": {"monitors": MONITORS},
+        "defaults": {name: values for name, values in (WAITS | DELETABLE).items() if name in watched},
+        "watch": WATCH | {"unattended_repairs": True, "runbooks": [f"runbooks/{name}.yaml" for name in watched]},
     }
     path = directory / "site.yaml"
     path.write_text(json.dumps(site, indent=2))

@@ -7,7 +7,7 @@ from .cluster import CLIENT_HOST, GROUP, Cluster
 from .distribution import BIN
 from .root import LOGIN
 from .services import OWNER
-from .setup import COMMAND_CONFIG, METADATA, PASSWORD, SASL_PORT, SERVER_CONFIG, ZOOKEEPER_DATA
+from .setup import ADMIN_PORT, COMMAND_CONFIG, METADATA, PASSWORD, SASL_PORT, SERVER_CONFIG, ZOOKEEPER_DATA
 from .support import run
 
 # The default of the runbooks that take backups.
@@ -39,7 +39,8 @@ def init(binary: Path, cluster: Cluster, directory: Path, *options: str) -> str:
     """Writes a project with 'selfheal init --kafka', and returns the command's output."""
     site = cluster.site
     login = ["--ssh-user", LOGIN, "--ssh-key", str(site.identity), "--known-hosts", str(site.known_hosts)]
-    return run(binary, "init", directory, "--kafka", f"{cluster.broker_address(1)}:{wire.PORT}", *login, *options)
+    port = ADMIN_PORT if cluster.setup.has_admin_listener else wire.PORT
+    return run(binary, "init", directory, "--kafka", f"{cluster.broker_address(1)}:{port}", *login, *options)
 
 
 def _nodes(cluster: Cluster, port: int) -> dict[str, object]:

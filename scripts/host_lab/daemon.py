@@ -1,14 +1,12 @@
-"""Runs Selfheal's daemon, reads its notifications, and approves every question in them."""
+"""Runs Selfheal's daemon, and reads its notifications and runs."""
 
 import json
-import re
 import subprocess
-import threading
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
+from typing import Any
 
-from .access import APPROVERS
 from .support import Failure, attempt, complete_lines, run, wait_until
 
 
@@ -16,16 +14,8 @@ from .support import Failure, attempt, complete_lines, run, wait_until
 class Notice:
     at: float
     severity: str
+    runbook: str
     text: str
-
-
-@dataclass
-class Question:
-    run: str
-    step: str
-    text: str
-    approved_by: list[str] = field(default_factory=list)
-    refusal: str | None = None
 
 
 @dataclass
@@ -41,22 +31,15 @@ class Daemon:
         self._binary = binary
         self._configuration = configuration
         self.log = configuration.with_name("daemon.log")
-        self._questions: dict[str, Question] = {}
         self._runs: list[Run] = []
         self._run_events = 0
-        self._stopping = threading.Event()
+        self._is_stopped = False
         with self.log.open("wb") as log:
             words = [str(binary), "serve", "--config", str(configuration), "--format", "json", *options]
             self._process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self._approver = threading.Thread(target=self._approve_until_stopped)
-
-    def start_approving(self) -> None:
-        self._approver.start()
 
     def stop(self) -> None:
-        self._stopping.set()
-        if self._approver.is_alive():
-            self._approver.join()
+        self._is_stopped = True
         self._process.terminate()
         try:
             self._process.wait(30)
@@ -67,16 +50,21 @@ class Daemon:
     def command(self, *words: str) -> str:
         return run(self._binary, *words, "--config", self._configuration)
 
+    def attempt(self, *words: str) -> subprocess.CompletedProcess[str]:
+        return attempt(self._binary, *words, "--config", self._configuration)
+
+    def status(self) -> dict[str, Any]:
+        return dict(json.loads(self.attempt("status", "--format", "json").stdout or "{}"))
+
     def _events(self, *names: str) -> int:
         lines = complete_lines(self.log)
-        if self._process.poll() is not None and not self._stopping.is_set():
+        if self._process.poll() is not None and not self._is_stopped:
             raise Failure(f"the daemon exited: {' '.join(lines[-12:])}")
         return sum(json.loads(line).get("event") in names for line in lines if line.startswith("{"))
 
     def await_monitoring(self) -> None:
         def knows_every_node() -> bool:
-            answer = attempt(self._binary, "status", "--format", "json", "--config", self._configuration).stdout
-            clusters = json.loads(answer or "{}").get("nodes")
+            clusters = self.status().get("nodes", [])
             return bool(clusters) and not any(cluster["unknown"] for cluster in clusters)
 
         wait_until("the daemon has probed every node", lambda: self._events("decision") and knows_every_node())
@@ -87,13 +75,11 @@ class Daemon:
             Notice(
                 datetime.fromisoformat(entry["at"].replace("Z", "+00:00")).timestamp(),
                 entry["severity"],
+                entry["runbook"],
                 f"{entry['title']}\n{entry['message']}",
             )
             for entry in entries
         ]
-
-    def questions(self) -> list[Question]:
-        return list(self._questions.values())
 
     def runs(self) -> list[Run]:
         """Returns all runs, oldest first. The store is read only when the log shows a change."""
@@ -106,27 +92,3 @@ class Daemon:
             self._runs.sort(key=lambda each: each.began)
             self._run_events = events
         return self._runs
-
-    def _approve_until_stopped(self) -> None:
-        delay = 0.5
-        while not self._stopping.wait(delay):
-            for notice in self.notices():
-                if found := re.search(r"selfheal approve (\S+) (\S+) --digest (\w+)", notice.text):
-                    self._questions.setdefault(found[0], Question(found[1], found[2], notice.text))
-            ended = {each.id for each in self._runs if each.outcome}
-            waiting = {words: q for words, q in self._questions.items() if not q.approved_by and q.run not in ended}
-            for words, question in waiting.items():
-                self._vote(words.split()[1:], question)
-            # A start approval is refused for a time, for example while another run holds a lock.
-            delay = 0.5 if all(question.approved_by for question in waiting.values()) else 5
-
-    def _vote(self, words: list[str], question: Question) -> None:
-        """Votes as each approver. Votes without the right role, or after the gate has closed, are refused."""
-        for person in APPROVERS:
-            result = attempt(self._binary, *words, "--as", person, "--config", self._configuration)
-            if result.returncode == 0:
-                question.approved_by.append(person)
-            elif not question.approved_by:
-                question.refusal = result.stderr.strip()
-        if question.approved_by:
-            question.refusal = None

@@ -98,6 +98,14 @@ class Host:
         """Drops all packets from and to the host. Its processes keep running."""
         run("ip", "link", "set", self._link, "nomaster")
 
+    def block(self, port: int) -> None:
+        """Drops the packets that arrive for a TCP port. The host's own connections to others keep working."""
+        chain = f"chain input {{ type filter hook input priority 0; tcp dport {port} drop; }}"
+        self.run("nft", f"table inet lab {{ {chain}; }}")
+
+    def unblock(self) -> None:
+        self.run("nft", "add table inet lab; delete table inet lab")
+
     def remove(self) -> None:
         """Kills the host, and releases its cgroups and mounts."""
         if self._container:

@@ -7,7 +7,7 @@ from .support import properties
 from .wire import CONTROLLER_PORT, PORT
 
 MODES = ("zookeeper", "kraft", "combined")
-REPLICATION_PORT, SASL_PORT, ZOOKEEPER_PORT = 9091, 9094, 2181
+REPLICATION_PORT, SASL_PORT, ADMIN_PORT, ZOOKEEPER_PORT = 9091, 9094, 9095, 2181
 # The paths as a server sees them. None is a default of Selfheal.
 DATA = "/data/kafka"
 METADATA = f"{DATA}/metadata"
@@ -41,6 +41,8 @@ class Setup:
     disk_mebibytes: int = 128
     # A third listener. Its user 'selfheal' may do everything, and its user 'guest' has no ACLs.
     has_sasl: bool = False
+    # A further plain listener, so that Selfheal need not share one with the clients.
+    has_admin_listener: bool = False
     in_containers: bool = False
     # The hosts on which systemd or Podman restarts a server that has failed.
     restarting: tuple[str, ...] = ()
@@ -74,9 +76,10 @@ class Setup:
         """Timeouts keep Kafka's defaults, because the runbooks depend on them. Only retention is checked more often."""
         ports = {"REPLICATION": REPLICATION_PORT, "CLIENT": PORT} if is_broker else {}
         ports |= {"SASL": SASL_PORT} if is_broker and self.has_sasl else {}
+        ports |= {"ADMIN": ADMIN_PORT} if is_broker and self.has_admin_listener else {}
         advertised = ",".join(f"{name}://{host}:{port}" for name, port in ports.items())
         ports |= {"CONTROLLER": CONTROLLER_PORT} if host in self.voters else {}
-        protocols = "REPLICATION:PLAINTEXT,CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL:SASL_PLAINTEXT"
+        protocols = "REPLICATION:PLAINTEXT,CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT,ADMIN:PLAINTEXT,SASL:SASL_PLAINTEXT"
         values: dict[str, object] = {
             "listeners": ",".join(f"{name}://{host}:{port}" for name, port in ports.items()),
             "listener.security.protocol.map": protocols,

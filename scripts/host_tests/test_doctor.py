@@ -67,7 +67,8 @@ class DoctorTests(HostCase):
         self.assertIn("kafka: { systemctl: broker, sudo: true }\n", site)
         self.assertEqual(self.host.run("journalctl", "--quiet", "--identifier=sudo"), "")
         # The stand-in knows no transactions.
-        self.write("kafka.yaml", self.read("kafka.yaml").replace(" hanging_transaction:", " #"))
+        own = "{ name: own, kafka: { ask: [metadata] }, symptoms: { hanging_transaction: 'false' } }"
+        self.write("kafka.yaml", self.read("kafka.yaml").replace("[kafka_cluster]", f"[kafka_cluster, {own}]"))
         # Two runbooks call every check, and take less time than all.
         watched = "watch:\n  runbooks: [builtin:replace_broker_disk]\n  manual: [builtin:drain_broker]\n"
         site = site.replace("watch:\n", watched)

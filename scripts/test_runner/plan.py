@@ -6,7 +6,8 @@ BUILD = os.environ.get("SELFHEAL_BUILD", ".build")
 
 # The targets of `make check`. They need no server, no root and no BoringSSL.
 QUICK_TARGETS = """
-    CELExpressionsTests CronCalendarTests DoctorTests InventoryImportTests JMXWireTests LanguageServerTests
+    CELExpressionsTests CronCalendarTests DoctorTests InventoryImportTests JMXWireTests KafkaAssessmentTests
+    LanguageServerTests
     MonitoringTests OutboxTests RunCoreTests RunExecutorTests RunPlanTests RunReplayTests RunSimulatorTests
     RunVerifierTests RunVocabularyTests RunbookCompilerTests RunbookEditorTests RunbookLanguageTests RunbookSourceTests
     RunbookTestingTests RunbookYAMLTests SchemaTests SelfhealConfigurationTests TestSupportTests TidyTests

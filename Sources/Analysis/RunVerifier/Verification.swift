@@ -234,13 +234,13 @@ package struct Verification: Sendable {
         _ = try? runState.handle(.started, PropertyRules(binding.plan))
         let spared = self.otherQuorum(binding)
         let triggering = binding.plan.triggers.flatMap { trigger in
-            let names = trigger.condition.cel.freeNames + (trigger.forEach?.nodes.cel.freeNames ?? [])
-            // A trigger on symptoms names a quorum only to wait for it.
-            return names.filter { name in
-                !trigger.readsSymptoms
-                    || !RoleTraits.quorumNames.contains(binding.plan.selection(named: name)?.role ?? "")
+            let read = trigger.condition.cel.freeNames.compactMap(binding.plan.selection)
+            let others = read.filter { !RoleTraits.quorumNames.contains($0.role ?? "") }
+            // A trigger on the symptoms of other nodes names a quorum only to wait for it.
+            let names = (trigger.readsSymptoms && !others.isEmpty ? others : read).map(\.name)
+            return (names + (trigger.forEach?.nodes.cel.freeNames ?? [])).flatMap {
+                runState.machine.nodes(selectedBy: $0)
             }
-            .flatMap { runState.machine.nodes(selectedBy: $0) }
         }.filter { !spared.contains($0) }
         var choices = rules.kinds.enumerated().map { index, kind -> [Assumptions.InitialState] in
             let isMember = kind == .member || !rules.declaredVoters(for: index).isEmpty

@@ -78,6 +78,9 @@ package struct FailoverSettings: Hashable, Sendable {
         self.aliases = Dictionary(aliases) { first, _ in first }
     }
 
+    /// The primary and the secondary.
+    package var pair: Set<String> { Set(self.aliases.keys) }
+
     /// Returns MirrorMaker's alias of a cluster.
     package func alias(of cluster: String) -> String {
         self.aliases[cluster] ?? cluster

@@ -24,6 +24,14 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case third = 3
     }
 
+    /// The choice of the site that lets a run start on the evidence of its trigger.
+    package enum EvidenceStart: String, Hashable, Sendable, Codable {
+        /// `autonomy: automatic`, which leaves the runbook's gates in place.
+        case automatic = "automatic"
+        /// `watch.unattended_repairs`.
+        case unattendedRepairs = "unattendedRepairs"
+    }
+
     package var run: RunID
     package var plan: Plan
     package var parameters: [String: Fact]
@@ -51,6 +59,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var leftOut: [NodeName]?
     /// Whether a schedule started the run; `nil` means `false`.
     package var isScheduled: Bool?
+    /// Set if the evidence of its trigger has started it without an approval.
+    package var onEvidence: EvidenceStart?
     /// The subject and the harm that a triggered run was started for, such as `web2 is down`.
     package var headline: String?
 
@@ -106,6 +116,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
             forcedAt: self.forcedAt,
             leftOut: self.leftOut,
             isScheduled: self.isScheduled,
+            onEvidence: self.onEvidence,
             headline: self.headline
         )
         let values = try JSONEncoding.encode(rest).members ?? []
@@ -139,6 +150,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let forcedAt: Instant?
         let leftOut: [NodeName]?
         let isScheduled: Bool?
+        let onEvidence: EvidenceStart?
         let headline: String?
 
         private enum CodingKeys: String, CodingKey {
@@ -156,6 +168,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case forcedAt = "forcedAt"
             case leftOut = "leftOut"
             case isScheduled = "isScheduled"
+            case onEvidence = "onEvidence"
             case headline = "headline"
         }
     }
@@ -185,6 +198,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case forcedAt = "forcedAt"
         case leftOut = "leftOut"
         case isScheduled = "isScheduled"
+        case onEvidence = "onEvidence"
         case headline = "headline"
     }
 }

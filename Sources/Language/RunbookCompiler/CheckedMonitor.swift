@@ -13,7 +13,7 @@ import RunbookYAML
 package struct CheckedMonitor: Sendable {
     package let probe: ProbeSpecification
     package let healthy: Expression?
-    package let symptoms: [Symptom]?
+    package var symptoms: [Symptom]?
     package let outputs: [StepOutput]?
     package let maxOutput: Int?
 

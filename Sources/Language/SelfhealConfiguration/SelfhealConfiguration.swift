@@ -67,6 +67,8 @@ package struct SelfhealConfiguration: Hashable, Settings {
     /// The address that a healthy daemon requests regularly, so that an outside service notices its death.
     package var heartbeatURL: Secret<String>?
     package var heartbeatURLInterval = Milliseconds.minutes(1)
+    /// Whether it has copies of the Kafka monitors, in place of the word `kafka_cluster`.
+    package var hasCopiedKafkaMonitors = false
     package var alertmanager: AlertmanagerSettings?
     package var logging = LogSettings()
     /// The memory above which the daemon sheds caches and slows probes, or `nil` for no limit.

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CurlTransfer
+import KafkaAssessment
 import LiveProbes
 import Monitoring
 import Probes
@@ -40,6 +41,7 @@ package struct Diagnoser: Sendable {
     private static let nodeLimit = 20
     /// The maximum number of other nodes that are probed for the quorum, rack and datacenter facts.
     private static let peerLimit = 300
+    private static let nothing = "Nothing to diagnose"
     private static let tooLate = "the run began its first command before the checks had finished"
 
     private let configuration: SelfhealConfiguration
@@ -91,7 +93,11 @@ package struct Diagnoser: Sendable {
             timeout: self.configuration.watch.timeout,
             configPaths: self.configuration.diagnosis.configPaths
         )
-        let diagnosis = await self.diagnose(subjects, with: checks)
+        async let findings = self.unlessChanged { await self.kafkaFindings(about: subjects, runner, in: inventory) }
+        var diagnosis = await self.diagnose(subjects, with: checks)
+        if let findings = await findings, !findings.isEmpty {
+            diagnosis.notes = findings + diagnosis.notes.filter { !$0.hasPrefix(Self.nothing) }
+        }
         await transfer.shutdown()
         await client.shutDown()
         await prober.shutdown()
@@ -111,7 +117,7 @@ package struct Diagnoser: Sendable {
         let failing = subjects.suspects.filter { health.isFailing($0) && !subjects.named.contains($0) }
         let all = (subjects.named + failing).compactMap { inventory[$0] }
         guard !all.isEmpty else {
-            diagnosis.notes = ["Nothing to diagnose: \(monitored.count.counted("monitored node")), none failing."]
+            diagnosis.notes = ["\(Self.nothing): \(monitored.count.counted("monitored node")), none failing."]
             return diagnosis
         }
         let nodes = Array(all.prefix(Self.nodeLimit))
@@ -149,6 +155,29 @@ package struct Diagnoser: Sendable {
             diagnosis.notes.append("Not diagnosed, because \(Self.tooLate): \(late.abbreviatedList).")
         }
         return diagnosis
+    }
+
+    /// Returns the findings about the Kafka clusters of the subjects, if the daemon assesses them.
+    private func kafkaFindings(
+        about subjects: Subjects,
+        _ runner: LiveProbeRunner,
+        in inventory: Inventory
+    ) async -> [String] {
+        var (sentences, assessed): ([String], Set<NodeName>) = ([], [])
+        for node in (subjects.named + subjects.suspects).compactMap({ inventory[$0] })
+        where !assessed.contains(node.name) {
+            guard let monitor = node.symptomMonitors?.first(where: { $0.probe == .kafka(ask: [.assessment]) }) else {
+                continue
+            }
+            let assessment = await runner.assessment(
+                beside: node,
+                in: inventory.cluster(of: node),
+                monitor.timeout ?? self.configuration.watch.timeout
+            )
+            assessed.formUnion(assessment.observations.servers.map(\.name))
+            sentences += assessment.sentences.prefix(Self.nodeLimit).map { "Kafka: \($0)" }
+        }
+        return sentences
     }
 
     /// Returns the result of a check, or `nil` if it may show the effects of the run.

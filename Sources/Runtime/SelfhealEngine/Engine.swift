@@ -48,6 +48,7 @@ package final class Engine: Sendable {
     let client: SSHClient
     package let transfer: CurlTransfer
     private let requests: RequestLedger
+    private let kafkaMemory = KafkaMemory()
     let supervisor: LocalSupervisor
     package let auditTrail: AuditTrail
     let outbox: OutboxDispatcher
@@ -190,6 +191,7 @@ package final class Engine: Sendable {
             client: self.client,
             transfer: self.transfer,
             requests: self.requests,
+            kafkaMemory: self.kafkaMemory,
             secrets: self.configuration.secrets
         )
         runner.hiddenVariables = self.configuration.variables.union(self.traceExport.secretVariables)
@@ -204,6 +206,7 @@ package final class Engine: Sendable {
             transfer: self.transfer,
             observationTimeout: self.configuration.watch.timeout,
             requests: self.requests,
+            kafkaMemory: self.kafkaMemory,
             secrets: self.configuration.secrets
         )
     }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KafkaAssessment
 import ProbeKafka
 import Probes
 import RunCore
@@ -16,6 +17,12 @@ extension LiveProbeRunner {
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
+        if questions.contains(.assessment) {
+            let others = questions.filter { $0 != .assessment }
+            async let own = others.isEmpty ? [:] : self.askKafka(others, of: node, in: inventory, timeout)
+            let assessed = await self.assessment(beside: node, in: inventory, timeout).facts(of: node.name)
+            return RunPlan.KafkaProbeSpec.merging(assessed, into: await own)
+        }
         let isController = node.isProbedAsController(asking: questions)
         // A combined node without a controller's port is asked on its broker's listener.
         if isController, node.controllerPortName != nil || node.isControllerWithoutPort {
@@ -129,6 +136,10 @@ extension LiveProbeRunner {
         probe.asksAsController = node.isProbedAsController(asking: questions)
         probe.zooKeeperQuorum = { await self.zooKeeperQuorum(in: inventory, Milliseconds(timeout.count / 5)) }
         probe.ledger = self.requests
+        if case .monitor(let lifetime) = self.sharing {
+            let cluster = "\(inventory.clusterName) \(inventory.home == nil ? node.datacenter : "")"
+            probe.views = SharedViews(self.kafkaMemory.views, cluster: cluster, lifetime: lifetime)
+        }
         return probe
     }
 

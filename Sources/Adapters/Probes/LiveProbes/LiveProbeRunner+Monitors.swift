@@ -39,7 +39,10 @@ extension LiveProbeRunner {
         else {
             return ProbeReport(target: target, facts: ["problem": .string("\(target) no longer has this monitor")])
         }
-        let facts = await self.healthCheck(at: node, by: monitor, in: inventory, within: time)
+        var runner = self
+        // With half the interval, each monitor still gets a new result every time.
+        runner.sharing = .monitor(lifetime: (monitor.every ?? self.observationTimeout).duration / 2)
+        let facts = await runner.healthCheck(at: node, by: monitor, in: inventory, within: time)
         return ProbeReport(target: target, facts: facts)
     }
 

@@ -25,6 +25,8 @@ package struct LiveProbeRunner: ProbeRunner {
     let ssh: SSHProbeRunner
     let kafkaKeys = KafkaKeys()
     let witnesses = BrokerWitnesses()
+    let kafkaMemory: KafkaMemory
+    var sharing = KafkaSharing.none
     let requests: RequestLedger
     /// The libcurl client.
     ///
@@ -57,6 +59,7 @@ package struct LiveProbeRunner: ProbeRunner {
         resolverFile: String = "/etc/resolv.conf",
         observationTimeout: Milliseconds = Inventory.probeTimeout,
         requests: RequestLedger = RequestLedger(),
+        kafkaMemory: KafkaMemory = KafkaMemory(),
         secrets: ConfiguredSecrets = ConfiguredSecrets()
     ) {
         self.prober = prober
@@ -66,6 +69,7 @@ package struct LiveProbeRunner: ProbeRunner {
         self.resolverFile = resolverFile
         self.observationTimeout = observationTimeout
         self.requests = requests
+        self.kafkaMemory = kafkaMemory
         self.secrets = secrets
     }
 
@@ -79,6 +83,7 @@ package struct LiveProbeRunner: ProbeRunner {
         }
         var width = Self.width
         if case .kafka = order.question { width = Self.brokerWidth }
+        let rounds = SharedQueries<KafkaRound>()
         return await self.each(order.targets, concurrency: width) { target in
             guard let node = inventory[target]?.becoming(order.become) else {
                 return ["problem": .string("\(target) is not in the inventory")]
@@ -88,7 +93,9 @@ package struct LiveProbeRunner: ProbeRunner {
                 if case .generic(let call) = order.question { call.descriptor == .mirror } else { false }
             let inventory = spansClusters ? inventory : inventory.cluster(of: node)
             if case .kafka(let questions) = order.question {
-                return await self.askKafka(questions, of: node, in: inventory, order.timeout)
+                var runner = self
+                runner.sharing = .request(rounds)
+                return await runner.askKafka(questions, of: node, in: inventory, order.timeout)
             }
             let question = order.question(for: target)
             if case .ssh(let words) = question, let site = order.tools?.site(on: node, in: inventory) {

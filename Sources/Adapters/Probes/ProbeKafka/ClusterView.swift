@@ -12,6 +12,8 @@ struct ClusterView: Hashable, Sendable {
     /// The topics, if they were requested.
     var topics: [MetadataRequest.Topic]
     var racks: [Int32: String]
+    /// The digest of the whole view, if this is a part of it.
+    var wholeDigest: UInt64?
 
     init(_ reply: MetadataRequest.Reply) {
         self.brokers = reply.brokers.sorted { $0.id < $1.id }
@@ -33,9 +35,10 @@ struct ClusterView: Hashable, Sendable {
             numbers.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64(UInt32(bitPattern: $1))) &* 0x100_0000_01B3 }
         }
         // Brokers list topics and partitions in any order.
-        return self.topics.lazy.flatMap(\.partitions).reduce(mix(self.brokers.map(\.id))) { sum, partition in
-            sum &+ mix([partition.index, partition.leader, partition.leaderEpoch, partition.inSync])
-        }
+        return self.wholeDigest
+            ?? self.topics.lazy.flatMap(\.partitions).reduce(mix(self.brokers.map(\.id))) { sum, partition in
+                sum &+ mix([partition.index, partition.leader, partition.leaderEpoch, partition.inSync])
+            }
     }
 
     /// The partitions that meet a condition.

@@ -24,11 +24,8 @@ extension KafkaProbe {
         var crossCheck = MetadataCrossCheck(probe: self, asksTopics: true, deadline: deadline, prober: prober)
         do throws(KafkaProblem) {
             var connection = try await self.open(self.endpoint, by: deadline, using: prober)
-            try await crossCheck.queryBrokers(&connection)
-            try self.checkCluster(crossCheck.view.clusterID, of: connection)
             if let problem = await self.missingTopicRights(over: &connection) { throw problem }
-            crossCheck.own = self.brokerID ?? crossCheck.view.brokers.first { self.locate($0) == self.endpoint }?.id
-            await crossCheck.confirm(over: &connection)
+            try await crossCheck.readAndConfirm(over: &connection)
         } catch {
             return nil
         }

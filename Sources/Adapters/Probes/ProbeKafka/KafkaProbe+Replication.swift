@@ -9,9 +9,9 @@ extension KafkaProbe {
     private static let chunk = 500
     /// The maximum number of topics whose settings are requested.
     private static let settingLimit = 20_000
-    private static let minISR = "min.insync.replicas"
+    static let minISR = "min.insync.replicas"
     /// A partition with this many replicas is assumed to have enough for its minimum, unless `min_isr` is asked.
-    private static let usualReplicas: Int32 = 3
+    static let usualReplicas: Int32 = 3
     /// The name of a topic and a group that do not exist.
     ///
     /// Kafka checks a user's rights before it looks for the name.
@@ -194,30 +194,42 @@ extension KafkaProbe {
         of topics: [String],
         over connection: inout KafkaConnection
     ) async throws(KafkaProblem) -> [String: Int32] {
+        var least: [String: Int32] = [:]
+        for (topic, values) in try await Self.settings([Self.minISR], of: topics, over: &connection) {
+            guard let text = values[Self.minISR], let number = Int32(text) else {
+                throw connection.problem(.malformed("no \(Self.minISR)"), "settings of the topic '\(topic)'")
+            }
+            least[topic] = number
+        }
+        return least
+    }
+
+    /// Returns some settings of each of the topics.
+    static func settings(
+        _ keys: [String],
+        of topics: [String],
+        over connection: inout KafkaConnection
+    ) async throws(KafkaProblem) -> [String: [String: String]] {
         guard topics.count <= Self.settingLimit else {
             let text = "\(topics.count) topics; the limit for reading topic settings is \(Self.settingLimit)"
             throw connection.problem(.tooLarge(text), KafkaAPI.describeConfigs.name)
         }
-        var least: [String: Int32] = [:]
+        var settings: [String: [String: String]] = [:]
         for start in stride(from: 0, to: topics.count, by: Self.chunk) {
             let names = topics[start..<min(start + Self.chunk, topics.count)]
-            let answers = try await connection.ask(
-                DescribeConfigsRequest(resources: names.map { .topic($0) }, keys: [Self.minISR])
-            )
-            for answer in answers {
+            for answer in try await connection.ask(
+                DescribeConfigsRequest(resources: names.map { .topic($0) }, keys: keys)
+            ) {
                 guard answer.error == .none else {
                     throw connection.problem(.refused(answer.error), "settings of the topic '\(answer.name)'")
                 }
-                guard let text = answer.values[Self.minISR], let number = Int32(text) else {
-                    throw connection.problem(.malformed("no \(Self.minISR)"), "settings of the topic '\(answer.name)'")
-                }
-                least[answer.name] = number
+                settings[answer.name] = answer.values
             }
-            guard names.allSatisfy({ least[$0] != nil }) else {
+            guard names.allSatisfy({ settings[$0] != nil }) else {
                 throw connection.problem(.malformed("some topics are missing"), KafkaAPI.describeConfigs.name)
             }
         }
-        return least
+        return settings
     }
 }
 

@@ -70,6 +70,8 @@ package struct KafkaProbe: Sendable {
     package var zooKeeperQuorum: @Sendable () async -> Bool? = { nil }
     /// Shared by all probes that may ask the same brokers.
     package var ledger = RequestLedger()
+    /// The views that a monitor shares with others; `nil` to read all partitions afresh.
+    package var views: SharedViews?
 
     package init(
         endpoint: KafkaEndpoint,
@@ -137,7 +139,15 @@ package struct KafkaProbe: Sendable {
         into report: inout KafkaReport
     ) async throws(KafkaProblem) {
         let asksTopics = !questions.isDisjoint(with: [.replication, .minISR, .transactions, .moves, .drain, .election])
-        var crossCheck = MetadataCrossCheck(probe: self, asksTopics: asksTopics, deadline: deadline, prober: prober)
+        // These plans and counts need every partition.
+        let shares =
+            asksTopics && self.views != nil && questions.isDisjoint(with: [.minISR, .moves, .drain, .election])
+        var crossCheck = MetadataCrossCheck(
+            probe: self,
+            asksTopics: asksTopics && !shares,
+            deadline: deadline,
+            prober: prober
+        )
         crossCheck.keepsReplicas = !questions.isDisjoint(with: [.moves, .drain, .election])
         try await crossCheck.queryBrokers(&connection)
         let clusterID = crossCheck.view.clusterID
@@ -157,7 +167,9 @@ package struct KafkaProbe: Sendable {
             return
         }
         // The counts of the broker's own replicas need its id when the partitions are read.
-        if asksTopics, self.brokerID == nil, report.id != nil { try await crossCheck.queryBrokers(&connection) }
+        if crossCheck.asksTopics, self.brokerID == nil, report.id != nil {
+            try await crossCheck.queryBrokers(&connection)
+        }
         await crossCheck.confirm(over: &connection)
         let quorum = await found
         if case .led(let quorum) = quorum { crossCheck.checkContact(with: quorum) }
@@ -165,6 +177,9 @@ package struct KafkaProbe: Sendable {
         if questions.contains(.quorum) { self.takeQuorum(quorum, into: &report) }
         if questions.contains(.membership) { self.takeMembership(quorum, into: &report) }
         if asksTopics, crossCheck.doubt == nil {
+            if shares {
+                crossCheck.adopt(await self.allPartitions(matching: crossCheck.view, by: deadline, using: prober))
+            }
             await self.takeReplication(questions, crossCheck, quorum, over: &connection, into: &report)
         }
         report.throttled = report.value(of: await throttled)

@@ -49,6 +49,24 @@ struct MetadataCrossCheck {
         self.view = ClusterView(try await connection.ask(request))
     }
 
+    /// Reads the view of a broker of the expected cluster, and compares it with that of another.
+    mutating func readAndConfirm(over connection: inout KafkaConnection) async throws(KafkaProblem) {
+        try await self.queryBrokers(&connection)
+        try self.probe.checkCluster(self.view.clusterID, of: connection)
+        self.own = self.probe.brokerID ?? self.view.brokers.first { self.probe.locate($0) == self.probe.endpoint }?.id
+        await self.confirm(over: &connection)
+    }
+
+    /// Adds the partitions of a shared view to a view of the brokers alone.
+    mutating func adopt(_ shared: Result<IndexedView, ViewDoubt>) {
+        switch shared {
+        case .success(let all):
+            let part = all.part(of: self.own)
+            (self.view.topics, self.view.wholeDigest) = (part.topics, part.wholeDigest)
+        case .failure(let doubt): self.replicationDistrust = doubt.text
+        }
+    }
+
     mutating func confirm(over connection: inout KafkaConnection) async {
         for round in 0..<Self.rounds {
             do throws(KafkaProblem) {

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KafkaAssessment
 import RunVocabulary
 
 /// Simulated Kafka brokers, their partitions, and the cluster metadata that describes both.
@@ -111,6 +112,24 @@ struct BrokerGroup: Hashable, Sendable {
     func controller(in datacenter: String) -> Broker? {
         let listed = self.listed(in: datacenter)
         return listed.first(where: \.process.isPreferredController) ?? listed.first
+    }
+
+    /// The name of the one topic that has all partitions.
+    static let topic = "simulated"
+
+    /// One partition of each placement according to the metadata; a broker's id is its position, from 1.
+    var listedPartitions: [KafkaObservations.Partition] {
+        self.placements.enumerated().map { place, placement in
+            let ids = { (brokers: [Int]) in brokers.map { Int32($0 + 1) } }
+            return KafkaObservations.Partition(
+                Self.topic,
+                Int32(place),
+                leader: ids(placement.inSync.filter { self.isListed($0, at: place) }).first ?? -1,
+                replicas: ids(placement.replicas),
+                inSync: ids(placement.inSync),
+                offline: ids(placement.replicas.filter { !self.isListed($0, at: place) })
+            )
+        }
     }
 
     /// Whether ``updateMetadata()`` would change anything.

@@ -12,7 +12,7 @@ package import RunVocabulary
 extension SimulatedCluster {
     /// Whether the probe times out on this node.
     package func isSilent(_ node: NodeName, to question: ProbeRequest.Question) -> Bool {
-        guard let place = self.place(of: node) else {
+        guard let place = self.place(of: node), question != .kafka([.assessment]) else {
             return false
         }
         let process = self.process(at: place)
@@ -43,6 +43,10 @@ extension SimulatedCluster {
             let voter = port == "controller" || port == "9093" ? self.controllers.voter(at: place) : nil
             return process.portFacts(isOpen: voter?.isRunning ?? (process.phase == .up))
         case (.zookeeper(let ask), .member(let index)): return self.zookeeperFacts(index, ask)
+        case (.kafka(let ask), _) where ask.contains(.assessment):
+            let others = ask.filter { $0 != .assessment }
+            let own = others.isEmpty ? [:] : self.reply(of: node, to: .kafka(others))
+            return KafkaProbeSpec.merging(self.assessmentFacts(of: node), into: own)
         case (.kafka(let ask), _): return self.kafkaFacts(at: place, ask) ?? process.foreignFacts
         case (.zookeeper, .broker), (.zookeeper, .host): return process.foreignFacts
         case (.generic(let call), .broker(let index))

@@ -35,6 +35,10 @@ extension Scenario.Answer.Question {
         case (.http(let place), .http(let question)):
             (question.url ?? question.path).map { Self.mayBePlace(place, of: $0) } ?? (place == "/")
         case (.kafka, .kafka): true
+        case (.generic(let descriptor, _), .kafka(let asked)):
+            asked.contains(.assessment) && [.service, .kafkaStorage].contains(descriptor)
+        case (.ssh(let words), .kafka(let asked)):
+            asked.contains(.assessment) && words.first == ReleasedAnswers.storageScript
         case (.ssh(let words), .generic(let call)):
             ReleasedAnswers.isReplaced(words, by: call)
         case (.generic(let descriptor, let subject), .generic(let call)):

@@ -219,7 +219,7 @@ extension KeyTable {
     static let simulatedWatch = KeyTable(
         "watch",
         MonitorSettings.watchKeys.filter {
-            ["concurrent_runs", "panic_threshold", "ask_if_several_down"].contains($0.name)
+            ["concurrent_runs", "panic_threshold", "ask_if_several_down", "unattended_repairs"].contains($0.name)
         } + [
             Key("ask", .table(.simulatedAsk), "The approval that a triggered run may need before it starts."),
             Key(

@@ -404,6 +404,7 @@ extension Scenario {
         package var concurrentRuns: Int
         package var panicThreshold: Int
         package var asksIfSeveralDown: Bool
+        package var repairsUnattended = false
         /// How long monitoring continues after a run has ended, to see what starts next.
         package var afterwards = Milliseconds.zero
         /// The alerts that arrive during the scenario.
@@ -441,6 +442,7 @@ extension Scenario {
         settings.concurrentRuns = watch.concurrentRuns
         settings.panicThreshold = watch.panicThreshold
         settings.asksIfSeveralDown = watch.asksIfSeveralDown
+        settings.repairsUnattended = watch.repairsUnattended
         return settings
     }
 }

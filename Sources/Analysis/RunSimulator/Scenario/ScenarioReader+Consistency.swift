@@ -17,7 +17,7 @@ extension ScenarioReader {
             let help = "list the voters of one cluster only, and give each cluster's brokers their own datacenter"
             self.mistakes.report(.scenarioContradiction(problem, at: pair.key.span, help: help))
         }
-        if case .at = scenario.start, let watch = root.pair("watch") {
+        if case .at = scenario.start, scenario.watch?.repairsUnattended != true, let watch = root.pair("watch") {
             self.mistakes.report(.scenarioIdleWatch(at: watch.key.span))
         }
     }

@@ -19,6 +19,7 @@ extension ScenarioReader {
         watch.concurrentRuns = fields.int("concurrent_runs").map { Int($0) } ?? watch.concurrentRuns
         watch.panicThreshold = fields.int("panic_threshold").map { Int($0) } ?? watch.panicThreshold
         watch.asksIfSeveralDown = fields.bool("ask_if_several_down") ?? watch.asksIfSeveralDown
+        watch.repairsUnattended = fields.bool("unattended_repairs") ?? false
         watch.afterwards = fields.limitedDuration("afterwards") ?? watch.afterwards
         if let ask = fields.take("ask") {
             self.ask(ask, &watch)

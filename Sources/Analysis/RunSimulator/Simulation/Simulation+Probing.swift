@@ -83,7 +83,9 @@ extension Simulation {
             ? self.clusterState.areMonitorsSilent(of: node) : self.clusterState.isSilent(node, to: question)
         self.clusterState.receive(question, at: node)
         if !healthCheck.isObservation {
-            self.clusterState.markAnswerUsed(of: node, to: question)
+            for asked in [question] + question.assessedProbes {
+                self.clusterState.markAnswerUsed(of: node, to: asked)
+            }
         }
         guard !isSilent else {
             self.queue.add(.silence(request, node), at: max(self.now, healthCheck.began + healthCheck.order.timeout))

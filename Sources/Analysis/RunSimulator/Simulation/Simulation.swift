@@ -369,18 +369,26 @@ package struct Simulation {
         }
         self.note(.trigger, reason)
         self.watches = []
-        self.start("rehearsal", of: self.plan, self.parameters.merging(given) { $1 })
+        let onEvidence: RunBinding.EvidenceStart? =
+            self.scenario.watch?.repairsUnattended == true ? .unattendedRepairs : nil
+        self.start("rehearsal", of: self.plan, self.parameters.merging(given) { $1 }, onEvidence: onEvidence)
     }
 
-    mutating func start(_ run: RunID, of plan: Plan, _ parameters: [String: Fact]) {
+    mutating func start(
+        _ run: RunID,
+        of plan: Plan,
+        _ parameters: [String: Fact],
+        onEvidence: RunBinding.EvidenceStart? = nil
+    ) {
         self.runs.append(SimulationResult.Run(startedAt: self.now, endedAt: self.now, ending: nil))
-        let binding = RunBinding(
+        var binding = RunBinding(
             run: run,
             plan: plan,
             parameters: parameters,
             inventory: self.clusterState.inventory.withPlaceholderClusters(of: plan),
             requestedBy: "selfheal"
         )
+        binding.onEvidence = onEvidence
         self.machine = RunMachine(binding: binding, wording: self.wording)
         self.narration = Narration()
         self.guesses = Guesses()

@@ -22,6 +22,11 @@ extension ClusterModel {
         _ node: NodeState,
         _ clusterState: AbstractCluster
     ) -> [String: Fact] {
+        if case .kafka(let ask) = question, ask.contains(.assessment) {
+            let others = ask.filter { $0 != .assessment }
+            let own = others.isEmpty ? [:] : self.facts(of: index, asking: .kafka(others), node, clusterState)
+            return KafkaProbeSpec.merging(self.assessmentFacts(of: index, node, clusterState), into: own)
+        }
         guard !node.isCut else {
             guard case .kafka(let ask) = question, ask != [.quorum], self.kinds[index] == .broker else {
                 return Self.silence

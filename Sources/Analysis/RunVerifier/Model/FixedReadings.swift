@@ -21,6 +21,8 @@ struct FixedReadings {
         "controller", "alive_brokers", "quorum_leader", "synced_voters", "lag_seconds", "lag_messages",
         "exit_status", "stdout", "status", "body", "json", "trusted", "days_left", "value", "values", "text",
         "addresses", "ready", "pods", "ready_pods", "not_ready", "phase", "reason", "restarts", "trigger_resolved",
+        "finding", "evidence", "repair", "objection", "focus", "start_position", "restores_writes", "unattended",
+        "unattended_repairs", "left_out",
     ]
     static let constants = ResultTypes.fieldNames.subtracting(Self.varied).subtracting(Self.partitionCounts)
         .subtracting(Self.flags).subtracting(OracleReadings.variedFields)

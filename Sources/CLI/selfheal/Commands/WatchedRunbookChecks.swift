@@ -51,6 +51,18 @@ struct WatchedRunbookChecks {
         report.explainedHosts = Set(
             inventory.nodes.filter { readiness.hasFailure(ofUser: $0.ssh?.become?.user, on: $0.name) }.map(\.name.text)
         )
+        if self.configuration.hasCopiedKafkaMonitors {
+            report.prerequisites.append(
+                Finding(
+                    "monitors",
+                    .note,
+                    "the Kafka monitors are not the built-in ones, so upgrades do not improve them",
+                    remedy:
+                        "replace 'partitions', 'consumers', 'disk' and 'connectors' under 'monitoring.monitors' with "
+                        + "the word kafka_cluster, and keep only those that you have changed"
+                )
+            )
+        }
         let skipped = Set(failed.map(\.node))
         for cluster in self.clusters where !cluster.watchedRunbooks.isEmpty {
             let nodes = cluster.inventory.nodes.filter { !skipped.contains($0.name.text) }

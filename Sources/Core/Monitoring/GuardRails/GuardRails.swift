@@ -11,6 +11,8 @@ import RunVocabulary
 struct GuardRails {
     enum Verdict: Hashable {
         case start
+        /// Start on the evidence of the trigger, which the run checks again.
+        case startOnEvidence(RunBinding.EvidenceStart)
         /// Ask for approval first, with this reason.
         case ask(because: String)
         /// Defer the start, either for this subject only or for every trigger of the runbook.
@@ -20,7 +22,11 @@ struct GuardRails {
         case observe
 
         var startsRun: Bool {
-            if case .ask = self { true } else { self == .start }
+            if case .ask = self { true } else { self == .start || self.isOnEvidence }
+        }
+
+        var isOnEvidence: Bool {
+            if case .startOnEvidence = self { true } else { false }
         }
     }
 
@@ -50,6 +56,8 @@ struct GuardRails {
         private(set) var isForEachNode = false
         private(set) var isCondition = false
         private(set) var isScheduled = false
+        /// `nil` if its trigger has no `objection`.
+        var evidence: Evidence?
 
         init(_ firing: WatchedRunbook.Firing) {
             let trigger = firing.trigger
@@ -99,6 +107,7 @@ struct GuardRails {
     /// Requested starts that have not become runs yet.
     let starting: [Coming]
     let health: HealthModel
+    let services: ServiceObservations
     let maintenance: Maintenance
     /// The number of monitored nodes.
     let watched: Int
@@ -149,7 +158,7 @@ struct GuardRails {
         switch verdict {
         case .hold(let why, _, _): return why
         case .observe: return "'\(runbook.name)' now has 'autonomy: observe', so it does not start runs"
-        case .start, .ask, .refuse:
+        case .start, .startOnEvidence, .ask, .refuse:
             let held = self.obstruction(of: runbook, given: run.parameters, isForCondition: false, at: moment)
             return held?.hasLapsed == false ? held?.text : nil
         }
@@ -173,7 +182,9 @@ struct GuardRails {
                 deferred.append((firing, reason, until))
                 continue
             }
-            let verdict = self.verdict(on: runbook, Cause(firing), at: moment)
+            var cause = Cause(firing)
+            cause.evidence = self.evidence(for: firing, of: runbook, at: moment)
+            let verdict = self.verdict(on: runbook, cause, at: moment)
             guard case .hold(let reason, let until, let onlySubject) = verdict, existingRun(firing) == nil else {
                 return (firing, verdict, true)
             }
@@ -208,20 +219,24 @@ struct GuardRails {
         if case .busy(let text) = load {
             return .hold(because: text, until: nil)
         }
-        let held = self.obstruction(of: runbook, given: cause.given, isForCondition: cause.isCondition, at: moment)
-        if let held, !held.hasLapsed {
-            return .hold(because: held.text, until: nil, onlySubject: true)
-        }
         let verdict = self.verdict(
             on: runbook,
             given: cause.given,
             after: recentOccurrences,
+            evidence: cause.evidence,
             asksIfSeveralDown: cause.isForEachNode && self.settings.asksIfSeveralDown
         )
+        // One held node must not keep the others down. The run leaves that node out.
+        let held =
+            verdict.isOnEvidence && runbook.plan.isForMassFailure
+            ? nil : self.obstruction(of: runbook, given: cause.given, isForCondition: cause.isCondition, at: moment)
+        if let held, !held.hasLapsed {
+            return .hold(because: held.text, until: nil, onlySubject: true)
+        }
         if let held, verdict.startsRun {
             return .ask(because: held.text)
         }
-        if case .unknown(let text) = load, verdict == .start {
+        if case .unknown(let text) = load, verdict == .start || verdict.isOnEvidence {
             return .ask(because: text)
         }
         return verdict
@@ -450,6 +465,7 @@ struct GuardRails {
         on runbook: WatchedRunbook,
         given: [String: Fact],
         after recentOccurrences: [KnownRun],
+        evidence: Evidence? = nil,
         asksIfSeveralDown: Bool = false
     ) -> Verdict {
         let company = runbook.company(given: given)
@@ -461,10 +477,17 @@ struct GuardRails {
         if isPanic, !runbook.plan.isForMassFailure {
             return .hold(because: "\(share), and the runbook does not set 'mass_failure: true'", until: nil)
         }
-        switch runbook.plan.autonomy {
-        case .observe: return .observe
-        case .approve: return .ask(because: "the runbook has 'autonomy: approve'")
-        case .automatic:
+        guard runbook.plan.autonomy != .observe else {
+            return .observe
+        }
+        if case .objection(let reason) = evidence {
+            return .ask(because: reason)
+        }
+        let isTrusted = evidence == .complete && self.trustsEvidence(for: runbook)
+        if !isTrusted {
+            if runbook.plan.autonomy == .approve {
+                return .ask(because: "the runbook has 'autonomy: approve'")
+            }
             if isPanic {
                 return .ask(because: share)
             }
@@ -474,17 +497,20 @@ struct GuardRails {
             {
                 return .ask(because: "\(down) of its \(size.counted("node")) are down, which may have a common cause")
             }
-            if let objection = runbook.objection {
-                return .ask(because: objection)
-            }
-            if recentOccurrences.count >= self.settings.startsBeforeAsking {
-                return .ask(
-                    because:
-                        "it has already started within the last \(self.settings.breakerWindow) (\(Self.list(recentOccurrences)))"
-                )
-            }
-            return .start
         }
+        if let objection = runbook.objection {
+            return .ask(because: objection)
+        }
+        if recentOccurrences.count >= self.settings.startsBeforeAsking {
+            return .ask(
+                because:
+                    "it has already started within the last \(self.settings.breakerWindow) (\(Self.list(recentOccurrences)))"
+            )
+        }
+        if isTrusted {
+            return .startOnEvidence(.unattendedRepairs)
+        }
+        return evidence == .complete && self.inventory.isAssessed ? .startOnEvidence(.automatic) : .start
     }
 
     /// Returns the part of a peer group, by cluster, with the largest share of nodes down.

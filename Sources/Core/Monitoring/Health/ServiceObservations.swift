@@ -26,12 +26,17 @@ struct ServiceObservations: Hashable, Sendable {
 
     /// The time within which those exits count; half of it without an exit ends the loop.
     var window = Milliseconds.zero
+    /// The time within which a second exit of a node needs an operator.
+    var relapseWindow = Milliseconds.zero
     private var records: [NodeName: Record] = [:]
+    /// The texts of the symptom `finding`.
+    var findings: [NodeName: String] = [:]
 
     var isEmpty: Bool { self.records.isEmpty }
 
     mutating func adjust(to nodes: Set<NodeName>) {
         self.records = self.records.filter { nodes.contains($0.key) }
+        self.findings = self.findings.filter { nodes.contains($0.key) }
     }
 
     /// Records a result that is not serving, and the node's health after it.
@@ -48,7 +53,9 @@ struct ServiceObservations: Hashable, Sendable {
         guard let record = self.records[node] else {
             return
         }
-        let isRecent = (record.portExits + record.processExits).contains { moment < $0 + self.window }
+        let isRecent = (record.portExits + record.processExits).contains {
+            moment < $0 + max(self.window, self.relapseWindow)
+        }
         self.records[node] = isRecent ? Record(portExits: record.portExits, processExits: record.processExits) : nil
     }
 
@@ -100,6 +107,12 @@ struct ServiceObservations: Hashable, Sendable {
 
     /// The reason that its service is not running, with the line from its log.
     func cause(of node: NodeName) -> String? { self.records[node]?.cause }
+
+    /// Returns the time of the node's latest exit before its current failure, if that was within ``relapseWindow``.
+    func earlierExit(of node: NodeName, at moment: Instant) -> Instant? {
+        let start = self.records[node]?.firstFailure ?? moment
+        return self.records[node]?.portExits.last { $0 < start && moment < $0 + self.relapseWindow }
+    }
 
     /// Returns the first of the exits that show a node to be in a crash loop, or `nil` if it is in none.
     func loopStart(of node: NodeName, at moment: Instant) -> Instant? {

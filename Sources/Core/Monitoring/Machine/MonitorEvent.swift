@@ -131,6 +131,8 @@ package struct Launch: Hashable, Sendable {
     package var incident: String?
     /// The subject and the harm that it is started for, in a few words.
     package var headline: String?
+    /// Set if it needs no approval because of its trigger's evidence.
+    package var onEvidence: RunBinding.EvidenceStart?
 
     package init(
         plan: Plan,

@@ -348,7 +348,7 @@ extension MonitorMachine {
         let reason = self.reason(waiting)
         let because: String?
         switch verdict {
-        case .start: because = nil
+        case .start, .startOnEvidence: because = nil
         case .ask(let why): because = why
         case .observe:
             self.answer(waiting, .observed, "\(reason); \(Decision.observationText)")

@@ -7,6 +7,7 @@ import RunVocabulary
 /// Writes the page of an outage: what is wrong, the cause, what is being done, and what was tried.
 extension MonitorMachine {
     private static let symptomsListed = 10
+    private static let findingsListed = 3
 
     mutating func report(
         _ group: [Problem],
@@ -43,11 +44,14 @@ extension MonitorMachine {
         if let loss = nodes.compactMap({ self.loss(of: $0, losses) }).first {
             sentences.append("Lost service: \(loss.text)")
         }
-        if let cause = self.cause(among: nodes) {
+        // Only the findings name the nodes behind a service that a symptom shows to be lost.
+        let isLost = symptoms.contains { $0.lostService != nil }
+        let suspects =
+            isLost && nodes.isEmpty ? self.services.findings.keys.sorted() : nodes + symptoms.flatMap(\.nodes)
+        if let cause = self.cause(among: suspects), !sentences.joined().contains(cause.trimmingPrefix("Cause: ")) {
             sentences.append(cause)
         }
         // The repair of any node may restore a service that only a symptom shows to be lost.
-        let isLost = symptoms.contains { $0.lostService != nil }
         let keys = group.map(\.key) + (isLost ? self.problems.keys(of: .node) : [])
         let working = keys.lazy.compactMap { sightings[$0] }.first { $0.attempt != nil && $0.excuse == nil }
         let attempt = working?.attempt
@@ -67,10 +71,15 @@ extension MonitorMachine {
         }
     }
 
-    /// Returns a sentence, without its period, with the service manager's word on the first of these nodes.
+    /// Returns a sentence, without its period, with the first findings or else the service manager's first cause.
     func cause(among nodes: [NodeName]) -> String? {
-        nodes.lazy.compactMap { node in self.services.cause(of: node).map { "Cause on \(node): \($0.printable)" } }
-            .first
+        let findings = nodes.compactMap { self.services.findings[$0]?.printable }.prefix(Self.findingsListed)
+        guard findings.isEmpty else {
+            return "Cause: \(findings.joined(separator: "; "))"
+        }
+        return nodes.lazy.compactMap { node in self.services.cause(of: node).map { "Cause on \(node): \($0.printable)" }
+        }
+        .first
     }
 
     private func reasonForNoRun(on problem: Problem, _ nodes: [NodeName]) -> String {

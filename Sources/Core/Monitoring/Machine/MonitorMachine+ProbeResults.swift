@@ -82,6 +82,9 @@ extension MonitorMachine {
             return false
         }
         _ = self.schedule.answered(node, by: monitor)
+        if let finding = symptoms[Symptom.factName(Symptom.finding)] {
+            self.services.findings[node] = if case .string(let text) = finding, !text.isEmpty { text } else { nil }
+        }
         if !self.isPassive {
             self.observeSymptoms(in: report.facts, of: node)
         }

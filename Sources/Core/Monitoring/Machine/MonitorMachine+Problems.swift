@@ -56,6 +56,12 @@ extension MonitorMachine {
                 self.problems.runSettled(run.run)
             }
         }
+        // The previous daemon may have dropped the start of a removed schedule without storing the end of its wait.
+        for key in self.problems.keys(of: .schedule) where !self.runbooks.contains(where: { $0.name == key.runbook }) {
+            if let problem = self.problems.open[key], problem.runs.isEmpty, problem.obstacle?.kind.isWait == true {
+                self.problems.resolve(key, "the schedule has been changed or removed", isRecovery: false)
+            }
+        }
         self.observeFreeze(liftedBy: nil)
         self.followInventory()
         for problem in stored?.problems ?? [] where problem.outage?.harm == .crashLoop {

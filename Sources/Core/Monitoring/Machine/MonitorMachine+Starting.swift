@@ -90,6 +90,8 @@ extension MonitorMachine {
         let summary = self.summary(of: firing, of: runbook) ?? reason
         switch verdict {
         case .start: _ = self.launch(runbook, parameters, for: .condition(firing), asking: nil, reason)
+        case .startOnEvidence(let choice):
+            _ = self.launch(runbook, parameters, for: .condition(firing), asking: nil, onEvidence: choice, reason)
         case .ask(let why): _ = self.launch(runbook, parameters, for: .condition(firing), asking: why, reason)
         case .observe:
             self.decide(
@@ -120,6 +122,7 @@ extension MonitorMachine {
         _ parameters: [String: Fact],
         for asker: Requester,
         asking why: String?,
+        onEvidence: RunBinding.EvidenceStart? = nil,
         _ reason: String
     ) -> Bool {
         let (subject, waiting, condition): (String?, AlertQueue.Waiting?, String?) =
@@ -147,7 +150,10 @@ extension MonitorMachine {
                 self.refuse(key, of: runbook, summary, obstacle)
                 return false
             }
-            let cause = self.cause(among: self.problems.open[key]?.nodes ?? []).map { "\($0). " } ?? ""
+            let failing = self.problems.open[key]?.nodes ?? []
+            let suspects =
+                failing.isEmpty ? self.services.findings.keys.filter(runbook.scope.contains).sorted() : failing
+            let cause = self.cause(among: suspects).map { "\($0). " } ?? ""
             // The number of nodes that will be down at approval time is not known yet.
             plan = (plan.isForMassFailure ? plan.oneAtATime : plan).asking(
                 self.settings.entryApprovers,
@@ -179,6 +185,7 @@ extension MonitorMachine {
             incident: self.problems.open[key]?.incident
         )
         launch.headline = self.headline(of: key)
+        launch.onEvidence = onEvidence
         self.effects.append(.start(launch))
         return true
     }

@@ -48,6 +48,7 @@ extension MonitorMachine {
                 )
             },
             health: self.health,
+            services: self.services,
             maintenance: self.maintenance,
             watched: self.schedule.nodes.count,
             inventory: self.inventory,

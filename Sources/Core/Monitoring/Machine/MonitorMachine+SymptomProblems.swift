@@ -41,12 +41,16 @@ extension MonitorMachine {
             // Equal disks or files on two nodes are one subject, which lasts until neither reports it.
             return subjects.map { (Problem.Key(.symptom, "\(name) of \($0)"), "\($0.printable) has \(name)", true) }
         }
+        let text: String? =
+            if case .string(let text)? = facts[symptom.factName] { String(text.prefix(200)).printable } else { nil }
         guard !self.settings.lostService.contains(name) else {
-            return [(Problem.Key(.symptom, name), "clients are refused (\(name))", true)]
+            return [(Problem.Key(.symptom, name), "clients are refused (\(text ?? name))", true)]
         }
-        let detail =
-            if case .string(let text)? = facts[symptom.factName] { " (\(text.prefix(200).printable))" } else { "" }
-        return [(Self.key(of: name, on: node), "\(node) has \(name)\(detail)", false)]
+        // A text that begins with the node's name is a sentence of its own.
+        let sentence = text.flatMap { $0.hasPrefix("\(node) ") ? $0 : nil }
+        return [
+            (Self.key(of: name, on: node), sentence ?? "\(node) has \(name)\(text.map { " (\($0))" } ?? "")", false)
+        ]
     }
 
     /// Records that a node no longer reports a symptom; it also speaks for the nodes that have failed since they did.

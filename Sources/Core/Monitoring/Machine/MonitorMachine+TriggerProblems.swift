@@ -51,8 +51,15 @@ extension MonitorMachine {
         return key
     }
 
+    private static let summaryLimit = 200
+
     /// Returns a problem's summary; that of a firing names its nodes by their health now, and not when it fired.
     func currentSummary(of problem: Problem) -> String {
+        if [.node, .trigger].contains(problem.key.source), problem.nodes.count == 1,
+            let finding = self.services.findings[problem.nodes[0]]
+        {
+            return String(finding.prefix(Self.summaryLimit)).printable
+        }
         guard problem.key.source == .trigger, problem.key.subject != Self.unknownSubject, !problem.nodes.isEmpty,
             problem.nodes.allSatisfy({ self.health(of: $0) != nil })
         else {

@@ -215,6 +215,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.problems.deadline = max(settings.deadline, settings.reportAfter)
         self.problems.isSpanning = self.isPassive
         self.services.window = settings.flapWindow
+        self.services.relapseWindow = settings.breakerWindow
         // Allow enough probes for the hysteresis to change each node's health.
         self.problems.settleTime = settings.every * (max(settings.downAfter, settings.upAfter) + 1) + settings.timeout
     }

@@ -428,6 +428,16 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.memory = self.snapshots
     }
 
+    /// Returns the objection of a firing's trigger now, or `nil` if the trigger has no such expression.
+    func objection(to firing: Firing) -> String? {
+        self.conditions.evaluators[firing.index].objection(of: self.conditions.instance(of: firing.place))
+    }
+
+    /// Returns the nodes that a firing's condition sees as down or as crashed.
+    func nodesInTrouble(for firing: Firing) -> [NodeName] {
+        self.conditions.evaluators[firing.index].failedNodes
+    }
+
     /// Consumes a firing that has been handled or dropped.
     mutating func spend(_ key: ConditionSet.Key) {
         self.fired.removeAll { $0 == key }

@@ -127,6 +127,16 @@ package struct TriggerEvaluator: Hashable, Sendable {
         self.view.values(of: self.trigger, instance, in: self.context).map { ": \($0)" } ?? ""
     }
 
+    /// Returns the trigger's objection to a start now, or `nil` if it has no such expression.
+    package func objection(of instance: Instance) -> String? {
+        self.view.objection(of: self.trigger, instance, in: self.context)
+    }
+
+    /// The nodes that are not excused, and are down or have the symptom `crashed`.
+    package var failedNodes: [NodeName] {
+        self.view.failedNodes
+    }
+
     /// Describes the values that make the condition false.
     package var explanation: String {
         self.view.explanation(of: self.trigger, in: self.context)

@@ -60,7 +60,7 @@ struct TriggerView: Hashable, Sendable {
     private var excused: Set<Int> = []
 
     init(of trigger: PlanTrigger, in context: RunContext) {
-        let expressions = trigger.expressions
+        let expressions = trigger.expressions + [trigger.objection].compactMap { $0 }
         let text = expressions.map(\.text).joined(separator: " ")
         // Every field that a condition reads appears in its text, or is read by a function that does.
         var wanted = Set(ResultTypes.node.fields.map(\.name).filter { text.contains($0) })
@@ -76,7 +76,7 @@ struct TriggerView: Hashable, Sendable {
         var selections: [String: [Int]] = [:]
         var snapshots: [Snapshot] = []
         let (fields, observedFact) = (self.fields, [Fact?](repeating: nil, count: self.observed.count))
-        let readsSymptoms = trigger.readsSymptoms
+        let readsSymptoms = expressions.contains { $0.symptomCall != nil }
         func add(_ node: Node) {
             if places[node.name] == nil {
                 places[node.name] = snapshots.count
@@ -179,6 +179,13 @@ struct TriggerView: Hashable, Sendable {
     }
 
     private static let listedNodeLimit = 5
+
+    var failedNodes: [NodeName] {
+        self.snapshots.indices.filter { !self.excused.contains($0) }.map { self.snapshots[$0] }.filter { snapshot in
+            zip(self.observed, snapshot.observedFact).contains { $0 == "health" && $1 == .string("down") }
+                || snapshot.symptoms.contains { $0.name == Symptom.repair && $0.text != nil }
+        }.map(\.node.name)
+    }
 
     private func hasChanged(_ facts: [String: Fact], _ health: Fact?, at place: Int) -> Bool {
         guard self.snapshots[place].at != nil else {
@@ -370,6 +377,19 @@ struct TriggerView: Hashable, Sendable {
             values.set(clauses.variable, to: self.snapshots[instance - 1].value)
         }
         return context.values(of: trigger.condition, with: values)
+    }
+
+    /// Evaluates the trigger's objection for an instance, without the excused nodes; an unknown value is an objection.
+    func objection(of trigger: PlanTrigger, _ instance: TriggerEvaluator.Instance, in context: RunContext) -> String? {
+        guard let objection = trigger.objection else {
+            return nil
+        }
+        var values = self.unexcusedLists.lists
+        if let clauses = self.clauses, instance != TriggerEvaluator.whole {
+            values.set(clauses.variable, to: self.snapshots[instance - 1].value)
+        }
+        let value = context.evaluate(objection, with: values)
+        return value.uncertainty.map { "its evidence is unknown: \($0)" } ?? value.text
     }
 
     /// Describes the values that make the condition false.

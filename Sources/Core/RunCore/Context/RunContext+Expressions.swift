@@ -35,7 +35,8 @@ extension RunContext {
         case "settings":
             return .record(CELRecord("settings", fields: self.settings.map { .init($0.name, $0.value.value) }))
         case "run":
-            let added = self.binding.followsFirstRules ? [] : ["trigger_resolved", "now", "requested_by"]
+            let later = ["trigger_resolved", "now", "requested_by", "unattended", "unattended_repairs", "left_out"]
+            let added = self.binding.followsFirstRules ? [] : later
             let fields = (["id", "elapsed", "step", "reason"] + added).compactMap { name in
                 self.value(ofRun: name).map { CELRecord.Field(name, $0) }
             }
@@ -95,6 +96,9 @@ extension RunContext {
         case "reason": .string(self.reason)
         case "step": .string(self.failedStep)
         case "trigger_resolved": .bool(self.isTriggerResolved)
+        case "unattended": .bool(self.binding.onEvidence != nil)
+        case "unattended_repairs": .bool(self.binding.onEvidence == .unattendedRepairs)
+        case "left_out": Fact.strings((self.binding.leftOut ?? []).map(\.text)).value
         case "id": .string(self.idInExpressions.text)
         case "now" where self.dryRun?.value.hasChanged == true: .undecided
         case "elapsed" where self.dryRun?.value.assumed.isEmpty == false: .undecided

@@ -58,7 +58,7 @@ struct PauseMachine: Hashable, Sendable {
 
     mutating func add(_ pause: Pause, _ context: inout RunContext) {
         if pause.isDelay {
-            context.standing.delay()
+            context.standing.delay(isPause: true)
         }
         if pause.isAboutOneCommand || !self.pauses.contains(where: { $0.cause == pause.cause }) {
             self.pauses.append(pause)

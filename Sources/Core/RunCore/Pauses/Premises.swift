@@ -27,14 +27,17 @@ struct StandingFacts: Hashable, Sendable {
     /// The number of delays after which the facts have been checked or accepted.
     fileprivate var checked = 0
     fileprivate var hasChanged = false
+    /// Whether the run was paused, and no operator has accepted its facts since.
+    fileprivate var wasPaused = false
 
-    mutating func delay() {
+    mutating func delay(isPause: Bool) {
         self.delays += 1
+        self.wasPaused = isPause
     }
 
     /// Records that an operator goes on although a premise no longer holds.
     mutating func accept() {
-        (self.guards, self.checked) = ([], self.delays)
+        (self.guards, self.checked, self.wasPaused) = ([], self.delays, false)
     }
 
     mutating func dropGuards() {
@@ -66,6 +69,8 @@ package final class Premises: Hashable, Sendable {
     private let step: StepKey
     private let guards: [StandingFacts.Guard]
     private let stops: [StoppedNode]
+    /// Whether a pause has outdated the evidence on which the run began without an approval.
+    private let lacksEvidence: Bool
     /// The run's context, without any facts of nodes.
     private let context: RunContext
 
@@ -73,7 +78,8 @@ package final class Premises: Hashable, Sendable {
         let standing = context.standing
         let guards = standing.guards.filter { $0.delays < standing.delays && step.text.hasPrefix($0.step.list) }
         let stops = context.stoppedServices
-        guard !guards.isEmpty || !stops.isEmpty else {
+        self.lacksEvidence = context.binding.onEvidence != nil && standing.wasPaused
+        guard !guards.isEmpty || !stops.isEmpty || self.lacksEvidence else {
             return nil
         }
         var context = context.withoutObservations
@@ -100,6 +106,7 @@ package final class Premises: Hashable, Sendable {
         var findings = self.stops.filter { serving.contains($0.node) }.map {
             "\($0.node), which it stopped, is serving again"
         }
+        findings += self.lacksEvidence ? ["the evidence for a repair without an approval is out of date"] : []
         var context = self.context
         context.observe(reports)
         for premise in self.guards {

@@ -84,8 +84,7 @@ extension StepMachine {
                 context.now + action.timeout > gate.gate.deadline + context.fresh
             {
                 // The gate has been open for longer than facts stay fresh.
-                context.standing.delay()
-
+                context.standing.delay(isPause: false)
             }
             return self.closeGate(.granted(Approval(people: people, inputs: gate.agreed)), &context)
         case .denied(let person): return self.closeGate(.denied(by: person, comment: vote.comment), &context)

@@ -82,7 +82,8 @@ package enum ResultTypes {
         "run",
         [
             ("id", .string), ("elapsed", .duration), ("step", .string), ("reason", .string),
-            ("trigger_resolved", .bool), ("now", .timestamp), ("requested_by", .string),
+            ("trigger_resolved", .bool), ("now", .timestamp), ("requested_by", .string), ("unattended", .bool),
+            ("unattended_repairs", .bool), ("left_out", .list(.string)),
         ]
     )
 

@@ -14,6 +14,11 @@ extension Node {
         return names.first { self.ports[$0] != nil }
     }
 
+    /// Whether it is a broker, a KRaft controller or a ZooKeeper member.
+    package var isKafkaServer: Bool {
+        self.has(.kafkaBroker) || self.has(.kraftController) || self.has(.zookeeper)
+    }
+
     /// Whether it is a dedicated controller without a configured listener, whose state only the brokers can report.
     package var isControllerWithoutPort: Bool {
         self.has(.kraftController) && !self.has(.kafkaBroker) && self.controllerPortName == nil

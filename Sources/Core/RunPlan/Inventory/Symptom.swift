@@ -22,6 +22,11 @@ package struct Symptom: Hashable, Sendable, Codable {
     /// The fact that lists the symptoms that a monitor has found, and so tells its result from one about health.
     package static let marker = "symptoms"
 
+    /// The symptom that names a node's repair, which a monitor may report before the node's health changes.
+    package static let repair = "repair"
+    /// The symptom whose text says what is wrong with a node, for its pages and its status.
+    package static let finding = "finding"
+
     package var factName: String { Self.factName(self.name) }
 
     /// The fact that lists what the symptom was found on, if its value is `LIST.exists(…)`.

@@ -6,7 +6,8 @@ import CELExpressions
 extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
-        guard self.skipsHeld == nil, !self.regions.contains(where: { $0.states.contains(where: \.needsThirdFormat) })
+        guard self.skipsHeld == nil, self.triggers.allSatisfy({ $0.objection == nil }),
+            !self.regions.contains(where: { $0.states.contains(where: \.needsThirdFormat) })
         else {
             return 3
         }

@@ -38,6 +38,8 @@ package struct PlanTrigger: Hashable, Sendable, Codable {
     package var cooldown: Milliseconds?
     package var limit: Int?
     package var limitWindow: Milliseconds?
+    /// The reason that a start needs an approval, which is empty if the evidence for it is complete.
+    package var objection: Expression?
 
     package init(condition: Expression, holdsFor: Milliseconds) {
         self.condition = condition
@@ -61,6 +63,7 @@ package struct PlanTrigger: Hashable, Sendable, Codable {
         case cooldown = "cooldown"
         case limit = "limit"
         case limitWindow = "limitWindow"
+        case objection = "objection"
     }
 }
 

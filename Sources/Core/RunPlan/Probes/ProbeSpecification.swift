@@ -96,4 +96,6 @@ package enum KafkaProbeSpec: String, Hashable, Sendable, Codable, CaseIterable {
     case version = "version"
     /// The broker's part in the KRaft quorum.
     case membership = "membership"
+    /// The node's part of the assessment of its whole cluster.
+    case assessment = "assessment"
 }

@@ -18,7 +18,10 @@ struct ClusterFile {
             "# Written by 'selfheal init --kafka': \(self.nodes.summary).",
             "# Put your own values into \(KafkaProject.sitePath), which overrides this file. You can then replace it when the cluster changes.",
         ]
-        let monitors = [KafkaMonitors.section] + (self.nodes.has(.other) ? [KafkaMonitors.connectors] : [])
+        let monitors = [
+            "monitoring:", "  # Add kafka_canary to write and read a record through each broker, as clients do.",
+            "  monitors: [kafka_cluster]",
+        ]
         let sections = [
             head + KafkaProject.comment("Could not be read:", self.nodes.gaps), self.cluster, monitors, self.watch,
             self.values,
@@ -59,7 +62,9 @@ struct ClusterFile {
             let lines = runbooks.filter(\.fits).map { "    - builtin:\($0.name)" }
             return ["  \(key):\(lines.isEmpty ? " []" : "")"] + lines
         }
-        return ["watch:", "  # Each of these asks for an approval before it starts."] + entries("runbooks", watched)
+        return [
+            "watch:", "  # Each of these asks for an approval before it starts, unless 'unattended_repairs' applies.",
+        ] + entries("runbooks", watched)
             + ["  # Only an operator starts these."] + entries("manual", manual)
     }
 

@@ -148,6 +148,7 @@ struct SiteFile {
         "notifications:", "  channels:",
         "    oncall: { kind: console }  # guess; only writes to the daemon's standard error", "",
         "watch:", "  channels: [oncall]", "  ask: { from: [\"role:sre\"] }  # the approvers of a runbook's start",
+        "  unattended_repairs: false  # true starts crashed nodes and restarts hung ones without an approval",
     ]
 
     private var settings: [String] {

@@ -30,6 +30,7 @@ extension RunbookCompiler {
         trigger.cooldown = syntax.cooldown?.value
         trigger.limit = syntax.limit?.value.count
         trigger.limitWindow = syntax.limit?.value.window
+        trigger.objection = syntax.objection.flatMap { self.expression($0, expecting: .string, in: scope) }
         if let forEach {
             trigger.forEach = forEach
             // The facts of the variable are those of the selections that it ranges over.

@@ -43,13 +43,18 @@ extension KeyTable {
                 .map(.texts),
                 "The labels that mark a webhook as a recovery, each with one or more values. They replace the built-in states."
             ),
+            Key(
+                "objection",
+                .expression,
+                "The reason that a start needs an approval. If it is empty, 'watch.unattended_repairs' starts the run without one."
+            ),
             Key("cooldown", .duration, "The minimum time between the end of a run and the next start."),
             Key("limit", .rate, "A rate limit on runs, such as '2 per 24h'."),
         ],
         rules: [
             .exactlyOne(of: ["condition", "alert", "webhook", "cron"]), .key("for", needs: "condition"),
             .key("for_each", needs: "condition"), .key("title", needs: "condition"), .key("timezone", needs: "cron"),
-            .key("catch_up", needs: "cron"),
+            .key("catch_up", needs: "cron"), .key("objection", needs: "condition"),
             .key("identified_by", needs: "webhook"), .key("resolved_when", needs: "webhook"),
         ]
     )

@@ -12,7 +12,7 @@ extension RunbookParser {
     /// The keys that only some trigger kinds accept.
     private static let keys: [(name: String, of: Set<String>)] = [
         ("for", ["condition"]), ("title", ["condition"]), ("times", ["condition", "alert", "webhook"]),
-        ("labels", ["alert", "webhook"]),
+        ("labels", ["alert", "webhook"]), ("objection", ["condition"]),
         ("parameters", ["condition", "alert", "webhook"]),
         ("timezone", ["cron"]), ("catch_up", ["cron"]), ("for_each", ["condition"]),
         ("identified_by", ["webhook"]), ("resolved_when", ["webhook"]),
@@ -39,6 +39,7 @@ extension RunbookParser {
         let times = reader.text("times").flatMap(self.rateLimit)
         let unless = reader.take("unless").flatMap { self.inhibitor($0, of: kinds.first?.key.text) }
         let cooldown = reader.duration("cooldown")
+        let objection = reader.expression("objection")
         let limit = reader.text("limit").flatMap(self.rateLimit)
         if kinds.count > 1 {
             self.sink.report(.severalTriggers(at: kinds[1].key.span, first: kinds[0].key.span))
@@ -84,7 +85,8 @@ extension RunbookParser {
                     times: times,
                     unless: unless,
                     cooldown: cooldown,
-                    limit: limit
+                    limit: limit,
+                    objection: objection
                 )
             )
         }

@@ -104,6 +104,7 @@ package struct TriggerSyntax: Sendable {
     package var unless: InhibitorSyntax?
     package var cooldown: Spanned<Milliseconds>?
     package var limit: Spanned<RateLimit>?
+    package var objection: ExpressionSyntax?
 }
 
 /// `alert: NAME`, `webhook: NAME` or `cron: TIME`.

@@ -11,18 +11,6 @@ import RunbookLanguage
 import RunbookSource
 import RunbookYAML
 
-/// The built-in monitors, which need only the node's own settings.
-enum MonitorWord: String, CaseIterable {
-    /// The default monitor, which queries a ZooKeeper server and connects to any other node.
-    case socket
-    case zookeeper
-    case kafka
-    case tls
-    case http
-    case jmx
-    case kubernetes
-}
-
 /// A monitor as configured, before it is assigned to nodes.
 struct MonitorEntry {
     fileprivate enum Way {
@@ -30,8 +18,8 @@ struct MonitorEntry {
         case probe(CheckedMonitor)
     }
 
-    fileprivate let way: Way
-    fileprivate let name: Spanned<String>
+    fileprivate var way: Way
+    fileprivate var name: Spanned<String>
     fileprivate var every: Spanned<Milliseconds>?
     fileprivate var timeout: Spanned<Milliseconds>?
     fileprivate var isOptional = false
@@ -39,6 +27,8 @@ struct MonitorEntry {
     ///
     /// Empty for all.
     fileprivate var roles: [Spanned<String>] = []
+    /// Whether it comes from ``KafkaMonitors``, and so yields to the site's own monitors.
+    fileprivate var isBuiltIn = false
 }
 
 /// The nodes' own monitors, collected until all monitoring settings have been read.
@@ -61,7 +51,36 @@ extension ConfigurationReader {
             _ = reader.elements("monitors", "a list of monitors")
             return nil
         }
-        return nodes.compactMap(self.monitor)
+        return nodes.compactMap(self.monitor).flatMap { entry in
+            switch entry.way {
+            case .word(.kafkaCluster): self.builtIn(KafkaMonitors.cluster, at: entry.name.span)
+            case .word(.kafkaCanary): self.builtIn(KafkaMonitors.canary, at: entry.name.span)
+            default: [entry]
+            }
+        }
+    }
+
+    private func builtIn(_ text: String, at span: SourceSpan) -> [MonitorEntry] {
+        let nodes = YAMLDocument.parse(SourceFile(path: "built-in monitors", text: text)).root?.sequence ?? []
+        return nodes.compactMap(self.monitor).map { entry in
+            var entry = entry
+            (entry.name, entry.isBuiltIn) = (Spanned(entry.name.value, at: span), true)
+            return entry
+        }
+    }
+
+    /// Adds the assessment to monitors that were written before it existed, because the Kafka runbooks rely on it.
+    func addingAssessment(to general: [MonitorEntry]?, orFor setting: YAMLNode?) -> [MonitorEntry]? {
+        let entries = general ?? []
+        let written = entries.first { entry in
+            entry.isAboutKafka && entry.symptomNames.contains(where: KafkaMonitors.writtenSymptoms.contains)
+        }
+        guard !entries.contains(where: { $0.name.value == KafkaMonitors.assessment }),
+            let span = written?.name.span ?? (setting?.scalar?.text == "true" ? setting?.span : nil)
+        else {
+            return general
+        }
+        return entries + self.builtIn(KafkaMonitors.cluster, at: span).prefix(1)
     }
 
     private func monitor(_ node: YAMLNode) -> MonitorEntry? {
@@ -153,7 +172,8 @@ extension ConfigurationReader {
     /// Gives each node its own monitors, or else the global ones, or else the default one.
     func withMonitors(_ inventory: Inventory, _ general: [MonitorEntry]?, _ settings: MonitorSettings) -> Inventory {
         var inventory = inventory
-        for entry in (general ?? []) + self.ownMonitors.entries.sorted(by: { $0.key < $1.key }).flatMap(\.value) {
+        for entry in (general ?? []) + self.ownMonitors.entries.sorted(by: { $0.key < $1.key }).flatMap(\.value)
+        where !entry.isBuiltIn {
             self.checkTimes(of: entry, settings)
             self.checkRoles(of: entry, inventory)
         }
@@ -166,10 +186,11 @@ extension ConfigurationReader {
         // Each assignment to the inventory's nodes sorts them.
         var nodes = inventory.nodes
         for (index, node) in inventory.nodes.enumerated() {
-            let own = self.ownMonitors.entries[node.name]
+            let own = self.addingAssessment(to: self.ownMonitors.entries[node.name], orFor: nil)
             guard let entries = own ?? general else {
                 continue
             }
+            let written = entries.filter { !$0.isBuiltIn && $0.isFor(node) }
             var monitors: [NodeMonitor] = []
             var advisory: NodeMonitor?
             var symptomMonitors: [NodeMonitor] = []
@@ -177,6 +198,9 @@ extension ConfigurationReader {
             var hasEntry = own.map { $0.isEmpty || !$0.allSatisfy(\.reportsSymptoms) } ?? false
             var names: [String: SourceSpan] = [:]
             for (number, entry) in entries.enumerated() where entry.isFor(node) {
+                guard let entry = entry.isBuiltIn ? entry.yielding(to: written, on: node) : entry else {
+                    continue
+                }
                 guard let monitor = self.monitor(entry, of: node, in: inventory, settings, isOwn: own != nil) else {
                     continue
                 }
@@ -340,73 +364,35 @@ extension MonitorEntry {
         if case .probe(let checked) = self.way { checked.symptoms != nil } else { false }
     }
 
+    fileprivate var isAboutKafka: Bool {
+        if case .probe(let checked) = self.way,
+            ["kafka", ProbeDescriptor.kafkaStorage.name].contains(checked.probe.method)
+        {
+            return true
+        }
+        return self.roles.contains { $0.value == RoleTraits.kafkaBroker.name }
+    }
+
+    fileprivate var symptomNames: [String] {
+        if case .probe(let checked) = self.way { checked.symptoms?.map(\.name) ?? [] } else { [] }
+    }
+
+    /// Returns a built-in entry without the symptoms that the site reports itself, or `nil` if nothing remains to probe.
+    fileprivate func yielding(to written: [MonitorEntry], on node: Node) -> MonitorEntry? {
+        guard case .probe(var checked) = self.way, !written.contains(where: { $0.name.value == self.name.value }),
+            checked.probe.descriptor != .kafkaStorage || node.labels["log_dirs"] != nil
+        else {
+            return nil
+        }
+        let taken = Set(written.flatMap(\.symptomNames))
+        checked.symptoms?.removeAll { taken.contains($0.name) }
+        var entry = self
+        entry.way = .probe(checked)
+        return checked.symptoms?.isEmpty == false ? entry : nil
+    }
+
     fileprivate func isFor(_ node: Node) -> Bool {
         self.roles.isEmpty || self.roles.contains { node.roles.contains($0.value) }
-    }
-}
-
-extension MonitorWord {
-    /// Returns `nil` if the node lacks the settings that the monitor needs.
-    func monitor(of node: Node, in inventory: Inventory) -> NodeMonitor? {
-        switch self {
-        case .socket: return ConfigurationReader.defaultMonitor(of: node).map { NodeMonitor(probe: $0) }
-        case .zookeeper: return node.ports["client"].map { _ in NodeMonitor(probe: .zookeeper(ask: [.srvr])) }
-        case .kafka:
-            let port = node.ports[node.kafkaPortName(asking: [.metadata])]
-            return port != nil || node.isControllerWithoutPort ? NodeMonitor(probe: .kafka(ask: [.metadata])) : nil
-        case .tls: return node.ports["tls"].flatMap { _ in Self.monitor(.tls, ["port": "tls"]) }
-        case .http:
-            let question = HTTPProbeSpec(url: nil, port: "http", path: nil)
-            return node.ports["http"].map { _ in NodeMonitor(probe: .http(question)) }
-        case .jmx:
-            guard let port = ["jolokia", "jmx"].first(where: { node.ports[$0] != nil }),
-                let healthy = CELExpression.parse("result.value > 0.0").0
-            else {
-                return nil
-            }
-            var uptime = ["port": port, "mbean": "java.lang:type=Runtime", "attribute": "Uptime"]
-            uptime["protocol"] = port == "jmx" ? "rmi" : nil
-            uptime["if_refused"] = self.isAdvisory(for: node, in: inventory) ? "unknown" : nil
-            return Self.monitor(.jmx, uptime, healthy: Expression(healthy, place: Self.nowhere))
-        case .kubernetes:
-            guard inventory.kubernetes != nil, let pod = node.pod ?? PodName(host: node.host) else {
-                return nil
-            }
-            return Self.monitor(.kubernetes, ["namespace": pod.namespace, "pod": pod.name])
-        }
-    }
-
-    /// Whether the monitor reports without affecting the node's health.
-    ///
-    /// Released versions ignored `jmx` on a `jmx_port`. That port may be closed or need a login, which must not restart a
-    /// healthy broker after an upgrade, so the monitor counts only once the configuration has a `jmx` section.
-    func isAdvisory(for node: Node, in inventory: Inventory) -> Bool {
-        self == .jmx && node.ports["jolokia"] == nil && inventory.jmx == nil
-    }
-
-    private static let nowhere = Place(line: 1, column: 1)
-
-    private static func monitor(
-        _ descriptor: ProbeDescriptor,
-        _ arguments: [String: String?],
-        healthy: Expression? = nil
-    ) -> NodeMonitor? {
-        ProbeCall(descriptor, arguments)
-            .mapTexts { text in CELTemplate.parse(text).0.map { Template($0, place: self.nowhere) } }
-            .map { NodeMonitor(probe: .generic($0), healthy: healthy) }
-    }
-
-    var needs: String {
-        switch self {
-        case .socket: "it needs a 'port', or the role of a ZooKeeper server"
-        case .zookeeper: "it needs nodes with a port 'client'"
-        case .kafka: "it needs KRaft controllers, or nodes with a port 'broker'"
-        case .tls: "it needs nodes with a port 'tls': ports: { tls: 9093 }"
-        case .http: "it needs nodes with a port 'http': ports: { http: 8080 }"
-        case .jmx: "it needs nodes with a port 'jmx' or 'jolokia': jmx_port: 9999"
-        case .kubernetes:
-            "it needs nodes with a 'pod', or whose host is POD.SERVICE.NAMESPACE.svc"
-        }
     }
 }
 
@@ -416,7 +402,8 @@ extension ProbeSpecification {
         switch self {
         case .tcp(let port): port
         case .zookeeper: "client"
-        case .kafka(let ask): node.isControllerWithoutPort ? nil : node.kafkaPortName(asking: ask)
+        case .kafka(let ask):
+            node.isControllerWithoutPort || ask == [.assessment] ? nil : node.kafkaPortName(asking: ask)
         case .http(let question): question.url == nil ? question.port : nil
         case .generic(let call): call.nodePort
         case .ssh: nil

@@ -85,7 +85,12 @@ struct ConfigurationReader {
         }
         let vantage = self.checked(monitoring.vantage, cluster)
         cluster?.vantage = vantage
-        let all = self.withRoles(reader, cluster ?? site.inventory, monitoring.monitors, site.watch)
+        let monitors = self.addingAssessment(
+            to: monitoring.monitors,
+            orFor: root["settings"]?["one_runbook_per_incident"]
+        )
+        site.hasCopiedKafkaMonitors = monitors?.count != monitoring.monitors?.count
+        let all = self.withRoles(reader, cluster ?? site.inventory, monitors, site.watch)
         site.clusters = self.distribute(all, over: clusters ?? [site.inventory])
         site.channels = self.withDelivery(
             site.channels,

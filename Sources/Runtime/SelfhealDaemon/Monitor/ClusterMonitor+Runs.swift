@@ -32,10 +32,12 @@ extension ClusterMonitor {
         draft.incident = launch.incident
         draft.headline = launch.headline
         draft.isScheduled = launch.alert?.alert.kind == .cron ? true : nil
+        draft.onEvidence = launch.onEvidence
+        let choices = HoldChoices(skipsHeld: launch.onEvidence != nil && launch.plan.isForMassFailure)
         let isPersisted = Atomic(false)
         let observer = self.observer(of: run, name)
         do {
-            let binding = try await self.engine.binding(draft, under: HoldChoices())
+            let binding = try await self.engine.binding(draft, under: choices)
             let outcome = try await self.engine.begin(
                 binding,
                 source: self.current.source(of: name),

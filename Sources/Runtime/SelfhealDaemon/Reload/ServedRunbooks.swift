@@ -202,7 +202,9 @@ struct ServedRunbooks {
             let (plan, asked) = (WatchRules.effective(plan, in: cluster), WatchRules.asked(plan, in: cluster))
             let mismatches = RunbookFit.mismatches(of: asked, in: file, requestedBy: Engine.daemonName, cluster)
             try self.requireNoErrors(mismatches, in: file.files, of: path)
-            let objection = plan.autonomy == .automatic ? self.objection(to: plan, at: path, cluster) : nil
+            let usesEvidence = cluster.watch.repairsUnattended && plan.triggers.contains { $0.objection != nil }
+            let objection =
+                plan.autonomy == .automatic || usesEvidence ? self.objection(to: plan, at: path, cluster) : nil
             placements.append(
                 FileSnapshot.Placement(
                     clusterKey: cluster.inventory.home,
@@ -227,7 +229,9 @@ struct ServedRunbooks {
         }
         let objection = UnattendedStart.objection(to: plan, tests: tests, in: inventory)
         if let objection {
-            self.report("\(path): starts need approval despite 'autonomy: automatic', because \(objection)")
+            self.report(
+                "\(path): starts need approval despite \(plan.autonomy == .automatic ? "'autonomy: automatic'" : "'unattended_repairs'"), because \(objection)"
+            )
         }
         self.trials[key] = .some(objection)
         return objection

@@ -34,6 +34,7 @@ extension FailoverContext {
             holder: binding.failoverLockHolder.text
         )
         self.inheritsLock = binding.failoverLockHolder != binding.run
+        self.usesSitePrograms = configuration.usesSitePrograms
         self.measurement = { source in
             await read(StateKeys.measurement(of: source).name).flatMap {
                 try? JSONDecoding.decode(Measurement.self, from: JSON(parsing: $0))

@@ -15,6 +15,8 @@ package struct FailoverContext: Sendable {
     package var holder: String?
     /// Whether the caller is a retry that skips taking the lock, because the holder took it.
     package var inheritsLock = false
+    /// Whether the site fails over with its own programs, and so has no coordinator to ask.
+    package var usesSitePrograms = false
     /// Returns the daemon's last measurement of a cluster.
     package var measurement: @Sendable (_ source: String) async -> Measurement? = { _ in nil }
     /// Returns the approvers that the runbook needs and that cannot sign in, such as `role:cto`.

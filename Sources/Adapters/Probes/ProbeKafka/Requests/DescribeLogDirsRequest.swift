@@ -9,6 +9,7 @@ struct DescribeLogDirsRequest: KafkaRequest {
         var error: KafkaErrorCode
         /// Bytes by partition, without the copies that are being moved between the broker's own directories.
         var sizes: [TopicPartition: Int64] = [:]
+        var failedDirectories: [String] = []
     }
 
     var partitions: [TopicPartition]
@@ -22,8 +23,8 @@ struct DescribeLogDirsRequest: KafkaRequest {
         _ = try reader.readInt32()  // throttle time
         var reply = Reply(error: version >= 3 ? try reader.readErrorCode() : .none)
         for _ in 0..<(try reader.readCount(ofAtLeast: 5) ?? 0) {
-            _ = try reader.readErrorCode()  // a failed directory lists no replicas
-            try reader.skipString()
+            let (error, path) = (try reader.readErrorCode(), try reader.readString())
+            reply.failedDirectories += error == .none ? [] : [path]
             for _ in 0..<(try reader.readCount(ofAtLeast: 3) ?? 0) {
                 let topic = try reader.readString()
                 for _ in 0..<(try reader.readCount(ofAtLeast: 21) ?? 0) {

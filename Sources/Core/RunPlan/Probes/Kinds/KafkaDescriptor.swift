@@ -61,6 +61,18 @@ extension ProbeDescriptor {
             ProbeField("dynamic_quorum", .bool, "Whether the KRaft quorum identifies voters by their directories."),
             ProbeField("quorum_role", .string, "voter or observer if the node follows the KRaft leader, else none."),
             ProbeField("stale_directory", .string, "The id of a lost directory that still has this node's vote."),
+            ProbeField("finding", .string, "The kind of this node's fault, such as crashed or hung; otherwise empty."),
+            ProbeField("evidence", .string, "The finding as a sentence."),
+            ProbeField("repair", .string, "start, restart, free_space or format; empty if none helps now."),
+            ProbeField("objection", .string, "The reason that the repair needs an approval; otherwise empty."),
+            ProbeField(
+                "focus",
+                .string,
+                "The cluster's most basic fault: quorum, brokers, nodes, offline or replicas."
+            ),
+            ProbeField("start_position", .int, "The position among the brokers to start, from 0; otherwise -1."),
+            ProbeField("restores_writes", .bool, "Whether clients are refused, and this broker's return would help."),
+            ProbeField("unknown_brokers", .list(.string), "The brokers that the cluster has and the inventory lacks."),
             .latency, .problem,
         ],
         health: ProbeHealthRule("the server is serving") { $0["serving"] }

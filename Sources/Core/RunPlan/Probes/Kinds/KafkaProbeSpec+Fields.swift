@@ -24,13 +24,23 @@ extension KafkaProbeSpec {
             ["election_plan", "election_losses", "unrecoverable_partitions", "last_copies", "last_copy_brokers"]
         case .version: ["distribution", "version", "features", "unsupported"]
         case .membership: ["dynamic_quorum", "quorum_role", "stale_directory"]
+        case .assessment:
+            [
+                "finding", "evidence", "repair", "objection", "focus", "start_position", "restores_writes",
+                "unknown_brokers",
+            ]
         }
+    }
+
+    /// Adds the fields of `assessment` to the result of the other queries, which is empty if there are none.
+    package static func merging(_ assessed: [String: Fact], into others: [String: Fact]) -> [String: Fact] {
+        others.isEmpty ? assessed : others.merging(assessed.filter { Self.assessment.fields.contains($0.key) }) { $1 }
     }
 
     /// The values in a healthy cluster of the fields that the simulator and the verifier do not model.
     package var healthyFacts: [String: Fact] {
         switch self {
-        case .metadata, .lag, .quorum, .minISR, .process: [:]
+        case .metadata, .lag, .quorum, .minISR, .process, .assessment: [:]
         case .replication:
             [
                 "single_replica_topics": .strings([]), "offline_partitions": .strings([]),

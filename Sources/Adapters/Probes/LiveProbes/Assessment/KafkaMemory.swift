@@ -1,0 +1,46 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KafkaAssessment
+import ProbeKafka
+import RunVocabulary
+import Synchronization
+
+/// What the probes of one process remember about Kafka clusters.
+package final class KafkaMemory: Sendable {
+    /// The facts that cannot be read during an outage, as they were last seen.
+    struct LastSeen: Sendable {
+        var topics: [String: KafkaObservations.TopicSettings]?
+        /// The time at which the settings of all topics were read.
+        var topicsReadAt: ContinuousClock.Instant?
+        var servingAt: [NodeName: ContinuousClock.Instant] = [:]
+    }
+
+    /// The rounds and views that monitors share; runs read their own.
+    let rounds = SharedQueries<KafkaRound>()
+    let views = SharedViews.Queries()
+    private let clusters = Mutex<[String: LastSeen]>([:])
+
+    package init() {}
+
+    func update<Value: Sendable>(_ cluster: String, _ body: (inout LastSeen) -> Value) -> Value {
+        self.clusters.withLock { body(&$0[cluster, default: LastSeen()]) }
+    }
+}
+
+/// An assessment, with the times that decide how long it stands.
+struct KafkaRound: Sendable {
+    let assessment: KafkaAssessment
+    let observedAt: ContinuousClock.Instant
+    /// The time at which a port was last seen to change.
+    let changedAt: ContinuousClock.Instant
+}
+
+/// How the probes of a runner share what they read from a Kafka cluster.
+enum KafkaSharing: Sendable {
+    case none
+    /// The targets of one request share a fresh round.
+    case request(SharedQueries<KafkaRound>)
+    /// A monitor uses results up to this age.
+    case monitor(lifetime: Duration)
+}

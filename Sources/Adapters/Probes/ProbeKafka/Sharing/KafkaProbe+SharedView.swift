@@ -1,0 +1,151 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import KafkaAssessment
+package import Probes
+
+/// The reason that a view of the partitions cannot be trusted.
+package struct ViewDoubt: Error, Sendable {
+    let text: String
+}
+
+/// The views that monitors share, so that a round reads all partitions a few times and not twice for each broker.
+package struct SharedViews: Sendable {
+    package typealias Queries = SharedQueries<Result<IndexedView, ViewDoubt>>
+
+    /// The time for which a failure is shared.
+    fileprivate static let failureLifetime = Duration.seconds(2)
+
+    fileprivate let queries: Queries
+    fileprivate let cluster: String
+    fileprivate let lifetime: Duration
+
+    package init(_ queries: Queries, cluster: String, lifetime: Duration) {
+        (self.queries, self.cluster, self.lifetime) = (queries, cluster, lifetime)
+    }
+}
+
+/// The brokers and partitions of a cluster, as the assessment needs them.
+package struct ClusterState: Sendable {
+    package let brokers: [KafkaBroker]
+    /// `nil` if the brokers agree only on who is alive.
+    fileprivate let partitions: IndexedView?
+    fileprivate let isKRaft: Bool
+
+    package var brokerIDs: Set<Int32> { self.partitions?.brokerIDs ?? Set(self.brokers.map(\.id)) }
+    package var topics: [String]? { self.partitions?.view.topics.map(\.name) }
+
+    /// Returns the partitions; unless `evenIfWhole`, it leaves them out while all of them are whole.
+    package func partitions(evenIfWhole: Bool) -> [KafkaObservations.Partition]? {
+        self.partitions.map { indexed in
+            (indexed.isDegraded || evenIfWhole ? indexed.view.topics : []).flatMap { topic in
+                topic.partitions.map {
+                    KafkaObservations.Partition(
+                        topic.name,
+                        $0.index,
+                        leader: $0.isOffline ? -1 : $0.leader,
+                        replicas: $0.replicaIDs,
+                        inSync: $0.inSyncIDs,
+                        offline: $0.offlineReplicas
+                    )
+                }
+            }
+        }
+    }
+}
+
+extension KafkaProbe {
+    /// Returns the partitions of the cluster whose brokers are those of `listing`, from the shared view if there is one.
+    func allPartitions(
+        matching listing: ClusterView,
+        by deadline: ContinuousClock.Instant,
+        using prober: SocketProber
+    ) async -> Result<IndexedView, ViewDoubt> {
+        guard let shared = self.views else {
+            return await self.readPartitions(by: deadline, using: prober)
+        }
+        let result = await shared.queries.value(for: "\(shared.cluster) \(listing.clusterID ?? "")") { result, age in
+            (try? result.get()).map { age < shared.lifetime && $0.view.ids == listing.ids }
+                ?? (age < min(shared.lifetime, SharedViews.failureLifetime))
+        } ask: { _ in
+            await self.readPartitions(by: deadline, using: prober)
+        }
+        return result.flatMap {
+            $0.view.ids == listing.ids ? .success($0) : .failure(ViewDoubt(text: "the live brokers have just changed"))
+        }
+    }
+
+    private func readPartitions(
+        by deadline: ContinuousClock.Instant,
+        using prober: SocketProber
+    ) async -> Result<IndexedView, ViewDoubt> {
+        var crossCheck = MetadataCrossCheck(probe: self, asksTopics: true, deadline: deadline, prober: prober)
+        crossCheck.keepsReplicas = true
+        do throws(KafkaProblem) {
+            var connection = try await self.open(self.endpoint, by: deadline, using: prober)
+            try await crossCheck.readAndConfirm(over: &connection)
+        } catch {
+            return .failure(ViewDoubt(text: "\(error)"))
+        }
+        return (crossCheck.doubt ?? crossCheck.replicationDistrust).map { .failure(ViewDoubt(text: $0)) }
+            ?? .success(IndexedView(crossCheck.view))
+    }
+
+    /// Returns the cluster's state if another broker, and in KRaft mode the quorum's leader, confirms this one's view.
+    package func clusterState(using prober: SocketProber) async -> ClusterState? {
+        let deadline = ContinuousClock.now + self.timeout
+        var crossCheck = MetadataCrossCheck(probe: self, asksTopics: false, deadline: deadline, prober: prober)
+        guard var connection = try? await self.open(self.endpoint, by: deadline, using: prober),
+            (try? await crossCheck.readAndConfirm(over: &connection)) != nil
+        else {
+            return nil
+        }
+        let (listing, isKRaft) = (crossCheck.view, connection.hasControllerQuorum)
+        let maySeeAll = await self.missingTopicRights(over: &connection) == nil
+        if isKRaft, case .led(let quorum) = await self.findQuorum(of: listing.clusterID, by: deadline, using: prober) {
+            crossCheck.checkContact(with: quorum)
+        }
+        guard crossCheck.doubt == nil else {
+            return nil
+        }
+        let hasReplicas = BrokerSoftware.Distribution(clusterID: listing.clusterID).replicaDoubt == nil
+        let all =
+            maySeeAll && hasReplicas
+            ? try? await self.allPartitions(matching: listing, by: deadline, using: prober).get() : nil
+        let isComplete = all?.view.topics.allSatisfy { $0.error == .none } ?? false
+        return ClusterState(brokers: listing.brokers, partitions: isComplete ? all : nil, isKRaft: isKRaft)
+    }
+
+    /// Returns the paths of this broker's offline log directories, as far as it tells them.
+    package func failedDirectories(using prober: SocketProber) async -> [String] {
+        guard var connection = try? await self.open(self.endpoint, by: .now + self.timeout, using: prober) else {
+            return []
+        }
+        return (try? await connection.ask(DescribeLogDirsRequest(partitions: [])))?.failedDirectories.sorted() ?? []
+    }
+
+    /// Reads the settings of topics; in ZooKeeper mode the caller must have seen a quorum.
+    package func settings(
+        of topics: [String],
+        in state: ClusterState,
+        using prober: SocketProber
+    ) async -> [String: KafkaObservations.TopicSettings]? {
+        let unclean = "unclean.leader.election.enable"
+        let request = SlowRequest(
+            api: .describeConfigs,
+            waitsForZooKeeper: !state.isKRaft,
+            viewDigest: state.partitions?.digest ?? 0,
+            isQuorumUp: true
+        )
+        let result = await self.send(request, to: self.endpoint, by: .now + self.timeout, using: prober) {
+            connection throws(KafkaProblem) in
+            try await Self.settings([Self.minISR, unclean], of: topics, over: &connection)
+        }
+        return try? result.get().mapValues {
+            KafkaObservations.TopicSettings(
+                minInSync: $0[Self.minISR].flatMap { Int($0) } ?? 1,
+                allowsUncleanElection: $0[unclean] != "false"
+            )
+        }
+    }
+}

@@ -1,0 +1,46 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+package import RunVocabulary
+
+extension KafkaAssessment {
+    /// The characters that are kept of a text, so that it fits into a symptom.
+    private static let textLimit = 900
+    private static let listLimit = 100
+
+    /// Returns the result of the Kafka probe's query `assessment` for one server.
+    package func facts(of name: NodeName) -> [String: Fact] {
+        guard let server = self.observations.servers.first(where: { $0.name == name }) else {
+            return ["problem": .string("\(name) is not a broker, a controller or a ZooKeeper member")]
+        }
+        let finding = self.findings[name]
+        let texts = [
+            "finding": finding?.kind.rawValue, "evidence": finding?.evidence, "repair": finding?.repair?.rawValue,
+            "objection": finding?.objection, "focus": self.focus?.rawValue, "problem": nil,
+        ]
+        var facts = texts.mapValues { Fact.string(String(($0 ?? "").prefix(Self.textLimit))) }
+        facts["start_position"] = .int(Int64(self.startOrder.firstIndex(of: name) ?? -1))
+        facts["restores_writes"] = .bool(finding?.restoresWrites ?? false)
+        facts["unknown_brokers"] = .strings(self.unknownBrokers.prefix(Self.listLimit).map { "broker \($0)" })
+        facts["answered"] = server.port == .silent || server.isUnresponsive ? nil : .bool(server.port == .open)
+        facts["serving"] = server.port == .refused ? .bool(false) : server.isListed.map { .bool($0) }
+        return facts
+    }
+
+    /// One sentence for each fault, the most basic first.
+    package var sentences: [String] {
+        let own = self.observations.servers.compactMap { self.findings[$0.name] }.map { finding in
+            guard let repair = finding.repair else {
+                return "\(finding.evidence)."
+            }
+            let reason = finding.objection.flatMap { $0 == finding.evidence ? nil : " because \($0)" } ?? ""
+            let approval = finding.objection == nil ? "" : ", which needs an approval\(reason)"
+            return "\(finding.evidence). Repair: \(repair.rawValue)\(approval)."
+        }
+        let lacking = self.unknownBrokers.map { "The cluster has a broker \($0), which the inventory lacks." }
+        return (self.observations.hasQuorum == false ? ["The quorum is lost."] : [])
+            + (self.focus == .offline ? ["Partitions have no leader, and no start gives them one."] : []) + own
+            + lacking
+    }
+}

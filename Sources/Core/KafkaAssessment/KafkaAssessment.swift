@@ -1,0 +1,83 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+/// The faults of a Kafka cluster, their least harmful repairs, and the order in which they are repaired.
+package struct KafkaAssessment: Hashable, Sendable {
+    /// The most basic fault; the faults after it are its effects, or must wait for its repair.
+    package enum Focus: String, Sendable {
+        /// ZooKeeper or the controllers have no leader, and no start of a broker restores it.
+        case quorum
+        /// Brokers must be started together.
+        case brokers
+        /// Brokers have faults that are repaired one by one.
+        case nodes
+        /// Partitions have no leader, and no broker's start gives them one.
+        case offline
+        /// Replicas are out of sync on brokers that serve.
+        case replicas
+    }
+
+    package let observations: KafkaObservations
+    package private(set) var findings: [NodeName: KafkaFinding] = [:]
+    package private(set) var focus: Focus?
+    /// The brokers to start: those that restore writes first, and among them the voters and the last copies.
+    package private(set) var startOrder: [NodeName] = []
+    /// The ids of brokers that the cluster has and the inventory lacks.
+    package let unknownBrokers: [Int32]
+
+    package init(_ observations: KafkaObservations) {
+        self.observations = observations
+        let brokers = observations.servers.filter(\.isBroker)
+        let ids = brokers.compactMap(\.id)
+        self.unknownBrokers = ids.count == brokers.count ? observations.brokerIDs.subtracting(ids).sorted() : []
+        let survey = ReplicaSurvey(observations)
+        for server in observations.servers {
+            self.findings[server.name] = ServerAssessment(server: server, cluster: observations, survey: survey).finding
+        }
+        self.focus = self.focus(of: brokers, survey)
+        for server in observations.servers where self.mustWait(server, survey) {
+            self.findings[server.name]?.repair = nil
+        }
+        let findings = self.findings
+        func rank(_ server: KafkaObservations.Server) -> Int {
+            findings[server.name]?.restoresWrites != true
+                ? 4 : (server.isVoter ? 0 : 2) + (survey[server.id].hasLastCopy ? 0 : 1)
+        }
+        self.startOrder = brokers.filter { findings[$0.name]?.repair == .start }
+            .sorted { (rank($0), $0.name) < (rank($1), $1.name) }.map(\.name)
+    }
+
+    private func focus(of brokers: [KafkaObservations.Server], _ survey: ReplicaSurvey) -> Focus? {
+        let found = brokers.compactMap { self.findings[$0.name] }
+        let failed = found.filter { !$0.kind.isServing }
+        let startable = found.count { $0.repair == .start }
+        if self.observations.hasQuorum == false {
+            return brokers.contains { $0.isVoter && self.findings[$0.name]?.repair == .start } ? .brokers : .quorum
+        }
+        if startable > 1 || startable == 1 && failed.count > 1 && failed.count * 3 > brokers.count {
+            return .brokers
+        }
+        if survey.hasOfflinePartition, failed.allSatisfy({ $0.kind == .emptyDisk }) {
+            return .offline
+        }
+        if !failed.isEmpty || found.contains(where: { $0.kind == .sickLeader }) {
+            return .nodes
+        }
+        return found.isEmpty ? nil : .replicas
+    }
+
+    /// Whether a server's repair would fail, or would risk something that the repair of another fault keeps.
+    private func mustWait(_ server: KafkaObservations.Server, _ survey: ReplicaSurvey) -> Bool {
+        var hasOtherFault: Bool {
+            self.observations.servers.contains { $0.isBroker && !$0.isUp && $0.name != server.name }
+        }
+        switch self.findings[server.name]?.repair {
+        case .start: return server.isBroker && self.focus == .quorum
+        case .restart: return self.observations.hasQuorum == false || server.isBroker && hasOtherFault
+        case .format: return self.focus != .nodes || self.observations.partitions == nil || hasOtherFault
+        case .freeSpace, nil: return false
+        }
+    }
+}

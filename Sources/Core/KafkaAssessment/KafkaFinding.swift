@@ -1,0 +1,50 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// A fault of one server, with its least harmful repair.
+package struct KafkaFinding: Hashable, Sendable {
+    package enum Kind: String, Sendable {
+        case crashed
+        case stopped
+        /// Its port is closed, and a stop cannot be distinguished from a crash.
+        case down
+        case starting
+        case stopping
+        case crashLoop = "crash_loop"
+        case unreachable
+        case emptyDisk = "empty_disk"
+        case unknownData = "unknown_data"
+        case fullDisk = "full_disk"
+        case hung
+        case unregistered
+        case sickLeader = "sick_leader"
+        case offlineDirectory = "offline_directory"
+        case lagging
+
+        /// Whether the server works, although some of its replicas do not.
+        package var isServing: Bool { [.sickLeader, .offlineDirectory, .lagging].contains(self) }
+    }
+
+    package enum Repair: String, Sendable {
+        case start
+        case restart
+        case freeSpace = "free_space"
+        case format
+    }
+
+    package let kind: Kind
+    /// A sentence that names the server, without its final period.
+    package let evidence: String
+    /// `nil` if nothing that is done to this server helps now.
+    package var repair: Repair?
+    /// The reason that the repair needs an approval, or `nil` if its evidence is complete.
+    package var objection: String?
+    /// Whether clients are refused, and this server's return would help them.
+    package var restoresWrites = false
+
+    /// Creates a finding whose repair needs an approval.
+    init(_ kind: Kind, _ evidence: String, repair: Repair? = nil) {
+        (self.kind, self.evidence, self.repair) = (kind, evidence, repair)
+        self.objection = evidence
+    }
+}

@@ -1,0 +1,130 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+package import RunVocabulary
+
+/// One round of observations of a Kafka cluster.
+package struct KafkaObservations: Hashable, Sendable {
+    /// A broker, a KRaft controller or a ZooKeeper member.
+    package struct Server: Hashable, Sendable {
+        package enum Port: Hashable, Sendable {
+            case open, refused, silent
+        }
+
+        package enum Storage: Hashable, Sendable {
+            /// Every directory has the ids of this node and cluster.
+            case own
+            case empty
+            case unknown
+            /// The configuration names no directories.
+            case unconfigured
+        }
+
+        package let name: NodeName
+        /// The broker's id.
+        package var id: Int32?
+        package let isBroker: Bool
+        package let isVoter: Bool
+        package var port = Port.open
+        /// Whether the cluster counts it as a live broker, or else as a member of its quorum.
+        package var isListed: Bool?
+        /// Whether it left a request unanswered.
+        package var isUnresponsive = false
+        package var service: ServiceState?
+        package var isRunning: Bool?
+        /// The reason that its service is not running.
+        package var cause = ""
+        /// Whether its current process was seen serving.
+        package var hasServed = false
+        package var storage = Storage.unconfigured
+        package var storageText = ""
+        package var usedPercent: Int64?
+        /// The paths of its offline log directories, if it has named them.
+        package var failedDirectories: [String] = []
+
+        package init(_ name: NodeName, id: Int32? = nil, isBroker: Bool, isVoter: Bool) {
+            (self.name, self.id, self.isBroker, self.isVoter) = (name, id, isBroker, isVoter)
+        }
+
+        /// Whether nothing shows that it has failed.
+        package var isUp: Bool { self.port == .open && self.isListed != false }
+
+        /// Records the result of the `service` probe.
+        package mutating func take(service facts: [String: Fact]) {
+            self.service = facts["state"].flatMap { ServiceState(rawValue: $0.text) }
+            self.isRunning = facts["running"].map { $0 == .bool(true) }
+            self.cause = (facts["cause"] ?? facts["problem"])?.text ?? ""
+        }
+
+        /// Records the result of the `kafka_storage` probe.
+        package mutating func take(storage facts: [String: Fact]) {
+            let problem = facts["problem"]?.text ?? ""
+            let hasData = problem.isEmpty ? facts["has_data"] : nil
+            self.storage = hasData.map { $0 == .bool(true) ? .own : .empty } ?? .unknown
+            self.storageText = problem.isEmpty ? facts["details"]?.text ?? "" : problem
+            if case .int(let percent)? = facts["used_percent"] {
+                self.usedPercent = percent
+            }
+        }
+
+        /// Records the result of the ZooKeeper probe's query `disk_epoch`.
+        package mutating func take(memberDisk facts: [String: Fact]) {
+            let data = facts["data"]?.text
+            self.storage = data == "intact" ? .own : data == "lost" ? .empty : .unknown
+            self.storageText = data.map { "its data is \($0)" } ?? facts["problem"]?.text ?? ""
+        }
+    }
+
+    package struct Partition: Hashable, Sendable {
+        package let topic: String
+        package let index: Int32
+        /// -1 for none.
+        package var leader: Int32
+        package var replicas: [Int32]
+        package var inSync: [Int32]
+        /// The replicas that are in a failed log directory, or on a broker that is not listed.
+        package var offline: [Int32]
+
+        package init(
+            _ topic: String,
+            _ index: Int32,
+            leader: Int32,
+            replicas: [Int32],
+            inSync: [Int32],
+            offline: [Int32] = []
+        ) {
+            (self.topic, self.index, self.leader) = (topic, index, leader)
+            (self.replicas, self.inSync, self.offline) = (replicas, inSync, offline)
+        }
+
+        var name: String { "\(self.topic)-\(self.index)" }
+    }
+
+    package struct TopicSettings: Hashable, Sendable {
+        package let minInSync: Int
+        package let allowsUncleanElection: Bool
+
+        package init(minInSync: Int, allowsUncleanElection: Bool) {
+            (self.minInSync, self.allowsUncleanElection) = (minInSync, allowsUncleanElection)
+        }
+    }
+
+    package var servers: [Server]
+    /// Whether ZooKeeper or the controllers have a leader; `nil` if that is unknown.
+    package var hasQuorum: Bool?
+    /// The partitions on which two brokers agree, or `nil` if there is no such view.
+    ///
+    /// It may be empty while all servers and replicas work.
+    package var partitions: [Partition]?
+    /// The ids of the brokers that are listed or have replicas.
+    package var brokerIDs: Set<Int32> = []
+    /// The settings of all topics when they were last seen, or `nil` if they never were.
+    package var topics: [String: TopicSettings]?
+    /// The reason that no node of this cluster may be started without an approval.
+    package var objection: String?
+
+    package init(servers: [Server], hasQuorum: Bool?) {
+        (self.servers, self.hasQuorum) = (servers, hasQuorum)
+    }
+}

@@ -1,0 +1,151 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Determines the fault of one server, and whether the evidence suffices to repair it without an approval.
+struct ServerAssessment {
+    /// The usage in percent at which a start would fail; `df` rounds up.
+    private static let fullDisk: Int64 = 99
+
+    let server: KafkaObservations.Server
+    let cluster: KafkaObservations
+    let survey: ReplicaSurvey
+
+    private var name: NodeName { self.server.name }
+    private var replicas: ReplicaSurvey.Broker { self.survey[self.server.id] }
+
+    var finding: KafkaFinding? {
+        guard !self.server.isUp else {
+            return self.server.isBroker ? self.replicaFinding : nil
+        }
+        var finding = self.server.port == .refused ? self.closedPortFinding : self.runningFinding
+        // Without a view, several failed brokers are assumed to have stopped some writes.
+        let failed = self.cluster.servers.count { $0.isBroker && !$0.isUp }
+        let refuses = self.cluster.partitions == nil ? failed > 1 : self.replicas.refusing > 0
+        finding.restoresWrites =
+            self.server.isBroker && (refuses || self.server.isVoter && self.cluster.hasQuorum == false)
+        return finding
+    }
+
+    private var closedPortFinding: KafkaFinding {
+        let (name, server) = (self.name, self.server)
+        let cause = server.cause.isEmpty ? "" : ": \(server.cause)"
+        switch server.service {
+        case .running, .starting: return KafkaFinding(.starting, "\(name) is starting, and its port is still closed")
+        case .stopping: return KafkaFinding(.stopping, "\(name) is stopping")
+        case .crashLoop: return KafkaFinding(.crashLoop, "\(name) is in a crash loop\(cause)")
+        case .crashed, .startLimit, .stopped, .missing, nil: break
+        }
+        // An empty broker could be elected as a leader, and the other replicas would then be truncated to match.
+        switch server.storage {
+        case .empty:
+            let text = "\(name) is down with an empty disk (\(server.storageText))"
+            return KafkaFinding(.emptyDisk, text, repair: server.isBroker ? .format : nil)
+        case .unknown:
+            return KafkaFinding(.unknownData, "\(name) is down, and may not have its data: \(server.storageText)")
+        case .own, .unconfigured: break
+        }
+        var finding =
+            switch server.service {
+            case _ where server.usedPercent ?? 0 >= Self.fullDisk:
+                KafkaFinding(.fullDisk, "\(name) is down, and its disk is full", repair: .freeSpace)
+            case .crashed, .startLimit: KafkaFinding(.crashed, "\(name) is down\(cause)", repair: .start)
+            case .stopped: KafkaFinding(.stopped, "\(name) was stopped on request", repair: .start)
+            default: KafkaFinding(.down, "\(name) is down\(cause)", repair: .start)
+            }
+        finding.objection = self.objectionToStart
+        return finding
+    }
+
+    private var runningFinding: KafkaFinding {
+        let (name, server) = (self.name, self.server)
+        if server.port == .open, !server.isUnresponsive {
+            let group = server.isBroker ? "the cluster does not list it as alive" : "it is not in the quorum"
+            return KafkaFinding(.unregistered, "\(name) responds, but \(group)", repair: .restart)
+        }
+        guard server.isBroker, server.isListed == false, server.isRunning == true else {
+            return KafkaFinding(.unreachable, "\(name) does not answer, and may still be serving clients")
+        }
+        var finding = KafkaFinding(
+            .hung,
+            "\(name) runs but does not answer, and the cluster has dropped it",
+            repair: .restart
+        )
+        finding.objection = self.objectionToRestart
+        return finding
+    }
+
+    private var replicaFinding: KafkaFinding? {
+        let (name, replicas) = (self.name, self.replicas)
+        if replicas.offlineReplicas > 0 {
+            let paths = self.server.failedDirectories.joined(separator: ", ")
+            let text =
+                "\(name) has \(replicas.offlineReplicas.counted("replica")) in an offline log directory"
+                + (paths.isEmpty ? "" : " (\(paths))")
+            return KafkaFinding(.offlineDirectory, text)
+        }
+        if self.server.id.map(self.survey.isSickLeader) == true {
+            let followers = self.cluster.servers.filter { $0.isBroker && $0.id.map(replicas.dropped.contains) == true }
+            let text =
+                "\(name) has dropped its followers \(followers.map(\.name).abbreviatedList), which keep up with the other "
+                + "leaders; writes are refused on \(replicas.refusingAsLeader.counted("partition")) that it leads"
+            return KafkaFinding(.sickLeader, text, repair: .restart)
+        }
+        return replicas.lagsUnder.allSatisfy(self.survey.isSickLeader)
+            ? nil : KafkaFinding(.lagging, "\(name) has replicas out of sync")
+    }
+
+    // MARK: Evidence
+
+    private var objectionToStart: String? {
+        switch self.server.service {
+        case .crashed: break
+        case .stopped: return "\(self.name) was stopped on request, so an operator may be working on it"
+        case .startLimit: return "\(self.name) has crashed so often that its service manager has given up"
+        default: return "the service manager of \(self.name) does not say whether it crashed or was stopped"
+        }
+        guard self.server.storage == .own else {
+            return "the data of \(self.name) cannot be checked without the label 'log_dirs'"
+        }
+        return self.cluster.objection
+            ?? self.staleLeaderRisk.map { "the start of \(self.name) could make a stale replica lead: \($0)" }
+    }
+
+    /// The reason that its start could make a replica lead that lacks acknowledged records.
+    private var staleLeaderRisk: String? {
+        let hasQuorum = self.cluster.hasQuorum == true
+        guard self.server.isBroker || !hasQuorum else {
+            return nil
+        }
+        guard self.cluster.partitions != nil, self.cluster.servers.allSatisfy({ !$0.isBroker || $0.id != nil }) else {
+            guard let topics = self.cluster.topics else {
+                return "the settings of the topics have not been seen"
+            }
+            return topics.filter(\.value.allowsUncleanElection).keys.min().map {
+                "the topic \($0) allows unclean elections"
+            }
+        }
+        // A quorum that returns elects leaders for all partitions, before a started broker has registered.
+        return (hasQuorum ? self.replicas.staleIn : self.survey.exposed).map {
+            "\($0) has no leader, and may allow unclean elections"
+        }
+    }
+
+    private var objectionToRestart: String? {
+        guard self.server.service == .running, self.server.hasServed else {
+            return "this process of \(self.name) was not seen serving, so it may be recovering its logs"
+        }
+        let voters = self.cluster.servers.filter(\.isVoter)
+        let others = voters.count { $0.name != self.name && $0.isUp && $0.isListed == true }
+        guard self.cluster.hasQuorum == true, !self.server.isVoter || others * 2 > voters.count else {
+            return "the quorum is not known to hold without \(self.name)"
+        }
+        guard self.cluster.partitions != nil, self.server.id != nil else {
+            return "the partitions of \(self.name) are not known to have other leaders"
+        }
+        return self.cluster.objection
+            ?? self.replicas.leaderless.map { "no broker other than \(self.name) can lead \($0)" }
+    }
+}

@@ -1,0 +1,58 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Applies a trigger's `objection`, and `watch.unattended_repairs`.
+extension GuardRails {
+    enum Evidence: Hashable {
+        case complete
+        case objection(String)
+    }
+
+    /// Returns `nil` if the trigger has no `objection`.
+    ///
+    /// A node that fails again needs an operator, whichever runbook or service manager started it the last time.
+    func evidence(for firing: WatchedRunbook.Firing, of runbook: WatchedRunbook, at moment: Instant) -> Evidence? {
+        guard let objection = runbook.objection(to: firing) else {
+            return nil
+        }
+        guard objection.isEmpty else {
+            return .objection(objection)
+        }
+        // The health monitors may not have seen the failure yet, so the trigger's symptoms name the nodes too.
+        for node in firing.node.map({ [$0] }) ?? runbook.nodesInTrouble(for: firing) {
+            if let exit = self.services.earlierExit(of: node, at: moment) {
+                return .objection("\(node) also failed \(moment.elapsed(since: exit).rounded) ago")
+            }
+            if let run = self.failedRepair(since: self.services.firstFailure(of: node)) {
+                return .objection("\(node) was already failing when run \(run) did not succeed")
+            }
+        }
+        return .complete
+    }
+
+    /// Returns a triggered run that has changed something and ended badly since a node began to fail.
+    private func failedRepair(since failure: Instant?) -> RunID? {
+        failure.flatMap { failure in
+            self.runs.last { run in
+                run.isForCondition && run.hasActed && run.outcome != .succeeded && run.outcome != .notNeeded
+                    && run.ended.map { $0 > failure } == true
+            }?.run
+        }
+    }
+
+    /// Whether the site lets a runbook start on evidence; an explicit choice of approvals takes precedence.
+    func trustsEvidence(for runbook: WatchedRunbook) -> Bool {
+        self.settings.repairsUnattended
+            && self.settings.chosenAutonomy(of: runbook.name, in: self.inventory.clusterName) != .approve
+    }
+}
+
+extension Inventory {
+    /// Whether a monitor assesses a Kafka cluster, and so gives the triggers their evidence.
+    var isAssessed: Bool {
+        self.nodes.contains { $0.symptomMonitors?.contains { $0.probe == .kafka(ask: [.assessment]) } == true }
+    }
+}
