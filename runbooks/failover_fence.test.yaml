@@ -24,6 +24,14 @@ cases:
       - { row: the node is silent, answers: [{ ssh: is-fenced, on: router2, from: 1s, silent: true }] }
     expect: { outcome: failed, reason: "east may accept writes: router2" }
 
+  - case: the fence is also tried from a client's place
+    parameters: { action: fence }
+    cluster: { nodes: { app1: { roles: test_client } } }
+    table:
+      - { row: it is refused, answers: [{ ssh: open-listeners }], expect: { outcome: succeeded, reason: as app1 confirmed } }
+      - { row: it connects, answers: [{ ssh: open-listeners, stdout: "east1:9092" }], expect: { outcome: failed, reason: app1 still connects } }
+      - { row: it was lost with the datacenter, answers: [{ ssh: open-listeners, silent: true }], expect: { outcome: succeeded } }
+
   - case: the fence is removed
     parameters: { action: unfence }
     answers: [{ ssh: is-fenced, from: 1s, exit_status: 1 }]

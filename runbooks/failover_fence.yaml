@@ -4,7 +4,8 @@
 #
 # The method 'firewall' installs an nftables table on each node with the role 'fence'. The table resets connections to the
 # brokers, including open ones, whether the node is a client, a router or the broker itself. The method 'program' runs
-# the site's programs fence, unfence and is-fenced on the node with the role 'failover_control'.
+# the site's programs fence, unfence and is-fenced on the node with the role 'failover_control'. With either method, no
+# node with the role 'test_client' may still be able to connect.
 #
 # This is a building block: it notifies no channel, and leaves that to the runbook that calls it.
 runbook: failover_fence
@@ -36,6 +37,7 @@ settings:
 targets:
   firewalls: { role: fence, cluster: "*" }
   control: { role: failover_control, cluster: "*" }
+  test_clients: { role: test_client, cluster: "*" }
 
 deadline: 1h
 
@@ -51,7 +53,7 @@ steps:
       firewall: |
         r'''set -euf; LC_ALL=C PATH=$PATH:/usr/sbin:/sbin; export LC_ALL
         action=$0 table=selfheal_fence_$1 brokers=$2 allowed=$3 directory=$4
-        file=$directory/$table.nft
+        file=$directory/$table.nft verdict='reject with tcp reset'
         family() { case $1 in *:*) echo ip6 ;; *) echo ip ;; esac; }
         remove() { echo "table inet $table"; echo "delete table inet $table"; }
         rules() {
@@ -63,26 +65,35 @@ steps:
             host=${broker%:*}; host=${host#\[}; host=${host%\]}
             case $host in
               *:*) addresses=$host ;;
-              *[!0-9.]*) addresses=$(getent ahosts "$host" | cut -d ' ' -f 1 | sort -u) ;;
+              *[!0-9.]*) addresses=$(getent ahosts "$host" | cut -d ' ' -f 1 | sort -u)
+                # A host's own name is often a loopback address there, which its clients do not use.
+                if echo "$addresses" | grep -qE '^(127\.|::1$)'; then
+                  own=$(hostname -I) || { echo "$host is a loopback address on this node; give its address" >&2; exit 2; }
+                  addresses="$addresses $own"
+                fi ;;
               *) addresses=$host ;;
             esac
             [ -n "$addresses" ] || { echo "$host has no address on this node" >&2; exit 2; }
             for address in $addresses; do
-              echo "    $(family "$address") daddr $address tcp dport ${broker##*:} reject with tcp reset comment \"$broker\""
+              echo "    $(family "$address") daddr $address tcp dport ${broker##*:} $verdict comment \"$broker\""
             done
           done
           echo "  }"
+          # Addresses are translated at the priority -100, so a broker is matched both before and after that.
+          for hook in prerouting output; do echo "  chain before_$hook { type filter hook $hook priority -150; jump brokers; }"; done
           for hook in input forward output; do echo "  chain at_$hook { type filter hook $hook priority -10; jump brokers; }"; done
           echo "}"
         }
+        # Before Linux 5.11, a packet cannot be rejected before it is routed.
+        usable_rules() { text=$(rules); echo "$text" | nft --check --file - 2>/dev/null || { verdict=drop; text=$(rules); }; }
         case $action in
           can-fence)
-            text=$(rules)
+            usable_rules
             echo "$text" | nft --check --file -
             while [ ! -e "$directory" ]; do directory=$(dirname "$directory"); done
             [ -w "$directory" ] || { echo "$directory is not writable" >&2; exit 2; } ;;
           fence)
-            text=$(rules)
+            usable_rules
             echo "$text" | nft --file -
             mkdir -p "$directory"
             echo "$text" >"$file.new"
@@ -164,14 +175,36 @@ steps:
           - ${{ settings.fence_allow }}
           - ${{ directory }}
     timeout: 1m
+  - id: try_as_client
+    title: Try to connect as a client
+    when: parameters.action in ['fence', 'check'] && size(test_clients) > 0 && parameters.brokers != ''
+    probe:
+      targets: test_clients
+      ssh:
+        command:
+          - sh
+          - -c
+          - |
+            command -v bash >/dev/null && command -v timeout >/dev/null || exit 2
+            set -f; IFS=,
+            for one in $1; do
+              host=${one%:*}; host=${host#\[}; host=${host%\]}
+              timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$host" "${one##*:}" 2>/dev/null && echo "$one" &
+            done
+            wait
+          - open-listeners
+          - ${{ parameters.brokers }}
+    timeout: 15s
   - id: summarize
     set:
+      # A client that was lost with the datacenter proves nothing, and must not prevent the failover.
+      tried: "steps.try_as_client.succeeded ? steps.try_as_client.results.filter(r, r.problem == '' && r.exit_status == 0) : []"
       problems: >-
         steps.inspect.results.filter(r, r.problem != '' || r.exit_status != (parameters.action == 'unfence' ? 1 : 0))
         .map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : ('exit status ' + string(r.exit_status) + ' ' + r.stderr.split('\n')[0]).trim()))
   - id: decide
     choose:
-      - when: size(problems) == 0
+      - when: size(problems) == 0 && tried.all(r, r.stdout == '')
         next: done
       - otherwise: not_confirmed
 
@@ -180,14 +213,18 @@ steps:
       outcome: succeeded
       message: >-
         ${{ parameters.datacenter }}
-        ${{ parameters.action == 'ready' ? 'can be fenced' : parameters.action == 'unfence' ? 'is not fenced' : 'is fenced' }}
+        ${{ parameters.action == 'ready' ? 'can be fenced' : parameters.action == 'unfence' ? 'is not fenced'
+        : size(tried) > 0 ? 'is fenced, as ' + tried.map(r, r.target.name).join(', ') + ' confirmed' : 'is fenced' }}
   - id: not_confirmed
     finish:
       outcome: failed
       message: >-
         ${{ parameters.datacenter }}
         ${{ parameters.action == 'ready' ? 'cannot be fenced' : parameters.action == 'unfence' ? 'may still be fenced' : 'may accept writes' }}:
-        ${{ problems.join('; ') }}
+        ${{ (problems + tried.filter(r, r.stdout != '').map(r, r.target.name + ' still connects to ' + r.stdout.trim().replace('\n', ', '))).join('; ') }}${{
+        !problems.exists(p, p.endsWith('is not blocked')) ? ''
+        : '. To complete the fence: selfheal run builtin:failover_fence --param action=fence --param datacenter='
+        + parameters.datacenter + ' --param brokers=' + parameters.brokers }}
   - id: not_done
     finish: { outcome: failed, message: "${{ parameters.action }} of ${{ parameters.datacenter }} did not succeed: ${{ run.reason }}" }
   - id: invalid

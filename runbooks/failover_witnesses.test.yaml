@@ -23,6 +23,14 @@ cases:
       - { row: so they are not isolated, expect: { outcome: not_needed } }
       - { row: but they are not reachable either, parameters: { expect: reachable }, expect: { outcome: failed } }
 
+  - case: a majority suffices
+    cluster: { nodes: { witness3: { roles: witness } } }
+    parameters: { period: 1m }
+    table:
+      - { row: the third is silent, answers: [{ ssh: can-reach, on: witness3, from: 1s, silent: true }] }
+      - { row: the third reaches the brokers, answers: [{ ssh: can-reach, on: witness3, from: 1s, exit_status: 0 }] }
+    expect: { outcome: succeeded, reason: witness3 }
+
   - case: a witness without a clear result confirms nothing
     table:
       - { row: it is silent, answers: [{ ssh: can-reach, on: witness2, from: 1s, silent: true }] }

@@ -14,7 +14,7 @@ owner: kafka-platform
 parameters:
   brokers: { type: string, description: "The brokers to check, as HOST:PORT,HOST:PORT" }
   other_brokers: { type: string, description: The brokers of the other cluster }
-  expect: { type: enum, values: [isolated, reachable], default: isolated, description: The result that every witness must report }
+  expect: { type: enum, values: [isolated, reachable], default: isolated, description: The result that a majority of the witnesses must report }
   period: { type: duration, default: 0s, description: How long the brokers must stay isolated }
 
 targets:
@@ -62,22 +62,22 @@ steps:
       - if_unknown: invalid
 
   - id: watch
-    title: Wait for a witness to reach the brokers
+    title: Wait for half of the witnesses to reach the brokers
     when: parameters.expect == 'isolated' && parameters.period > duration('0s')
     wait:
       targets: witnesses.filter(n, mistake == '')
       ssh: { command: [sh, -c, "${{ script }}", can-reach, "${{ parameters.brokers }}", "${{ parameters.other_brokers }}"] }
-      until: results.exists(r, r.answered && r.exit_status == 0)
+      until: size(results.filter(r, r.problem == '' && r.exit_status == 0)) * 2 >= size(witnesses)
       every: 10s
     timeout: parameters.period
-    if_timed_out: ask                      # no witness reached them
+    if_timed_out: ask                      # too few witnesses reached them
   - id: has_returned
     choose:
       - when: steps.watch.outcome == 'succeeded'
         next: returned
       - otherwise: ask
 
-  # A witness may have stopped answering during the wait, so each one must confirm.
+  # A witness may have stopped answering during the wait, so all are asked again.
   - id: ask
     title: Ask every witness
     probe:
@@ -91,7 +91,7 @@ steps:
       statuses: "steps.ask.results.map(r, r.problem == '' ? r.exit_status : 2)"
   - id: decide
     choose:
-      - when: "statuses.all(s, s == (parameters.expect == 'isolated' ? 1 : 0))"
+      - when: "size(statuses.filter(s, s == (parameters.expect == 'isolated' ? 1 : 0))) * 2 > size(witnesses)"
         next: confirmed
       - when: parameters.expect == 'isolated' && 0 in statuses
         next: reachable

@@ -50,7 +50,42 @@ cases:
         - { engine: selfheal failover record east }
         - { engine: selfheal failover position-mirror east west }
         - { west_mirror: start mirror_maker }
+        - { engine: selfheal failover record-success east }
         - { engine: selfheal failover unlock }
+
+  - case: a switchover is the same move in the other direction
+    parameters: { to: west }
+    answers:
+      - { failover: east, from: 1s, caught_up: true, first_move: true, mirrored: true }
+      - { ssh: [is-fenced, east], from: 2m30s }
+      - { ssh: [is-fenced, west], from: 1s, exit_status: 1 }
+      - { takeover: west, resumed: true }
+    table:
+      - row: it succeeds
+        expect:
+          outcome: succeeded
+          commands:
+            - { engine: selfheal failover lock east }
+            - ...
+            - { west_mirror: stop mirror_maker }
+            - { engine: selfheal failover hand-over east west }
+            - ...
+            - { engine: selfheal failover position-mirror west east }
+            - { east_mirror: start mirror_maker }
+            - ...
+      - row: a rollback starts the mirror again
+        commands: [{ step: apply_offsets, fails: always }]
+        expect: { outcome: escalated, commands: [..., { west_mirror: start mirror_maker }, { engine: selfheal failover unlock }] }
+      - row: or reports that it cannot
+        commands: [{ step: apply_offsets, fails: always }]
+        timeline: [{ at: 3m25s, cut: west_mirror }]
+        expect: { outcome: escalated, notices: [..., "The rollback is incomplete: the mirror", ...] }
+
+  - case: a success that cannot be recorded is still a success
+    table:
+      - { row: it fails, commands: [{ step: record_success, fails: always }] }
+      - { row: it hangs, commands: [{ step: record_success, hangs: always }] }
+    expect: { outcome: succeeded }
 
   - case: producers are not paused before every group has a checkpoint
     answers: [&unready { failover: west, from: 1s, caught_up: true, groups_without_checkpoint: [billing] }]
@@ -71,6 +106,7 @@ cases:
 
   - case: nothing changes unless the checks pass and two people approve
     table:
+      - { row: the cluster is unknown, parameters: { to: north } }
       - { row: the primary is active, answers: [{ failover: west, from: 1s, obstacles: [west is not active.] }] }
       - { row: the clusters cannot be compared, answers: [{ failover: west, from: 1s, silent: true }] }
       - { row: a witness does not reach the primary, answers: [{ ssh: can-reach, on: witness2, from: 1s, exit_status: 1 }] }
@@ -119,6 +155,7 @@ cases:
       - row: a group has no checkpoint
         answers: [*stuck, { failover: west, from: 4m, missing_records: 7, groups_without_checkpoint: [billing] }]
         expect: { avoids: [ask_cto] }
+      - { row: a client writes behind the fence, answers: [{ failover: west, from: 3m24s, caught_up: true, missing_records: 1 }] }
       - { row: the offsets cannot be set, commands: [{ step: apply_offsets, fails: always }] }
       - { row: setting them hangs, commands: [{ step: apply_offsets, hangs: always }] }
     expect:
@@ -173,3 +210,6 @@ cannot_be_walked:
   - { step: is_fenced, on: refused, because: &known the probe has either all results or an obstacle }
   - { step: may_we_begin, on: refused, because: *known }
   - { step: may_we_finish, on: refused, because: *known }
+  - { step: copy_back, on: refused, because: *known }
+  - { step: stop_mirror, on: refused, because: *known }
+  - { step: mirror_again, on: refused, because: *known }

@@ -42,7 +42,9 @@ cases:
       - row: the loss is tolerated, and consumers are more than an hour behind
         answers: [&lagging { failover: east, from: 1s, source_serving: false, tolerated: true, consumer_lag_seconds: 3601 }]
         people: { cleo: { answer: deny }, ada: { answer: deny } }
-        expect: { ends_after: 26m }
+        expect:
+          ends_after: 26m
+          commands: [..., { engine: selfheal failover switch producers west 100 }, ..., { engine: selfheal failover switch consumers west 10 }, ...]
     expect: { outcome: succeeded, ends_after: 6m }
 
   - case: the commands come in this order
@@ -98,10 +100,26 @@ cases:
       - { row: the lock is held, answers: [{ failover: east, from: 1s, source_serving: false, obstacles: [The lock is held.] }] }
       - { row: the fence cannot be installed, answers: [{ ssh: can-fence, from: 1s, exit_status: 2 }] }
       - { row: the mirror cannot be stopped, timeline: [{ at: 1s, cut: west_mirror }] }
-      - { row: a witness is silent, answers: [{ ssh: can-reach, on: witness2, from: 1s, silent: true }] }
       - { row: the clusters cannot be compared, answers: [{ failover: east, from: 1s, silent: true }] }
       - { row: the loss cannot be measured, answers: [{ failover: east, from: 2m, silent: true }] }
     expect: { outcome: escalated, avoids: [ask_cto], commands: [] }
+
+  - case: only the role cto may overrule the witnesses
+    people: { ada: { answer: deny } }
+    table:
+      - { row: one of two is silent, answers: [*tolerated, { ssh: can-reach, on: witness2, from: 1s, silent: true }] }
+      - row: the primary hangs
+        answers: [&reached { ssh: can-reach, from: 1s }, &hung { failover: east, from: 1s, source_serving: false, source_port_open: true }]
+      - { row: an operator asks for it, answers: [*reached], parameters: { overrule_witnesses: true, isolated_for: 5m }, expect: { ends_after: 1m } }
+    expect: { outcome: succeeded, path: [..., ask_cto, ..., confirm_outage, ...], ends_after: 6m }
+
+  - case: a hung primary that recovers is not fenced
+    answers: [*reached, *hung]
+    table:
+      - { row: before the threshold, answers: [{ failover: east, from: 3m, source_serving: true }], expect: { outcome: not_needed, commands: [] } }
+      - { row: during the approval, answers: [{ failover: east, from: 6m40s, source_serving: true }], expect: { outcome: not_needed } }
+      - { row: or cannot be checked again, answers: [{ failover: east, from: 6m40s, silent: true }], expect: { outcome: escalated } }
+    expect: { avoids: [fence_primary] }
 
   - case: nothing changes without an approval
     table:
@@ -203,4 +221,4 @@ cannot_be_walked:
   - { step: ask_on_call, on: refused, because: *known }
   - { step: ask_on_call_again, on: refused, because: the gate before it reads the same results }
   - { step: switch_clients, on: skipped, because: its list is never empty }
-  - { step: check_that_every_witness_reaches_the_primary, on: refused, because: the condition around it reads the same result }
+  - { step: check_that_the_witnesses_reach_the_primary, on: refused, because: the condition around it reads the same result }

@@ -15,6 +15,7 @@ parameters:
   site_folder: { type: string, default: /opt/failover, description: The directory of the site's programs if it has any }
   detection_threshold: { type: duration, default: 5m, description: How long the primary must be isolated before approvers are asked }
   isolated_for: { type: duration, default: 0s, description: The part of detection_threshold that has passed before the run starts }
+  overrule_witnesses: { type: bool, default: false, description: Whether the role cto is asked although only Selfheal cannot connect }
   share_pause: { type: duration, default: 10m, description: The pause between two stages of a gradual move of the consumers }
 
 settings:
@@ -31,11 +32,13 @@ settings:
   mirror_stale_after: { type: duration, default: 60s, description: The age at which a measurement or an uncopied record is too old }
   ignored_topics: { type: string, default: "", description: "The topics that need no copy, as in: logs-*, scratch" }
   ignored_groups: { type: string, default: "", description: The consumer groups that need not move }
+  ignored_users: { type: string, default: "", description: The users whose passwords and ACLs need not exist on both clusters }
   pattern_groups: { type: string, default: "", description: The groups that also subscribe to the mirrored names of their topics }
 
 targets:
   primary_brokers: { role: kafka_broker, cluster: "${{ parameters.primary }}" }
   secondary_brokers: { role: kafka_broker, cluster: "${{ parameters.secondary }}" }
+  test_clients: { role: test_client, cluster: "*" }
 
 triggers:
   # An isolated datacenter times out, so its health is unknown rather than down. 'problem' reports the timeout.
@@ -52,34 +55,56 @@ locks: [cluster]
 
 assume:
   cancels: 1
-  nodes: { primary_brokers: 1, secondary_brokers: 1 }
+  nodes: { primary_brokers: 1, secondary_brokers: 1, test_clients: 1 }
   summarized: [failover_witnesses, failover_fence, failover_mirror, failover_clients]
 properties:
   - exclusive:
-      the primary accepts writes: { initially: true, until: [fence_primary, was_fenced], from: unfence_primary }
-      the secondary accepts writes: { from: [open_secondary, switch_clients] }
+      the primary accepts writes:
+        initially: true
+        until_calls:
+          - { runbook: failover_fence, with: { action: "'fence'", datacenter: parameters.primary, brokers: primary_listeners } }
+          - { runbook: failover_fence, with: { action: "'check'", datacenter: parameters.primary, brokers: primary_listeners } }
+        from_calls: [{ runbook: failover_fence, with: { action: "'unfence'", datacenter: parameters.primary } }]
+      the secondary accepts writes: &opened
+        from: switch_clients
+        from_calls: [{ runbook: failover_fence, with: { action: "'unfence'", datacenter: parameters.secondary } }]
+  - exclusive:                             # a retry reaches was_fenced only after an earlier run has stopped the mirror
+      the mirror runs:
+        initially: true
+        until: was_fenced
+        until_calls: [{ runbook: failover_mirror, with: { action: "'stop'", datacenter: parameters.secondary } }]
+        from_calls: [{ runbook: failover_mirror, with: { action: "'start'", datacenter: parameters.secondary } }]
+      clients write to its copies: *opened
   - every_change: { after: [ask_on_call, ask_cto, ask_eng_vp] }
   - every_change: { after: take_lock, until: [release_lock, give_lock_back] }
   - before: { first: stop_mirroring, then: apply_offsets }
   - exclusive:                             # a retry reaches was_fenced only after an earlier run's apply_offsets
       the groups lack their offsets: { initially: true, until: [apply_offsets, was_fenced] }
-      clients use the secondary: { from: [open_secondary, switch_clients] }
+      clients use the secondary: *opened
   - possible: { ends: succeeded }
 
 define:
   primary_servers: primary_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
   secondary_servers: secondary_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
+  primary_listeners: (primary_servers.split(',') + steps.assess.results[0].source_addresses).distinct().join(',')
   remaining: parameters.detection_threshold - parameters.isolated_for
   is_retry: steps.assess.results[0].handed_over   # the secondary may be open, so the only way is forward
   is_outage: "!steps.assess.results[0].source_serving"
   found: steps.measure.results[0]
+  is_overruled: size(doubts) > 0           # the witnesses do not confirm the outage, so only the role cto may go on
   fenced: steps.measure_again.results[0]
   findings: "([found.loss] + (found.risks + unready).map(r, 'Risk: ' + r) + found.notes).join('\\n')"
-  situation: "is_retry ? ' was fenced by a failover that stopped halfway' : ' has been isolated for more than ' + string(parameters.detection_threshold)"
+  situation: "is_retry ? ' was fenced by a failover that stopped halfway' : (is_overruled ? ' has taken no writes from Selfheal' : ' has been isolated') + ' for more than ' + string(parameters.detection_threshold)"
   fence_it: "is_retry ? 'Keep it fenced' : 'Fence it'"
-  question: "parameters.primary + situation + '.\\n' + findings"
+  fence_risk: >-
+    'Risk: Clients inside ' + parameters.primary + ' may still write to it, unless the fence is on their path.'
+    + (size(test_clients) > 0 ? '' : ' No node has the role test_client, so no client confirms the fence.')
+  question: "([parameters.primary + situation + '.', findings] + doubts.map(d, 'Risk: ' + d + '.') + [fence_risk]).join('\\n')"
   late: "parameters.primary + ' is fenced, but the loss has grown beyond the approved one. No cluster gets writes now.\\n' + fenced.loss"
-  stages: "(steps.ask_eng_vp.succeeded ? [[0, 10], [10, 50], [50, 100]] : [[0, 100]]).map(s, [dyn('consumers'), s[0], s[1]]) + [[dyn('producers'), 0, 100]]"
+  # The groups have their offsets by then, so producers need not wait for a gradual move.
+  stages: >-
+    steps.ask_eng_vp.succeeded ? [[dyn('producers'), 0, 100], ['consumers', 0, 10], ['consumers', 10, 50], ['consumers', 50, 100]]
+    : [[dyn('consumers'), 0, 100], ['producers', 0, 100]]
 
 report_to: [oncall]
 if_failed: { escalate: "${{ steps.assess.succeeded && is_retry ? 'Still unfinished: the' : 'No' }} failover of ${{ parameters.primary }}: ${{ run.reason }}" }
@@ -90,7 +115,7 @@ steps:
         title: Compare the primary with its copy
         probe: { failover: &pair { source: "${{ parameters.primary }}", target: "${{ parameters.secondary }}" } }
         timeout: 1m
-      - set: { blocked: "''.split('')", unready: "''.split('')" }
+      - set: { blocked: "''.split('')", unready: "''.split('')", doubts: "''.split('')" }
       - title: Has Selfheal lost the primary?
         if: is_outage && !is_retry
         then:
@@ -98,22 +123,40 @@ steps:
             notify:
               channels: [oncall]
               severity: critical
-              message: ${{ parameters.primary }} cannot be reached. If no witness reaches it within ${{ remaining }}, approval for a failover will be requested.
+              message: ${{ parameters.primary }} takes no writes from Selfheal. Unless it returns within ${{ remaining }}, approval for a failover will be requested.
           # A failure of Selfheal's own link must not cause a failover.
           - id: ask_witnesses
-            title: Wait for a witness to reach the primary
+            title: Wait for the witnesses to reach the primary
             call:
               runbook: failover_witnesses
               with: { brokers: primary_servers, other_brokers: secondary_servers, period: remaining }
+            if_failed: [set: { doubts: "[run.reason]" }]
           - if: steps.ask_witnesses.outcome == 'not_needed'
-            then: [finish: &reachable { outcome: not_needed, severity: warning, message: "A witness reaches ${{ parameters.primary }}. No failover." }]
+            then:
+              - title: Is only Selfheal cut off?
+                if: "!steps.assess.results[0].source_port_open && !parameters.overrule_witnesses"
+                then:
+                  - finish: &reachable
+                      outcome: not_needed
+                      severity: warning
+                      message: A witness reaches ${{ parameters.primary }}. No failover. If it takes no writes, run again with overrule_witnesses=true.
+              # An open port proves nothing: brokers hang, and a proxy accepts connections for dead ones.
+              - id: await_writes
+                title: Wait for the primary to take writes
+                when: remaining > run.elapsed
+                wait: { failover: *pair, until: result.source_serving, every: 10s }
+                timeout: remaining - run.elapsed + duration('1s')
+                if_timed_out: continue
+              - if: steps.await_writes.succeeded
+                then: [finish: &recovered { outcome: not_needed, severity: warning, message: "${{ parameters.primary }} takes writes again. No failover." }]
+              - set: { doubts: "['the witnesses still connect to ' + parameters.primary + ', so its clients may be writing']" }
         else:
-          - title: Check that every witness reaches the primary
+          - title: Check that the witnesses reach the primary
             when: "!is_retry"
             call: { runbook: failover_witnesses, with: { brokers: primary_servers, other_brokers: secondary_servers, expect: "'reachable'" } }
             if_failed: [set: { blocked: "blocked + [run.reason]" }]
       - title: Check that the primary can be fenced
-        call: { runbook: failover_fence, with: { datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder } }
+        call: { runbook: failover_fence, with: { datacenter: parameters.primary, brokers: primary_listeners, site_folder: parameters.site_folder } }
         if_failed: [set: { blocked: "blocked + [run.reason]" }]
       - title: Check that the mirror can be stopped
         call: { runbook: failover_mirror, with: { datacenter: parameters.secondary } }
@@ -146,13 +189,13 @@ steps:
     steps:
       - id: ask_cto
         title: Fail over to the secondary and lose the unmirrored records?
-        when: "!found.tolerated"
+        when: "!found.tolerated || is_overruled"
         approve:
           { message: "${{ question }}\n${{ fence_it }} and fail over to ${{ parameters.secondary }}, and accept this loss? Returning needs a failback.",
             from: [role:cto], timeout: 15m, on_timeout: refused, channels: [oncall] }
       - id: ask_eng_vp
         title: Fail over to the secondary and move its consumers in stages?
-        when: found.tolerated && found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
+        when: found.tolerated && !is_overruled && found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
         approve:
           message: "${{ question }}\nConsumers are ${{ found.consumer_lag_seconds }} s behind. ${{ fence_it }}, and move them in three stages, ${{ parameters.share_pause }} apart?"
           from: [role:eng_vp]
@@ -161,7 +204,7 @@ steps:
           channels: [oncall]
       - id: ask_on_call
         title: Fail over to the secondary?
-        when: found.tolerated && !steps.ask_eng_vp.succeeded
+        when: found.tolerated && !is_overruled && !steps.ask_eng_vp.succeeded
         approve:
           { message: "${{ question }}\n${{ fence_it }} and fail over to ${{ parameters.secondary }}? Returning needs a failback.",
             from: [role:on_call], timeout: 15m, on_timeout: refused, channels: [oncall] }
@@ -174,14 +217,22 @@ steps:
     then:
       - id: confirm
         title: Check that the primary is still isolated
+        when: "!is_overruled"
         call: { runbook: failover_witnesses, with: { brokers: primary_servers, other_brokers: secondary_servers } }
       - if: steps.confirm.outcome == 'not_needed'
         then: [finish: *reachable]
+      - id: confirm_outage
+        title: Check that the primary still takes no writes
+        when: is_overruled
+        probe: { failover: *pair }
+        timeout: 1m
+      - if: is_overruled && steps.confirm_outage.results[0].source_serving
+        then: [finish: *recovered]
       - id: fence_primary
         title: Block the primary's clients
         call:
           runbook: failover_fence
-          with: { action: "'fence'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
+          with: { action: "'fence'", datacenter: parameters.primary, brokers: primary_listeners, site_folder: parameters.site_folder }
       # A primary that returns would otherwise append old records after new ones.
       - id: stop_mirroring
         title: Stop the mirror
@@ -208,7 +259,7 @@ steps:
         title: Check that the fence of the earlier run still holds
         call:
           runbook: failover_fence
-          with: { action: "'check'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
+          with: { action: "'check'", datacenter: parameters.primary, brokers: primary_listeners, site_folder: parameters.site_folder }
 
   - id: canary
     title: Write and read a test record in the secondary
@@ -227,7 +278,7 @@ steps:
           runbook: failover_fence
           with: { action: "'unfence'", datacenter: parameters.secondary, brokers: secondary_servers, site_folder: parameters.site_folder }
       - id: switch_clients
-        title: Switch the consumers, and then the producers
+        title: Switch the consumers and the producers
         for_each: { as: stage, in: stages }
         steps:
           - id: write_key
@@ -246,7 +297,7 @@ steps:
         title: Check that the primary is still fenced
         call:
           runbook: failover_fence
-          with: { action: "'check'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
+          with: { action: "'check'", datacenter: parameters.primary, brokers: primary_listeners, site_folder: parameters.site_folder }
       - id: record
         title: Record the secondary as active
         run: { local: true, command: [selfheal, failover, record, "${{ parameters.secondary }}"], effect: changes }
@@ -273,7 +324,7 @@ finally:
         when: steps.fence_primary.outcome != ''
         call:
           runbook: failover_fence
-          with: { action: "'unfence'", datacenter: parameters.primary, brokers: primary_servers, site_folder: parameters.site_folder }
+          with: { action: "'unfence'", datacenter: parameters.primary, brokers: primary_listeners, site_folder: parameters.site_folder }
         if_failed:
           - notify:
               channels: [oncall]

@@ -160,8 +160,8 @@ import Testing
             activeAt: nil,
             hasCheckpoints: true
         )
-        let note = Readiness(try Self.direction(settings), TargetState(), measurement, at: Self.second(100)).note
-        #expect(note?.contains("billing") ?? false == isNamed)
+        let notes = Readiness(try Self.direction(settings), TargetState(), measurement, at: Self.second(100)).notes
+        #expect(notes.joined().contains("billing") == isNamed)
     }
 
     @Test func `a takeover needs writes and every group that was consuming`() {
@@ -207,6 +207,8 @@ import Testing
 
     @Test(arguments: [
         ("logs-1", true), ("logs", false), ("a.b.c", true), ("a.c", false), ("scratch", true), ("__x", true),
+        ("payments-internal", false), ("audit.internal", false), ("mm2-offsets.east.internal", true),
+        ("checkpoints.internal", true),
     ])
     func `names are matched with wildcards`(name: String, isIgnored: Bool) throws {
         #expect(try Self.direction(["ignored_topics": " logs-*, a.*.c ,scratch"]).isOwnTopic(name) != isIgnored)

@@ -91,6 +91,27 @@ import Testing
         withExtendedLifetime(server) {}
     }
 
+    @Test(.enabled("it needs a network namespace with nftables") { await canFilterInPrivateNetwork() })
+    func `a fence covers a translated address, and fails while a test client connects`() async throws {
+        let network = try await PrivateNetwork()
+        let server = try await TestServer.withOwnHome(self.project, options: [network.sshdOption])
+        let chain = "add chain ip test out { type nat hook output priority -100; }"
+        try await network.nft("add table ip test; \(chain); add rule ip test out ip daddr 127.0.0.2 dnat to 127.0.0.3")
+        for (allowed, outcome) in [("127.0.0.0/8", "failed"), ("127.0.0.9", "succeeded")] {
+            let settings = "settings: { fence_directory: \(self.project.directory)/rules, fence_allow: \(allowed) }"
+            try self.configure(server, nodes: ["roles: [fence]", "roles: [test_client]"], settings)
+            let run = try await self.project.runBuiltin(
+                "failover_fence",
+                "action=fence",
+                "datacenter=east",
+                "brokers=127.0.0.2:9092"
+            )
+            #expect(run.runOutcome == outcome, "\(run)")
+            #expect(try await network.connects(to: "127.0.0.2") == (outcome == "failed"))
+        }
+        withExtendedLifetime(server) {}
+    }
+
     @Test func `the site's programs fence a datacenter and switch its clients`() async throws {
         let server = try await TestServer.withOwnHome(self.project)
         let directory = self.project.directory

@@ -40,8 +40,8 @@ import Testing
         let entries = try #require(JSONSerialization.jsonObject(with: Data(outcome.output.utf8)) as? [[String: Any]])
         let files = try FileManager.default.contentsOfDirectory(atPath: "\(Selfheal.repository)/runbooks")
         let names = entries.map { "\($0["name"] as? String ?? "").yaml" }
-        let formerNames = ["cluster_failback.yaml", "cluster_failover.yaml"]
-        #expect(names == (files.filter { !$0.hasSuffix(".test.yaml") } + formerNames).sorted())
+        let otherNames = ["cluster_failback.yaml", "cluster_failover.yaml", "multi_dc_switchover.yaml"]
+        #expect(names == (files.filter { !$0.hasSuffix(".test.yaml") } + otherNames).sorted())
         #expect(entries.allSatisfy { ($0["title"] as? String)?.isEmpty == false })
         #expect(entries.first { $0["name"] as? String == "restart_service" }?["has_triggers"] as? Bool == true)
     }

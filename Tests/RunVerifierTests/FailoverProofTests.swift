@@ -83,6 +83,30 @@ import Testing
         #expect(report.violated.contains { $0.hasPrefix(Self.writers) }, "\(report.violated)")
     }
 
+    @Test(arguments: [
+        (
+            "multi_dc_failover", "fence_primary", "datacenter: parameters.primary", "datacenter: parameters.secondary",
+            writers
+        ),
+        ("multi_dc_failover", "fence_primary", "brokers: primary_listeners", "brokers: secondary_servers", writers),
+        ("multi_dc_failover", "stop_mirroring", "'stop'", "'start'", "never at the same time: the mirror runs"),
+        ("multi_dc_failback", "fence_secondary", "'fence'", "'ready'", writers),
+        ("multi_dc_failback", "unfence_secondary", "datacenter: active", "datacenter: \"'east'\"", writers),
+    ])
+    func `a wrong argument is found, whatever the step's id`(
+        runbook: String,
+        step: String,
+        old: String,
+        new: String,
+        property: String
+    ) throws {
+        var text = try Prover.shipped(runbook)
+        let start = try #require(text.firstRange(of: "- id: \(step)\n")).upperBound
+        text.replaceSubrange(try #require(text[start...].firstRange(of: old)), with: new)
+        let report = try Self.report(on: text, faults: step == "unfence_secondary" ? 1 : 0)
+        #expect(report.violated.contains { $0.hasPrefix(property) }, "\(report.violated)")
+    }
+
     @Test func `a summary of a call that changes something is a change`() throws {
         let check = "with: { datacenter: parameters.secondary } }"
         let text = try Prover.shipped("multi_dc_failover")

@@ -4,6 +4,7 @@ cluster:                                   # the nodes outside both clusters
   nodes:
     - { name: witness1, host: 10.3.0.1, roles: [witness] }
     - { name: router1, host: 10.3.0.2, roles: [fence] }
+    - { name: app1, host: 10.4.0.1, roles: [test_client] }   # tries the fence from the clients' network
 clusters:
   east:
     kafka_brokers:

@@ -10,6 +10,8 @@ import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.*;
+import org.apache.kafka.common.acl.*;
+import org.apache.kafka.common.resource.*;
 import org.apache.kafka.common.serialization.*;
 
 /**
@@ -56,6 +58,7 @@ public class Clients {
             case "resume" -> isPaused = false;
             case "drain" -> drain = number;
             case "create" -> create(a[0], a[1], Integer.parseInt(a[2]));
+            case "grant" -> grant(a[0], a[1]);
             case "oversize" -> oversize(a[0], a[1], a[2]);
             case "dump" -> dump(number, a[0], Pattern.compile(a[1]));
             case "members" -> members(number, a[0], a[1]);
@@ -91,6 +94,10 @@ public class Clients {
 
     static Map<String, Object> settings(String servers, Object... pairs) {
         Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", servers));
+        if (servers.endsWith(":9094")) {
+            settings.putAll(Map.of("security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN", "sasl.jaas.config",
+                "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"shop\" password=\"shop\";"));
+        }
         for (int i = 0; i < pairs.length; i += 2) settings.put((String) pairs[i], pairs[i + 1]);
         return settings;
     }
@@ -190,6 +197,15 @@ public class Clients {
         try (var admin = Admin.create(settings(servers))) {
             var description = new NewTopic(topic, partitions, (short) 1).configs(Map.of("max.message.bytes", "2000000"));
             admin.createTopics(List.of(description)).all().get();
+        }
+    }
+
+    /** Lets the user of the second listener write to a topic. */
+    static void grant(String servers, String topic) throws Exception {
+        try (var admin = Admin.create(settings(servers))) {
+            var entry = new AccessControlEntry("User:shop", "*", AclOperation.WRITE, AclPermissionType.ALLOW);
+            var pattern = new ResourcePattern(ResourceType.TOPIC, topic, PatternType.LITERAL);
+            admin.createAcls(List.of(new AclBinding(pattern, entry))).all().get();
         }
     }
 

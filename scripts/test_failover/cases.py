@@ -1,4 +1,4 @@
-"""The cases, each a failover and a failback, and the checks on what the clients and the brokers saw."""
+"""A failover and a failback, and the checks on what the clients and the brokers saw."""
 
 import itertools
 import re
@@ -21,22 +21,17 @@ class Case:
     is_identity: bool
     uses_connect: bool
     # After 'partition', the applications still reach east, and write to it until it is fenced.
-    outage: Literal["kill", "cut", "partition"]
+    outage: Literal["kill", "cut", "partition", "hang", "none"]
     has_transactions: bool = False
     stops_west_broker: bool = False
     fails_task: bool = False
     rolls_back_first: bool = False
     tolerated_loss: int = 0
     gate: str = "ask_cto"
+    # The brokers have ACLs, and a second listener for the producers that ignore the coordinator.
+    is_secured: bool = False
 
 
-CASES = {
-    "default-dedicated": Case(False, False, "kill", stops_west_broker=True),
-    # The failed task leaves more records behind than on_call may give up, although heartbeats flow.
-    "identity-dedicated": Case(True, False, "cut", fails_task=True, tolerated_loss=200),
-    "default-connect": Case(False, True, "partition", has_transactions=True, rolls_back_first=True),
-    "identity-connect": Case(True, True, "partition", has_transactions=True, tolerated_loss=20_000, gate="ask_on_call"),
-}
 APPROVERS = {"ask_cto": "cleo", "ask_on_call": "ada"}
 
 
@@ -66,10 +61,18 @@ class RoundTrip:
         self.figures: dict[str, object] = {}
         self.has_failed = False
         west_brokers = 2 if case.stops_west_broker else 1
-        self.site = Site(kafka, uses_connect=case.uses_connect, is_identity=case.is_identity, west_brokers=west_brokers)
+        self.site = Site(
+            kafka,
+            uses_connect=case.uses_connect,
+            is_identity=case.is_identity,
+            is_secured=case.is_secured,
+            west_brokers=west_brokers,
+        )
         self.east, self.west = self.site.datacenters
         # The records of east that had no copy on west when the failover ended.
         self.left_behind: set[str] = set()
+        # The records that only a lost disk had.
+        self.destroyed: set[str] = set()
         self.known_missing = 0
 
     def say(self, text: str) -> None:
@@ -95,6 +98,7 @@ class RoundTrip:
         self.audit_failover()
         self.fail_back()
         self.audit_failback()
+        self.check_passive_writes(expected=False)
 
     def set_up(self) -> None:
         self.site.start()
@@ -103,6 +107,8 @@ class RoundTrip:
         self.applications = Applications(self.site, has_transactions=self.case.has_transactions)
         for topic in [*self.applications.producers, "idle"]:
             self.auditor.execute("create", self.east.servers, topic, 2)
+        if self.case.is_secured:
+            self.auditor.execute("grant", self.east.servers, "orders")
         self.applications.start(self.east)
         self.site.start_mirror()
         settings: dict[str, object] = {"tolerated_loss": self.case.tolerated_loss, "pattern_groups": BY_PATTERN}
@@ -113,6 +119,10 @@ class RoundTrip:
         self.daemon = Daemon(self.binary)
         # The daemon needs a few measurements of the primary to know its rate of writes.
         self.await_writes(self.east, 200, time.time())
+        if self.case.is_secured:
+            # MirrorMaker does not copy the right to write.
+            self.daemon.await_notice("at risk.*west lacks: Write for User:shop on the topic orders")
+            self.auditor.execute("grant", self.west.servers, "orders")
         wait_slowly("Selfheal reports that the pair is ready", self.is_ready)
         self.say("east is mirrored to west, and the applications use east")
 
@@ -273,7 +283,8 @@ class RoundTrip:
         self.check(reported <= self.left_behind, f"the report includes copied {sample(reported - self.left_behind)}")
 
     def fail_back(self) -> None:
-        wait_slowly("the groups' sessions on east have expired", lambda: not self.auditor.has_members(self.east))
+        if self.east.cluster_id.startswith("east"):
+            wait_slowly("the groups' sessions on east have expired", lambda: not self.auditor.has_members(self.east))
         self.daemon.start("multi_dc_failback", "--param", "share_pause=1s")
         self.daemon.vote("approve", self.daemon.question("may_we_begin"), "ada", "vera")
         question = self.daemon.question("may_producers_stop")
@@ -289,7 +300,7 @@ class RoundTrip:
         on_east = self.settle(self.east)
         lost = set(self.applications.ids("acknowledged")) - ids(on_east)
         self.figures["failback: lost"] = len(lost)
-        self.check(not lost, f"east lacks {sample(lost)}")
+        self.check(lost <= self.destroyed, f"east lacks {sample(lost - self.destroyed)}")
         self.check_skipped("failback", on_east)
 
         acknowledgements = sorted(self.applications.events("acknowledged"))
@@ -299,6 +310,10 @@ class RoundTrip:
             aborted = set(self.applications.ids("aborted")) & set(self.applications.ids("read", group))
             self.check(not aborted, f"{group} has read aborted {sample(aborted)}")
         self.check_mirror(ids(on_east) - self.left_behind)
+
+    def check_passive_writes(self, *, expected: bool) -> None:
+        notices = [text for text in self.daemon.notices() if "Clients write to" in text]
+        self.check(bool(notices) == expected, f"the pages about writes to the passive cluster are {notices}")
 
     def check_mirror(self, expected: set[str]) -> None:
         """Checks that west is protected again, and that no record travels in a loop."""

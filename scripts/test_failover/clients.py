@@ -93,7 +93,7 @@ class Applications(Jvm):
 
     def start_stale_producer(self, datacenter: Datacenter) -> None:
         """Starts a producer that ignores the coordinator, so that only the fence stops it."""
-        self.execute("produce", f"stale-{datacenter.name}", datacenter.name, datacenter.servers, "orders", 250)
+        self.execute("produce", f"stale-{datacenter.name}", datacenter.name, datacenter.stale_servers, "orders", 250)
 
     def _move(self, clients: str, cluster: str, servers: str) -> None:
         if clients == "consumers":

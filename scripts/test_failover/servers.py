@@ -9,6 +9,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import urllib.request
 from collections.abc import Sequence
@@ -24,6 +25,16 @@ APPLICATIONS = "10.4.0.1"
 CONNECTORS = ("source", "checkpoint", "heartbeat")
 # Short-lived JVMs use the least CPU time without the optimizing compiler.
 JVM_OPTIONS = ["-Xms32m", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
+# The second listener's user needs an ACL; all others are anonymous.
+SECURITY = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+    "sasl.enabled.mechanisms": "PLAIN",
+    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+    "listener.name.sasl_plaintext.plain.sasl.jaas.config": (
+        'org.apache.kafka.common.security.plain.PlainLoginModule required user_shop="shop";'
+    ),
+}
 
 
 def spawn(log: Path, *words: str | Path) -> Process:
@@ -57,12 +68,16 @@ class Network:
 class Datacenter:
     """A Kafka cluster, whose first broker is also its controller, and the host of the mirror into it."""
 
-    def __init__(self, name: str, subnet: str, brokers: int, kafka: Path) -> None:
+    def __init__(self, name: str, subnet: str, brokers: int, kafka: Path, *, is_secured: bool) -> None:
         self.name = name
+        self.is_secured = is_secured
+        self.cluster_id = name.ljust(22, "A")
         self.subnet = subnet
         self.kafka = kafka
         self.ids = range(1, brokers + 1)
         self.servers = ",".join(f"{subnet}.{number}:9092" for number in self.ids)
+        # Selfheal's configuration does not name the second listener.
+        self.stale_servers = self.servers.replace(":9092", ":9094") if is_secured else self.servers
         self.flow = "east-to-west" if name == "west" else "west-to-east"
         self.network = Network(name, subnet, [9, *self.ids])
         self.directory = Path(name).resolve()
@@ -84,6 +99,7 @@ class Datacenter:
         if not path.exists():
             controller = f"{self.subnet}.1:9093"
             listener = f"PLAINTEXT://{self.subnet}.{number}:9092"
+            listener += f",SASL_PLAINTEXT://{self.subnet}.{number}:9094" if self.is_secured else ""
             settings = {
                 "node.id": number,
                 "process.roles": "broker,controller" if number == 1 else "broker",
@@ -99,9 +115,10 @@ class Datacenter:
                 "transaction.state.log.min.isr": 1,
                 "transaction.state.log.num.partitions": 1,
                 "log.cleaner.dedupe.buffer.size": 4 << 20,
+                **(SECURITY if self.is_secured else {}),
             }
             path.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-            run(*self.tool("kafka-storage", "format", "--cluster-id", self.name.ljust(22, "A"), "--config", path))
+            run(*self.tool("kafka-storage", "format", "--cluster-id", self.cluster_id, "--config", path))
         log = path.with_suffix(".log")
         log.write_text("")
         self.brokers[number] = spawn(log, *self.tool("kafka-server-start", path))
@@ -114,6 +131,13 @@ class Datacenter:
         broker = self.brokers.pop(number)
         broker.kill()
         broker.wait()
+
+    def lose_disks(self) -> None:
+        """Makes the next start format a new cluster."""
+        self.cluster_id = f"new{self.name}".ljust(22, "A")
+        for number in self.ids:
+            shutil.rmtree(self.directory / f"data{number}")
+            (self.directory / f"broker{number}.properties").unlink()
 
     def cut_off(self, *, except_applications: bool) -> None:
         """Drops the packets of the datacenter's link in both directions."""
@@ -150,14 +174,17 @@ class Datacenter:
 class Site:
     """All servers of a case. The files are the shipped ones, with fewer brokers and the chosen policy."""
 
-    def __init__(self, kafka: Path, *, uses_connect: bool, is_identity: bool, west_brokers: int) -> None:
+    def __init__(
+        self, kafka: Path, *, uses_connect: bool, is_identity: bool, is_secured: bool, west_brokers: int
+    ) -> None:
         self.kafka = kafka
         self.uses_connect = uses_connect
         self.is_identity = is_identity
+        self._workers: dict[str, Process] = {}
         for host in (1, 2, 5):
             run("ip", "address", "add", f"10.3.0.{host}/32", "dev", "lo")
-        self.east = Datacenter("east", "10.1.0", 1, kafka)
-        self.west = Datacenter("west", "10.2.0", west_brokers, kafka)
+        self.east = Datacenter("east", "10.1.0", 1, kafka, is_secured=is_secured)
+        self.west = Datacenter("west", "10.2.0", west_brokers, kafka, is_secured=is_secured)
         self.datacenters = (self.east, self.west)
         self.applications = Network("applications", "10.4.0", [1])
 
@@ -178,6 +205,8 @@ class Site:
         lab = Path.cwd()
         hosts = {each.directory: each.network.enter for each in self.datacenters}
         hosts[lab] = []
+        hosts[lab / "client"] = self.applications.enter
+        (lab / "client").mkdir()
         for home, enter in hosts.items():
             options = [
                 *("PidFile=none", "StrictModes=no", "UsePAM=no", f"AuthorizedKeysFile={lab}/user_key.pub"),
@@ -223,7 +252,14 @@ class Site:
             text += f"{topic}.storage.replication.factor = {len(host.ids)}\n"
         path = host.directory / "worker.properties"
         path.write_text(text)
-        spawn(host.directory / "mirror.log", *host.tool("connect-distributed", path))
+        self._workers[host.name] = spawn(host.directory / "mirror.log", *host.tool("connect-distributed", path))
+
+    def rebuild_connect(self, host: Datacenter) -> None:
+        """Replaces a worker whose cluster has lost the connectors."""
+        self._workers[host.name].kill()
+        self._workers[host.name].wait()
+        self._start_worker(host)
+        self._create_connectors(host)
 
     def _create_connectors(self, host: Datacenter) -> None:
         wait_until(f"Connect serves in {host.name}", lambda: host.connect("connectors") is not None)
@@ -250,6 +286,8 @@ class Site:
             text = replace(text, "#labels:", "labels:")
         if self.is_identity:
             text = replace(text, "#mirror_policy:", "mirror_policy:")
+        if not self.east.is_secured:
+            text = replace(text, r"^.*roles: \[test_client\].*\n", "")
         lab = Path.cwd()
         (lab / "rules").mkdir()
         lines = "".join(f"  {key}: {value}\n" for key, value in settings.items())

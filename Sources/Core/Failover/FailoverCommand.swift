@@ -12,11 +12,15 @@ package enum FailoverCommand: Hashable, Sendable {
     case positionMirror(source: String, target: String)
     case switchClients(String, to: String, share: Int)
     case record(active: String)
+    /// Records that a planned move has succeeded.
+    case recordSuccess(active: String)
+    /// Takes the records of a cluster that were never copied off the status; it needs no lock.
+    case closeUncopied(cluster: String)
 
     package static let prefix = ["selfheal", "failover"]
     package static let usage = """
         lock ACTIVE | unlock | hand-over SOURCE TARGET | position-mirror SOURCE TARGET | \
-        switch consumers|producers TARGET PERCENT | record ACTIVE
+        switch consumers|producers TARGET PERCENT | record ACTIVE | record-success ACTIVE | close-uncopied CLUSTER
         """
 
     /// Reads the words after ``prefix``.
@@ -27,6 +31,8 @@ package enum FailoverCommand: Hashable, Sendable {
         case ("hand-over", 3): self = .handOver(source: words[1], target: words[2])
         case ("position-mirror", 3): self = .positionMirror(source: words[1], target: words[2])
         case ("record", 2): self = .record(active: words[1])
+        case ("record-success", 2): self = .recordSuccess(active: words[1])
+        case ("close-uncopied", 2): self = .closeUncopied(cluster: words[1])
         case ("switch", 4):
             guard ["consumers", "producers"].contains(words[1]), let share = Int(words[3]), (1...100).contains(share)
             else {

@@ -27,14 +27,19 @@ package struct FailoverSettings: Hashable, Sendable {
     package let fenceWithin: Milliseconds
     package let ignoredTopics: NamePatterns
     package let ignoredGroups: NamePatterns
+    /// The users whose rights and passwords need not exist on both clusters.
+    package let ignoredUsers: NamePatterns
     /// The groups that subscribe with a pattern which also matches the mirrored names.
     package let patternGroups: NamePatterns
+    /// The cluster that is active until the first move.
+    package let primary: String
     private let aliases: [String: String]
 
     /// Kafka's, Connect's, MirrorMaker's and Selfheal's own topics.
     private static let internalTopics =
-        "__*, *.internal, *-internal, *.replica, heartbeats, *.heartbeats, *selfheal-canary, "
-        + "connect-configs, connect-offsets, connect-status, connect-statuses"
+        "__*, mm2-*.internal, checkpoints.internal, *.checkpoints.internal, heartbeats, *.heartbeats, "
+        + "*selfheal-canary, "
+        + "connect-configs, connect-offsets, connect-status, connect-statuses, mirrormaker2-cluster-*"
     /// The groups that MirrorMaker excludes by default.
     private static let internalGroups = "__*, connect-*, console-consumer-*"
 
@@ -72,6 +77,8 @@ package struct FailoverSettings: Hashable, Sendable {
         self.ignoredTopics = NamePatterns("\(Self.internalTopics), \(text("ignored_topics"))")
         self.ignoredGroups = NamePatterns("\(Self.internalGroups), \(text("ignored_groups"))")
         self.patternGroups = NamePatterns(text("pattern_groups"))
+        self.ignoredUsers = NamePatterns(text("ignored_users"))
+        self.primary = primary
         let aliases = [
             (primary, text("primary_alias", or: primary)), (secondary, text("secondary_alias", or: secondary)),
         ]

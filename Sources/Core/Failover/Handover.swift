@@ -38,6 +38,14 @@ package struct Handover: Hashable, Sendable, Codable {
     ///
     /// It is set when the mirror back is positioned.
     package var uncopied: Uncopied?
+    /// The other cluster as it was last seen; `nil` if it was never measured, or a released version wrote this.
+    package var source: Contents?
+    /// Whether ``source`` was read behind its fence, so that no record may follow.
+    package var isSourceFinal: Bool?
+    /// The topics that producers were writing to, and that are expected to get records here.
+    package var busyTopics: [String]?
+    /// Whether the move has gone on to mirror this cluster; `nil` if a released version wrote this.
+    package var isMirrored: Bool?
 
     package init(
         at: Instant,
@@ -68,70 +76,10 @@ package struct Handover: Hashable, Sendable, Codable {
         case shareGroups = "share_groups"
         case expectsWrites = "expects_writes"
         case uncopied = "uncopied"
-    }
-}
-
-/// The offset ranges of a cluster that its mirror never copied.
-package struct Uncopied: Hashable, Sendable, Codable {
-    package struct Range: Hashable, Sendable, Codable {
-        package var topic: String
-        package var partition: Int
-        package var first: Int64
-        package var last: Int64
-        package var records: Int64
-
-        private enum CodingKeys: String, CodingKey {
-            case topic = "topic"
-            case partition = "partition"
-            case first = "first"
-            case last = "last"
-            case records = "records"
-        }
-    }
-
-    private static let shownLimit = 20
-
-    package var ranges: [Range]
-    /// The topics in which the mirror's last position is unknown.
-    package var unknown: [String]
-
-    /// Takes the ranges from a measurement against the end offsets of a handover.
-    package init(_ measurement: Measurement) {
-        let topics = measurement.topics.sorted { $0.key < $1.key }
-        self.ranges = topics.flatMap { name, topic in
-            topic.partitions.enumerated().filter { $0.element.missing > 0 }.map { index, partition in
-                Range(
-                    topic: name,
-                    partition: index,
-                    first: partition.position,
-                    last: partition.end - 1,
-                    records: partition.missing
-                )
-            }
-        }
-        self.unknown = topics.filter { !$0.value.isMeasured }.map(\.key)
-    }
-
-    package var isEmpty: Bool { self.ranges.isEmpty && self.unknown.isEmpty }
-
-    package func text(of cluster: String) -> String {
-        let count = self.ranges.reduce(0) { $0 + $1.records }
-        var shown = self.ranges.prefix(Self.shownLimit).map { "\($0.topic)-\($0.partition) \($0.first)..\($0.last)" }
-        if self.ranges.count > Self.shownLimit {
-            shown.append("and more, which 'selfheal failover status --format json' lists")
-        }
-        let unknown = self.unknown.isEmpty ? "" : " It is unknown how much was copied of \(self.unknown.shortList)."
-        guard count > 0 else {
-            return (self.unknown.isEmpty ? "Every record" : "Every measured record")
-                + " of \(cluster) was copied.\(unknown)"
-        }
-        let records = count == 1 ? "1 record of \(cluster) was" : "\(count) records of \(cluster) were"
-        return "\(records) never copied, at these offsets: \(shown.joined(separator: ", ")).\(unknown)"
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case ranges = "ranges"
-        case unknown = "unknown"
+        case source = "source"
+        case isSourceFinal = "source_final"
+        case busyTopics = "busy_topics"
+        case isMirrored = "mirrored"
     }
 }
 
@@ -142,14 +90,14 @@ package struct MirrorOffset: Hashable, Sendable {
 }
 
 extension Handover {
-    /// Returns the offsets with which a mirror from this cluster copies only the records written since.
-    package func mirrorOffsets(alias: String) -> [MirrorOffset] {
+    /// Returns the offsets with which a mirror from this cluster copies the records written since, and some topics whole.
+    package func mirrorOffsets(alias: String, whole: Set<String>) -> [MirrorOffset] {
         self.ends.sorted { $0.key < $1.key }.flatMap { topic, ends in
             ends.enumerated().filter { $0.element > 0 }.map { index, end in
                 // The order of the fields is part of the key, and the offset is that of the last copied record.
                 MirrorOffset(
                     partition: ["cluster": .string(alias), "partition": .int(Int64(index)), "topic": .string(topic)],
-                    offset: ["offset": .int(end - 1)]
+                    offset: ["offset": .int(whole.contains(topic) ? -1 : end - 1)]
                 )
             }
         }

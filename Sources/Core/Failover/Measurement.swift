@@ -46,6 +46,11 @@ package struct Measurement: Hashable, Sendable, Codable {
         package var isMirrored: Bool
         /// Whether the mirror's position is known in every partition; the others count no record as missing.
         package var isMeasured: Bool
+        /// Kafka's id of the topic, which a topic that is created again does not keep.
+        package var id: String?
+        /// The smoothed records per second, which an outage does not lower.
+        package var rate: Double?
+        package var passive: PassiveTopic?
 
         package init(partitions: [Partition], replicas: Int, isMirrored: Bool, isMeasured: Bool = true) {
             self.partitions = partitions
@@ -59,6 +64,9 @@ package struct Measurement: Hashable, Sendable, Codable {
             case replicas = "replicas"
             case isMirrored = "mirrored"
             case isMeasured = "measured"
+            case id = "id"
+            case rate = "rate"
+            case passive = "passive"
         }
     }
 
@@ -107,6 +115,15 @@ package struct Measurement: Hashable, Sendable, Codable {
     /// The topic with the offset syncs, and the offset up to which it was read.
     package var syncTopic: String?
     package var syncEnd: Int64 = 0
+    package var clusterID: String?
+    /// The ports of each broker's listeners for clients, by its id.
+    package var listeners: [String: [Int]]?
+    /// The users and rights of the source that the target lacks.
+    package var missingAccess: [String]?
+    /// The topics that need no copy.
+    package var ignoredTopics: [String]?
+    /// The optional checks for which Selfheal lacks a right.
+    package var unchecked: [String]?
 
     package init(at: Instant) {
         self.at = at
@@ -116,20 +133,45 @@ package struct Measurement: Hashable, Sendable, Codable {
     /// Derives the write rates, and the activity of groups without members, from an earlier measurement.
     package mutating func follow(_ previous: Measurement) {
         let seconds = Double(max(self.at.elapsed(since: previous.at).count, 1)) / 1_000
+        let weight = min(1, seconds * 1_000 / Double(Self.ratePeriod.count))
         var written = 0.0
         for (name, topic) in self.topics {
             let before = previous.topics[name]?.partitions ?? []
-            for (index, partition) in topic.partitions.enumerated() {
-                written += max(Double(partition.end) - Double(index < before.count ? before[index].end : 0), 0)
+            let count = topic.partitions.enumerated().reduce(0.0) { sum, each in
+                sum
+                    + max(
+                        Double(each.element.end) - Double(each.offset < before.count ? before[each.offset].end : 0),
+                        0
+                    )
             }
+            let rate = previous.topics[name]?.rate ?? 0
+            self.topics[name]?.rate = rate + (count / seconds - rate) * weight
+            written += count
         }
         self.latestRate = written / seconds
-        let weight = min(1, seconds * 1_000 / Double(Self.ratePeriod.count))
         self.averageRate = previous.averageRate + (self.latestRate - previous.averageRate) * weight
         for (name, group) in self.groups where group.activeAt == nil {
             let before = previous.groups[name]
             self.groups[name]?.activeAt = before?.progress == group.progress ? before?.activeAt : self.at
         }
+    }
+
+    /// Keeps the activity of topics and groups across a time in which their clients could not work.
+    package mutating func keepActivity(of previous: Measurement) {
+        for (name, topic) in self.topics {
+            self.topics[name]?.rate = max(topic.rate ?? 0, previous.topics[name]?.rate ?? 0)
+        }
+        let pause = self.at.elapsed(since: previous.at)
+        for (name, group) in self.groups where group.activeAt != self.at {
+            self.groups[name]?.activeAt = previous.groups[name]?.activeAt.map { $0 + pause }
+        }
+    }
+
+    /// The records per second from which producers are expected to write soon after a move.
+    package static let busyRate = 0.1
+
+    package var busyTopics: [String] {
+        self.topics.filter { $0.value.rate ?? 0 >= Self.busyRate }.keys.sorted()
     }
 
     /// The higher of the two rates, to two decimals.
@@ -161,6 +203,11 @@ package struct Measurement: Hashable, Sendable, Codable {
         case lag = "lag"
         case syncTopic = "sync_topic"
         case syncEnd = "sync_end"
+        case clusterID = "cluster_id"
+        case listeners = "listeners"
+        case missingAccess = "missing_access"
+        case ignoredTopics = "ignored_topics"
+        case unchecked = "unchecked"
     }
 }
 
@@ -188,6 +235,6 @@ extension Measurement.Partition {
         if let sync, sync.target < copyEnd, sync.source >= floor ?? 0 {
             return sync.source &+ copyEnd &- sync.target
         }
-        return floor ?? (copyEnd == 0 ? 0 : nil)
+        return copyEnd == 0 ? 0 : floor
     }
 }

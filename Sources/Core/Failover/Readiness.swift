@@ -19,6 +19,16 @@ package struct Risk: Hashable, Sendable {
         case unmirroredTopics = "unmirrored-topics"
         case missingCheckpoints = "checkpoints"
         case shareGroups = "share-groups"
+        case unmeasured = "unmeasured"
+        case passiveWrites = "passive-writes"
+        case partitionCounts = "partitions"
+        case access = "access"
+        case canary = "canary"
+        case rebuiltTopics = "rebuilt-topics"
+        case direction = "direction"
+
+        /// Whether it is harm that is being done, and so pages at once.
+        package var isCritical: Bool { self == .revivedMirror || self == .passiveWrites }
 
         /// Whether it is expected of a mirror that has not been started yet.
         package var concernsCopying: Bool {
@@ -35,6 +45,16 @@ package struct Risk: Hashable, Sendable {
         self.kind = kind
         self.subjects = Set(subjects)
         self.text = text
+    }
+}
+
+extension Risk {
+    /// Reports writes to the target of a direction whose source is active.
+    package static func passiveWrites(to topics: some Collection<String>, _ direction: Direction) -> Risk {
+        let text =
+            "Clients write to \(direction.target), although \(direction.source) is active: \(topics.shortList). "
+            + "No mirror copies these records. Fence \(direction.target) with builtin:failover_fence, and find the clients."
+        return Risk(.passiveWrites, topics, text)
     }
 }
 
@@ -94,13 +114,23 @@ package struct Readiness {
 
     package var risks: [Risk] {
         [
-            self.failedTasks, self.stoppedMirror, self.lag, self.unmirroredTopics, self.missingCheckpoints,
-            self.shareGroups, self.weakTarget, self.missingTopics, self.activeGroups, self.unknown,
+            self.passiveWrites, self.failedTasks, self.stoppedMirror, self.lag, self.unmirroredTopics,
+            self.missingCheckpoints,
+            self.shareGroups, self.weakTarget, self.missingTopics, self.partitionCounts, self.access, self.activeGroups,
+            self.unknown,
+        ].compactMap { $0 }
+    }
+
+    package var notes: [String] {
+        let (ignored, unchecked) = (self.measurement?.ignoredTopics ?? [], self.measurement?.unchecked ?? [])
+        return [
+            self.renaming, ignored.isEmpty ? nil : "Topics that are left out: \(ignored.shortList).",
+            unchecked.isEmpty ? nil : "Not checked: \(unchecked.joined(separator: "; ")).",
         ].compactMap { $0 }
     }
 
     /// The warning that the copies have other names, with the groups that may therefore miss their backlog.
-    package var note: String? {
+    private var renaming: String? {
         let settings = self.direction.settings
         let read = Set(self.groups.values.joined())
         guard !settings.keepsNames, let topic = read.min() ?? self.topics.min() else {
@@ -204,6 +234,34 @@ package struct Readiness {
             "Topics that producers need are missing in \(self.direction.target): \(names.shortList). "
             + "A failover creates them, without ACLs."
         return Risk(.missingTopics, names, text)
+    }
+
+    /// With another number of partitions, a key's new records do not follow its old ones.
+    private var partitionCounts: Risk? {
+        let counts = (self.measurement?.topics ?? [:]).compactMap { name, topic -> String? in
+            let (wanted, count) = (topic.partitions.count, self.target.topics[name]?.ends.count)
+            // With the identity policy, a copy with too few is already reported as not mirrored.
+            guard let count, count > wanted || count < wanted && !self.direction.settings.keepsNames else {
+                return nil
+            }
+            return "\(name) (\(count), not \(wanted))"
+        }
+        let text =
+            "Topics with another number of partitions in \(self.direction.target): \(counts.shortList). Add partitions to the smaller one."
+        return counts.isEmpty ? nil : Risk(.partitionCounts, counts, text)
+    }
+
+    private var access: Risk? {
+        let gaps = self.measurement?.missingAccess ?? []
+        let text =
+            "Users and ACLs that \(self.direction.target) lacks: \(gaps.shortList). Add them, or list users that need not move "
+            + "in settings.ignored_users."
+        return gaps.isEmpty ? nil : Risk(.access, gaps, text)
+    }
+
+    private var passiveWrites: Risk? {
+        let names = (self.measurement?.topics ?? [:]).filter { $0.value.passive?.writtenAt != nil }.keys
+        return names.isEmpty ? nil : .passiveWrites(to: names, self.direction)
     }
 
     private var activeGroups: Risk? {

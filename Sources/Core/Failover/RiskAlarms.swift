@@ -31,7 +31,7 @@ package struct RiskAlarms: Sendable {
             }
             let since = self.since[kind] ?? now
             self.since[kind] = since
-            guard now.elapsed(since: since) >= delay || kind == .revivedMirror, self.reported[kind] != risk.subjects
+            guard now.elapsed(since: since) >= delay || kind.isCritical, self.reported[kind] != risk.subjects
             else {
                 return nil
             }

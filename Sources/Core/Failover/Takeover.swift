@@ -35,11 +35,14 @@ package struct Takeover: Hashable, Sendable {
         }
         let absent = handover.groups.filter { resumed[$0.key] == nil }
         let (late, idle) = (absent.filter(\.value.wasConsuming).keys, absent.filter { !$0.value.wasConsuming }.keys)
-        self.hasResumed = unwritable.isEmpty && late.isEmpty && (!handover.expectsWrites || !written.isEmpty)
+        let silent = (handover.busyTopics ?? []).filter { !written.contains($0) }
+        self.hasResumed =
+            unwritable.isEmpty && late.isEmpty && silent.isEmpty && (!handover.expectsWrites || !written.isEmpty)
 
-        let quiet = handover.topics.filter { !written.contains($0) && !unwritable.contains($0) }
+        let quiet = Set(handover.topics).subtracting(written + unwritable + silent).sorted()
         let lists: [(String, [String])] = [
-            ("Topics that accept no writes", unwritable), ("Topics with new records", written),
+            ("Topics that accept no writes", unwritable), ("Topics whose producers have not resumed", silent),
+            ("Topics with new records", written),
             ("Topics that are ready but have no new records", quiet), ("Groups that have resumed", Array(resumed.keys)),
             ("Groups that have not resumed", Array(late)), ("Groups that were idle and have not resumed", Array(idle)),
             ("Share groups, which were neither moved nor checked", handover.shareGroups ?? []),

@@ -24,6 +24,12 @@ package struct FailoverNames: Sendable {
         withSitePrograms: "site_failback"
     )
     package static let all = [failover, failback]
+    /// The failback's steps under the name of a planned move in either direction.
+    package static let switchover = "multi_dc_switchover"
+    /// The built-in runbook behind each other name.
+    package static let aliases = [
+        failover.former: failover.current, failback.former: failback.current, switchover: failback.current,
+    ]
     /// The role of the host with the site's programs.
     package static let controlRole = "failover_control"
 

@@ -22,7 +22,7 @@ package enum EmbeddedFiles {
     /// The names of the shipped runbooks, sorted.
     package static var runbookNames: [String] {
         let files = self.names(in: "runbooks").filter { !$0.hasSuffix(TestFiles.ending) }
-        return (files.map { String($0.dropLast(".yaml".count)) } + FailoverNames.all.map(\.former)).sorted()
+        return (files.map { String($0.dropLast(".yaml".count)) } + FailoverNames.aliases.keys).sorted()
     }
 
     /// Returns a file by its path in the repository.
@@ -38,8 +38,8 @@ package enum EmbeddedFiles {
 
     /// Reads the file behind `builtin:NAME`.
     static func read(builtin name: String) -> Result<[UInt8], TextFile.Problem> {
-        if let names = FailoverNames.all.first(where: { [$0.former, "\($0.former).test"].contains(name) }) {
-            return self.read(builtin: names.current + name.dropFirst(names.former.count), as: names.former)
+        if let (alias, own) = FailoverNames.aliases.first(where: { [$0.key, "\($0.key).test"].contains(name) }) {
+            return self.read(builtin: own + name.dropFirst(alias.count), as: alias)
         }
         if let bytes = self.all[name.hasPrefix("incidents/") ? "examples/\(name).yaml" : "runbooks/\(name).yaml"] {
             return .success(bytes)

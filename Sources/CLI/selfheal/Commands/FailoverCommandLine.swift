@@ -10,6 +10,7 @@ import LiveProbes
 import Probes
 import ProjectFiles
 import RunPlan
+import RunReports
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
@@ -24,7 +25,8 @@ struct FailoverCommandLine: AsyncParsableCommand {
         discussion: """
             selfheal failover status
             selfheal failover unlock --holder 20261229-101502-3f9a
-            To fail over, run builtin:multi_dc_failover. The other operations are that runbook's steps, and are for \
+            To fail over, run builtin:multi_dc_failover, and for a planned move builtin:multi_dc_switchover. close-uncopied \
+            takes the records that a move has left behind off the status. The other operations are those runbooks' steps, and are for \
             finishing a run that cannot be retried.
             Exit status: 0 on success, 1 if status finds a problem or an operation fails, 2 for wrong usage.
             """
@@ -35,7 +37,7 @@ struct FailoverCommandLine: AsyncParsableCommand {
     @Argument(help: "The operation: status | \(FailoverCommand.usage)")
     var operation: [String] = ["status"]
 
-    @Option(help: "The holder of the lock, which every operation but status needs.")
+    @Option(help: "The holder of the lock, which every operation but status and close-uncopied needs.")
     var holder: String?
 
     @OptionGroup var configuration: ConfigurationOption
@@ -47,8 +49,11 @@ struct FailoverCommandLine: AsyncParsableCommand {
         guard self.operation != ["status"] else {
             return
         }
-        guard FailoverCommand(self.operation) != nil else {
+        guard let command = FailoverCommand(self.operation) else {
             throw ValidationError("give one of: status | \(FailoverCommand.usage)")
+        }
+        if case .closeUncopied = command {
+            return
         }
         guard self.holder?.isEmpty == false else {
             throw ValidationError("give the holder of the lock with --holder; 'selfheal failover status' shows it")
@@ -102,16 +107,22 @@ struct FailoverCommandLine: AsyncParsableCommand {
     /// Returns whether there is no problem.
     private func showStatus(of site: FailoverSite, _ pair: (primary: String, secondary: String)) async -> Bool {
         let forward = Direction(from: pair.primary, to: pair.secondary, site.settings)
-        let isReturn = (try? await site.active()) == pair.secondary
-        let found = await site.assess(isReturn ? forward.reversed : forward, isReturn: isReturn)
-        let (direction, obstacles) = (found.direction, found.obstacles.map(\.text))
-        // The mirror back runs only during a failback, which holds the lock.
+        let direction = (try? await site.active()) == pair.secondary ? forward.reversed : forward
+        let isReturn = await !site.isMirrored(direction)
+        let found = await site.assess(direction, isReturn: isReturn)
+        let obstacles = found.obstacles.map(\.text)
+        // After a failover, the mirror back runs only during the failback, which holds the lock.
         let isCopying = (!isReturn || found.lock != nil) && !found.isHandedOver
+        let canary =
+            isReturn || found.lock != nil || found.loss == nil ? nil : await site.testWrites(to: direction.target)
         let problems =
-            (found.isSourceServing ? [] : ["No broker of \(direction.source) can be reached."])
-            + found.risks.filter { isCopying || !$0.kind.concernsCopying }.map(\.text)
+            (found.isSourcePortOpen ? [] : ["No broker of \(direction.source) can be reached."])
+            + (found.risks + [canary].compactMap { $0 }).filter { isCopying || !$0.kind.concernsCopying }.map(\.text)
         let loss = isCopying ? found.loss : nil
-        let notes = [found.note, found.uncopied?.text(of: direction.target)].compactMap { $0 }
+        let losses = (try? await site.openLosses(direction)) ?? []
+        let uncopied = losses.contains { $0.uncopied == found.uncopied } ? nil : found.uncopied
+        let notes = found.notes + [uncopied?.text(of: direction.target)].compactMap { $0 } + losses.map(\.text)
+        let switchover = try? await site.lastSwitchover()
         switch self.format {
         case .text:
             let move = isReturn ? "failback" : "failover"
@@ -127,7 +138,11 @@ struct FailoverCommandLine: AsyncParsableCommand {
                 [headline]
                 + (obstacles + problems).map { "- \($0)" } + (loss.map { [$0.text] } ?? []) + notes
                 + [
+                    switchover.map { "The last planned move, to \($0.to), succeeded at \(CalendarText.utc($0.at))." }
+                        ?? "No planned move is recorded. To practise one: selfheal run builtin:multi_dc_switchover --param to=\(direction.target)",
                     "The witnesses, the fence and the clients are checked by: selfheal run builtin:multi_dc_\(move) --dry-run"
+                        + (isReturn || direction == forward
+                            ? "" : " --param primary=\(direction.source) --param secondary=\(direction.target)"),
                 ]
             Terminal.output(lines.joined(separator: "\n"))
         case .json:
@@ -138,6 +153,17 @@ struct FailoverCommandLine: AsyncParsableCommand {
                 "missing_records": loss?.missing.map { .int($0) } ?? .null,
                 "estimated_records": loss?.estimated.map { .int($0) } ?? .null,
                 "uncopied": found.uncopied.flatMap { try? JSONEncoding.encode($0.ranges) } ?? .null,
+                "left_behind": .array(
+                    losses.map {
+                        [
+                            "cluster": .string($0.cluster),
+                            "ranges": (try? JSONEncoding.encode($0.uncopied.ranges)) ?? .null,
+                            "exports": list($0.exports),
+                        ]
+                    }
+                ),
+                "ignored_topics": list(found.measurement?.ignoredTopics ?? []),
+                "last_switchover": switchover.map { ["to": .string($0.to), "at": .int($0.at.milliseconds)] } ?? .null,
             ]
             Terminal.output(json.prettyText)
         }

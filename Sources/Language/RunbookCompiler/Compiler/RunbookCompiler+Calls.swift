@@ -19,6 +19,7 @@ extension RunbookCompiler {
     static let regionLimit = 20_000
 
     mutating func call(_ syntax: CallSyntax, _ step: StepSyntax, _ scope: RegionScope) -> PlanAction? {
+        self.calls.append((StepName(step.name.value), syntax))
         var arguments: [(name: Spanned<String>, expression: Expression, type: CELType)] = []
         for argument in syntax.arguments {
             // A secret may be passed to a secret parameter, which is checked once the called runbook is known.

@@ -65,8 +65,8 @@ extension RunbookCompiler {
                     PlanProperty.Period(
                         name: $0.name,
                         isInitial: $0.isInitial,
-                        from: self.names($0.from),
-                        until: self.names($0.until)
+                        from: self.names($0.from) + self.steps(mayBe: $0.fromCalls),
+                        until: self.names($0.until) + self.steps(being: $0.untilCalls)
                     )
                 }
             )

@@ -47,6 +47,8 @@ package struct RunbookCompiler {
     /// The runbook's own step lists, for the lint rules.
     var lists: [RegionID: RuleRegion] = [:]
     var calledLocks: [PlanLock] = []
+    /// The runbook's own calls, for the properties that name them by their arguments.
+    var calls: [(step: StepName, call: CallSyntax)] = []
     /// The names in scope after the last of the main steps.
     var scopeAfterSteps: TypeScope?
     /// The values that the runbook returns, if it is a called one.

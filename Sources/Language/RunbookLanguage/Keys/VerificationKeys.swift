@@ -153,6 +153,8 @@ extension KeyTable {
             Key("initially", .bool, default: false, "Whether the period has begun when the run starts."),
             Key("from", .oneOrMore(.stepName), "The steps that begin it, as soon as they send a change."),
             Key("until", .oneOrMore(.stepName), "The steps that end it, once they have succeeded."),
+            Key("from_calls", .list(.table(.call)), "The calls that begin it: all that may have these arguments."),
+            Key("until_calls", .list(.table(.call)), "The calls that end it: those with these arguments, as written."),
         ]
     )
 

@@ -305,11 +305,14 @@ package struct RunbookParser {
             }
             defer { inner.finish() }
             let isInitial = inner.flag("initially")
+            let fromCalls = self.calls("from_calls", inner)
             return PropertySyntax.Period(
                 name: name.value,
                 isInitial: isInitial,
-                from: (isInitial ? inner.texts("from") : self.someSteps("from", &inner)) ?? [],
-                until: inner.texts("until") ?? []
+                from: (isInitial || !fromCalls.isEmpty ? inner.texts("from") : self.someSteps("from", &inner)) ?? [],
+                until: inner.texts("until") ?? [],
+                fromCalls: fromCalls,
+                untilCalls: self.calls("until_calls", inner)
             )
         }
         guard Self.periodCounts.contains(entries.count) else {
@@ -317,6 +320,16 @@ package struct RunbookParser {
             return nil
         }
         return .exclusive(periods)
+    }
+
+    private func calls(_ key: String, _ reader: MappingReader) -> [CallSyntax] {
+        (reader.elements(key, "a list of calls") ?? []).compactMap { node in
+            guard var inner = MappingReader(node, what: "a call", keys: .call, sink: self.sink) else {
+                return nil
+            }
+            defer { inner.finish() }
+            return self.call(&inner)
+        }
     }
 
     private static let periodCounts = 2...8

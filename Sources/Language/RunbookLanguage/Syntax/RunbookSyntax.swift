@@ -183,6 +183,8 @@ package enum PropertySyntax: Sendable {
         package var isInitial: Bool
         package var from: [Spanned<String>]
         package var until: [Spanned<String>]
+        package var fromCalls: [CallSyntax]
+        package var untilCalls: [CallSyntax]
     }
 }
 

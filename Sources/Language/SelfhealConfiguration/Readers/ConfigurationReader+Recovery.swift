@@ -160,8 +160,8 @@ extension ConfigurationReader {
         guard let names = FailoverNames.all.first(where: { $0.current == runbook }) else {
             return
         }
-        if site.clusters.count > 1 {
-            self.give(value, to: name, of: names.former, &site)
+        for alias in FailoverNames.aliases.filter({ $0.value == runbook }).keys.sorted() where site.clusters.count > 1 {
+            self.give(value, to: name, of: alias, &site)
         }
         if site.clusters.contains(where: { $0.nodes.contains { $0.roles.contains(FailoverNames.controlRole) } }) {
             self.give(value, to: name, of: names.withSitePrograms, &site)

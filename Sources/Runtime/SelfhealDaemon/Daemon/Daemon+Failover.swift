@@ -21,6 +21,10 @@ extension Daemon {
         var alarms = RiskAlarms()
         /// Whether the old primary's uncopied records have been reported since the failover.
         var hasReportedReturn = false
+        /// The cluster that the coordinator named when it was last read.
+        var active: String?
+        /// The partition counts in the coordinator's copy of the measurement, its time, and the least time until the next.
+        var published: (topics: [String: Int], at: Instant, pause: Milliseconds)?
     }
 
     func watchFailoverReadiness() async {
@@ -49,28 +53,51 @@ extension Daemon {
                 in: binding.inventory,
                 timeout: Self.measurementTimeout
             )
-            let direction = Direction(from: primary, to: secondary, site.settings)
-            guard (try? await site.active()) != secondary else {
-                return try await self.checkAfterFailover(site, direction, &watch)
+            do throws(FailoverProblem) {
+                watch.active = try await site.active()
+            } catch {
+                // The assessment reports the coordinator.
             }
+            let forward = Direction(from: primary, to: secondary, site.settings)
+            let direction = watch.active == secondary ? forward.reversed : forward
             let found = await site.assess(direction, isReturn: false)
             await self.store(found, site.settings)
             guard !Task.isCancelled else {
                 return
             }
+            guard found.isCoordinatorRead else {
+                return self.report(found.obstacles, among: [.coordinator], &watch)
+            }
+            // Writes to the passive cluster can be seen only while both clusters are read.
+            let passive: [Risk.Kind] = found.measurement == nil ? [] : [.passiveWrites]
+            self.report(found.risks, among: passive, &watch)
             if let lock = found.lock {
                 // A run that holds the lock stops and starts mirrors, and reports on its own.
                 let isOwn = (try? await self.engine.unfinished())?.contains { $0.id == lock } ?? false
                 return self.report(isOwn ? [] : found.obstacles, among: [.coordinator], &watch)
             }
-            if !found.obstacles.contains(where: { $0.kind == .coordinator }) {
-                watch.hasReportedReturn = false
-                self.clear(DaemonProblem.uncopiedRecords, "\(primary) is active again.")
+            let others = Risk.Kind.allCases.filter { $0 != .passiveWrites }
+            guard found.isMirrored else {
+                return try await self.checkAfterFailover(site, found, among: others, &watch)
             }
-            let risks = found.obstacles + found.risks + [await site.connectorsBack(direction)].compactMap { $0 }
+            if let losses = try? await site.openLosses(direction) {
+                watch.hasReportedReturn = false
+                if losses.isEmpty {
+                    self.clear(
+                        DaemonProblem.uncopiedRecords,
+                        "\(direction.source) is active, and no records are left behind."
+                    )
+                } else {
+                    self.raise(DaemonProblem.uncopiedRecords, .warning, losses.map(\.text).joined(separator: "\n"))
+                }
+            }
+            await self.publish(found, to: site, &watch)
+            let canary = found.loss == nil ? nil : await site.testWrites(to: direction.target)
+            let risks =
+                found.obstacles + found.risks + [await site.mirrorBack(direction), canary].compactMap { $0 }
             // In an outage, the approver sees the risks.
             let isChecked = found.isSourceServing && found.loss != nil
-            self.report(risks, among: isChecked ? Risk.Kind.allCases : [.coordinator, .target, .approvers], &watch)
+            self.report(risks, among: isChecked ? others : [.coordinator, .target, .approvers, .unmeasured], &watch)
         } catch {
             self.report(
                 [Risk(.unknown, [String](), "Could not be checked: \(error.message).")],
@@ -85,7 +112,7 @@ extension Daemon {
         do {
             if let measurement = found.measurement {
                 try await self.engine.store.set(key, to: measurement)
-            } else if !found.isSourceServing, var last = try await self.engine.store.value(for: key),
+            } else if found.isSourceLost, var last = try await self.engine.store.value(for: key),
                 last.isRecent(at: self.now, settings)
             {
                 last.noteOutage(at: self.now, settings)
@@ -98,13 +125,44 @@ extension Daemon {
         }
     }
 
+    /// Copies the measurement to the coordinator, whose history must not grow by more than about 10 MB a day.
+    private func publish(_ found: Assessment, to site: FailoverSite, _ watch: inout PairWatch) async {
+        guard let measurement = found.measurement else {
+            return
+        }
+        let topics = measurement.topics.mapValues(\.partitions.count)
+        if let last = watch.published, self.now < last.at + max(last.pause, last.topics == topics ? .minutes(1) : .zero)
+        {
+            return
+        }
+        do throws(FailoverProblem) {
+            let bytes = try await site.publish(measurement, of: found.direction.source)
+            watch.published = (topics, self.now, Milliseconds(Int64(bytes) * 9))
+        } catch {
+            watch.published = (topics, self.now, .minutes(5))
+            self.log(
+                .warning,
+                "store",
+                "cannot copy the measurement of the mirror to the coordinator: \(error.message)"
+            )
+        }
+    }
+
     private func checkAfterFailover(
         _ site: FailoverSite,
-        _ direction: Direction,
+        _ found: Assessment,
+        among kinds: [Risk.Kind],
         _ watch: inout PairWatch
     ) async throws(FailoverProblem) {
-        let (risks, uncopied) = try await site.inspect(after: direction, findsUncopied: !watch.hasReportedReturn)
-        self.report(risks, among: Risk.Kind.allCases, &watch)
+        let direction = found.direction.reversed
+        // The records that clients add are counted again once they have stopped.
+        let isWritten = found.risks.contains { $0.kind == .passiveWrites }
+        watch.hasReportedReturn = watch.hasReportedReturn && !isWritten
+        let (risks, uncopied) = try await site.inspect(
+            after: direction,
+            findsUncopied: !watch.hasReportedReturn && !isWritten
+        )
+        self.report(risks + found.obstacles.filter { $0.kind == .coordinator }, among: kinds, &watch)
         if let uncopied {
             watch.hasReportedReturn = true
             let text =
@@ -122,7 +180,7 @@ extension Daemon {
             delay: self.engine.configuration.watch.reportAfter
         ) {
             switch change {
-            case .raise(let risk) where risk.kind == .revivedMirror:
+            case .raise(let risk) where risk.kind.isCritical:
                 self.raise(DaemonProblem.failover(risk.kind), .critical, risk.text)
             case .raise(let risk):
                 self.raise(DaemonProblem.failover(risk.kind), .warning, "A failover is at risk. \(risk.text)")

@@ -38,7 +38,8 @@ struct Coordinator {
             )
         }
         var reason = ""
-        for attempt in 1...Self.attemptLimit {
+        let end = ContinuousClock.now + self.site.patience
+        for attempt in 1... {
             let start = ContinuousClock.now
             do throws(FailoverProblem) {
                 return try await service == .consul ? self.readConsul(key) : self.readEtcd(key)
@@ -46,7 +47,7 @@ struct Coordinator {
                 reason = error.message
             }
             // An election ends soon, but a timeout has already used up the patience.
-            guard attempt < Self.attemptLimit, ContinuousClock.now - start < .seconds(2),
+            guard attempt < Self.attemptLimit && ContinuousClock.now - start < .seconds(2) || .now < end,
                 (try? await Task.sleep(for: Self.pause)) != nil
             else {
                 break
@@ -102,20 +103,23 @@ struct Coordinator {
         return name.printable
     }
 
-    /// The key of a cluster's handover, whose name may have characters that a URL cannot.
-    static func handoverKey(_ cluster: String) -> String {
-        "handover/" + cluster.map { $0.isASCII && ($0.isLetter || $0.isNumber || "_-".contains($0)) ? $0 : "_" }
+    /// Returns the key of a record about a cluster, whose name may have characters that a URL cannot.
+    static func key(_ kind: String, of cluster: String) -> String {
+        "\(kind)/" + cluster.map { $0.isASCII && ($0.isLetter || $0.isNumber || "_-".contains($0)) ? $0 : "_" }
     }
 
-    func handover(to cluster: String) async throws(FailoverProblem) -> Handover? {
-        let key = Self.handoverKey(cluster)
+    func value<Value: Decodable>(_ key: String) async throws(FailoverProblem) -> Value? {
         guard let entry = try await self.read(key) else {
             return nil
         }
-        guard let handover = try? JSONDecoding.decode(Handover.self, from: JSON(parsing: entry.value)) else {
+        guard let value = try? JSONDecoding.decode(Value.self, from: JSON(parsing: entry.value)) else {
             throw FailoverProblem("the key \(self.path(key)) is damaged; restore or delete it")
         }
-        return handover
+        return value
+    }
+
+    func handover(to cluster: String) async throws(FailoverProblem) -> Handover? {
+        try await self.value(Self.key("handover", of: cluster))
     }
 
     // MARK: The lock
@@ -163,6 +167,13 @@ struct Coordinator {
     }
 
     // MARK: Writing
+
+    /// Writes a key that no move depends on, or deletes it for `nil`.
+    func set(_ key: String, to text: String?) async throws(FailoverProblem) {
+        try await self.update(key, guardedBy: "active") { entry, _ in
+            entry?.value == text ? .keep : text.map(Decision.write) ?? .delete
+        }
+    }
 
     /// Reads both keys and writes the decision.
     ///

@@ -3,6 +3,7 @@
 
 package import Failover
 import ProbeKafka
+import Probes
 import RunPlan
 package import RunVocabulary
 
@@ -18,8 +19,19 @@ package struct Assessment: Sendable {
     /// The reasons that the move cannot work, or could leave two writers.
     package var obstacles: [Risk] = []
     package var risks: [Risk] = []
-    package var note: String?
-    package var isSourceServing = false
+    package var notes: [String] = []
+    /// Whether no move has been made, so that the target has never been fenced.
+    package var isFirstMove = false
+    /// Whether the mirror into the target runs all the time, as it does unless a failover has stopped the other one.
+    package var isMirrored = true
+    /// The reason that the source takes no writes, or `nil` if nothing shows that.
+    package var outage: String?
+    package var isSourcePortOpen = true
+    /// Whether the source has failed in a way that hides its writes, and has not merely refused Selfheal.
+    package var isSourceLost = false
+    package var sourceAddresses: [String] = []
+    package var targetAddresses: [String] = []
+    package var isCoordinatorRead = false
     /// The measurement that was just taken, if the source allowed it.
     package var measurement: Measurement?
     /// `nil` if the target cannot be read.
@@ -28,6 +40,8 @@ package struct Assessment: Sendable {
     package var groupsWithoutCheckpoints: [String] = []
     /// The records of the target that were never copied to the source, if the source took over from it.
     package var uncopied: Uncopied?
+
+    package var isSourceServing: Bool { self.outage == nil }
 }
 
 extension FailoverSite {
@@ -36,7 +50,13 @@ extension FailoverSite {
         try await self.coordinator.datacenter(in: "active")
     }
 
-    /// Checks a move; `isReturn` if the mirror in this direction runs only during a failback.
+    /// Whether the mirror in this direction runs all the time; see ``Assessment/isMirrored``.
+    package func isMirrored(_ direction: Direction) async -> Bool {
+        (try? await self.coordinator.handover(to: direction.source))?.isMirrored
+            ?? (direction.source == self.settings.primary)
+    }
+
+    /// Checks a move; `isReturn` if it is planned, and so relies on what the target has kept.
     package func assess(_ direction: Direction, isReturn: Bool) async -> Assessment {
         var found = Assessment(direction: direction)
         let handover = await self.readCoordinator(into: &found)
@@ -51,20 +71,21 @@ extension FailoverSite {
             let text = "The key 'producers' names \(named), which is not active. Both clusters may be getting writes."
             found.risks.append(Risk(.coordinator, [named], text))
         }
-        var source: MirroredCluster?
-        var sourceProblem = ""
-        do throws(FailoverProblem) {
-            source = try await self.connect(to: direction.source)
-            found.isSourceServing = true
-        } catch {
-            sourceProblem = error.message
-        }
+        let source = await self.reachSource(into: &found)
         do throws(FailoverProblem) {
             let target = try await self.connect(to: direction.target)
             try await self.explaining("\(direction.target) cannot be read") {
                 try await self.compare(source, target, since: handover, into: &found)
                 if isReturn {
-                    guard let source else { throw FailoverProblem(sourceProblem) }
+                    guard let source else {
+                        throw FailoverProblem(
+                            "\(direction.source) cannot be measured: \(found.outage ?? "the login is refused")"
+                        )
+                    }
+                    found.targetAddresses = self.clientAddresses(
+                        of: direction.target,
+                        ports: try? await target.clientPorts()
+                    )
                     try await self.checkReturn(source, target, since: handover, into: &found)
                 }
             }
@@ -74,10 +95,56 @@ extension FailoverSite {
         return found
     }
 
+    /// Returns a connection to the source, if it can be measured.
+    private func reachSource(into found: inout Assessment) async -> MirroredCluster? {
+        let name = found.direction.source
+        do throws(FailoverProblem) {
+            let source = try await self.connect(to: name)
+            guard let (reason, isReadable) = await source.outage(found.direction) else {
+                return source
+            }
+            (found.outage, found.isSourceLost) = (reason, !isReadable)
+            found.risks.append(Risk(.unmeasured, [], "\(name) refuses writes: \(reason)."))
+            return isReadable ? source : nil
+        } catch {
+            switch error.cause?.reason {
+            case .login: break
+            case .connection(.reset), .connection(.endedEarly): found.outage = error.message
+            case .connection:
+                (found.outage, found.isSourceLost) = (error.message, true)
+                found.isSourcePortOpen = error.cause?.action != "connect"
+            default: found.outage = error.message
+            }
+            if found.isSourcePortOpen {
+                let cause = error.cause?.description ?? error.message
+                found.risks.append(
+                    Risk(.unmeasured, [], "\(name) cannot be measured, although its port is open: \(cause).")
+                )
+            }
+            return nil
+        }
+    }
+
+    /// Writes a canary record to the target, and returns the risk if that fails.
+    package func testWrites(to cluster: String) async -> Risk? {
+        guard let broker = try? self.brokers(of: cluster).first else {
+            return nil
+        }
+        let result = await self.runner.writeCanary(
+            to: KafkaCanary.defaultTopic,
+            expectsRefusal: false,
+            on: broker,
+            in: self.inventory
+        )
+        return result.isOK
+            ? nil
+            : Risk(.canary, [], "A canary record cannot be written to \(cluster) and read back: \(result.problem).")
+    }
+
     /// Returns the source's handover.
     private func readCoordinator(into found: inout Assessment) async -> Handover? {
         do throws(FailoverProblem) {
-            let entry = try await self.coordinator.read("lock")
+            let entry = try await (self.waitsForCoordinator ? self.patient : self).coordinator.read("lock")
             found.lock = entry?.value.printable
             found.active = try await self.active()
             if let entry {
@@ -87,10 +154,29 @@ extension FailoverSite {
             if let obstacle = try await self.coordinatorObstacle(in: found) {
                 found.obstacles.append(obstacle)
             }
-            return try await self.coordinator.handover(to: found.direction.source)
+            let handover = try await self.coordinator.handover(to: found.direction.source)
+            let isPrimary = found.direction.source == self.settings.primary
+            found.isFirstMove = isPrimary && handover == nil && found.active == nil
+            (found.isMirrored, found.isCoordinatorRead) = (handover?.isMirrored ?? isPrimary, true)
+            if !isPrimary, found.isMirrored, let handover {
+                self.addDirection(since: handover, to: &found)
+            }
+            return handover
         } catch {
             found.obstacles.append(Risk(.coordinator, [], "\(error.message)."))
             return nil
+        }
+    }
+
+    /// A drill returns soon; a site that stays must have its trigger watch the other cluster.
+    private func addDirection(since handover: Handover, to found: inout Assessment) {
+        let text =
+            "\(found.direction.source) is active, but the failover's trigger watches \(found.direction.target). To stay there, "
+            + "exchange primary_dc and secondary_dc, and their aliases."
+        if self.now.elapsed(since: handover.at) > .minutes(60) {
+            found.risks.append(Risk(.direction, [], text))
+        } else {
+            found.notes.append(text)
         }
     }
 
@@ -116,14 +202,46 @@ extension FailoverSite {
         since handover: Handover?,
         into found: inout Assessment
     ) async throws {
-        let (state, stored, live) = try await self.observe(source, target, found.direction, since: handover)
+        let (direction, start) = (found.direction, self.now)
+        let isOpened = found.isHandedOver || found.active == direction.target
+        let passive: PassiveCluster =
+            !found.isCoordinatorRead
+            ? .unknown : isOpened ? .opened : found.isMirrored || found.lock != nil ? .mirrored : .idle
+        let (state, stored, live) = try await self.observe(
+            source,
+            target,
+            direction,
+            since: handover,
+            isInterrupted: found.lock != nil || !found.isSourceServing,
+            passive: passive
+        )
         found.measurement = live
-        let readiness = Readiness(found.direction, state, live ?? stored, at: self.now)
+        found.sourceAddresses = self.clientAddresses(of: direction.source, ports: (live ?? stored)?.listeners)
+        let readiness = Readiness(direction, state, live ?? stored, at: self.now)
         found.risks += readiness.risks
-        found.note = readiness.note
+        if found.lock != nil, found.risks.contains(where: { $0.kind == .passiveWrites }),
+            try await self.coordinator.handover(to: direction.target)?.at ?? start > start
+        {
+            found.risks.removeAll { $0.kind == .passiveWrites }
+        }
+        found.notes += readiness.notes
+        if (live ?? stored)?.listeners == nil, live == nil {
+            found.notes.append(
+                "The listeners of \(direction.source) are unknown, so the firewall fences only \(found.sourceAddresses.shortList)."
+            )
+        }
         found.groupsWithoutCheckpoints = readiness.groupsWithoutCheckpoints
         found.consumerLag = state.consumerLag
         found.loss = Loss(live ?? stored, isLive: live != nil, state, found.direction, at: self.now)
+    }
+
+    /// The writers that the target may have.
+    enum PassiveCluster {
+        case mirrored, idle
+        /// A move has opened it to clients.
+        case opened
+        /// The coordinator cannot be read.
+        case unknown
     }
 
     /// Reads the target, and measures the source if that is possible.
@@ -131,10 +249,12 @@ extension FailoverSite {
         _ source: MirroredCluster?,
         _ target: MirroredCluster,
         _ direction: Direction,
-        since handover: Handover?
+        since handover: Handover?,
+        isInterrupted: Bool,
+        passive: PassiveCluster
     ) async throws -> (state: TargetState, stored: Measurement?, live: Measurement?) {
         // A measurement from before the source's handover describes its previous turn.
-        let stored = await self.context.measurement(direction.source).flatMap {
+        let stored = await self.lastMeasurement(of: direction.source, isNeeded: source == nil).flatMap {
             $0.at > handover?.at ?? .init(milliseconds: 0) ? $0 : nil
         }
         var (comparison, problem): (Comparison?, KafkaProblem?) = (nil, nil)
@@ -156,105 +276,22 @@ extension FailoverSite {
         await target.addGroups(to: &state, direction)
         var live: Measurement?
         do throws(KafkaProblem) {
-            live = try await comparison?.measure(against: state)
+            if let comparison {
+                var measurement = try await comparison.measure(against: state, isInterrupted: isInterrupted)
+                switch passive {
+                case .mirrored, .idle:
+                    await comparison.addPassiveTopics(to: &measurement, state, isCopying: passive == .mirrored)
+                case .unknown:
+                    for (name, topic) in stored?.topics ?? [:] { measurement.topics[name]?.passive = topic.passive }
+                case .opened: break
+                }
+                live = measurement
+            }
         } catch {
             problem = error
         }
         state.unknown += problem.map { ["the records of \(direction.source) (\($0))"] } ?? []
         await self.addConnectors(into: direction.target, to: &state)
         return (state, stored, live)
-    }
-
-    /// Adds what the target has kept from before its failure, and what would make the mirror back copy records twice.
-    private func checkReturn(
-        _ source: MirroredCluster,
-        _ target: MirroredCluster,
-        since handover: Handover?,
-        into found: inout Assessment
-    ) async throws {
-        let direction = found.direction
-        guard let handover else {
-            if self.settings.keepsNames {
-                let text =
-                    "The coordinator has no record of the offsets at which \(direction.source) took over. "
-                    + "With the identity policy, copying back would duplicate every record."
-                found.obstacles.append(Risk(.coordinator, [], text))
-            }
-            return
-        }
-        found.uncopied = try await self.uncopied(from: target, to: source, direction.reversed, handover)
-        if let risk = try await self.revivedMirror(into: source, direction.reversed, since: handover) {
-            if self.settings.keepsNames { found.obstacles.append(risk) } else { found.risks.append(risk) }
-        }
-    }
-
-    /// Returns the records that the old source had and that were not in the copy at the handover.
-    func uncopied(
-        from source: MirroredCluster,
-        to target: MirroredCluster,
-        _ direction: Direction,
-        _ handover: Handover
-    ) async throws -> Uncopied {
-        if let recorded = handover.uncopied {
-            return recorded
-        }
-        let earlier = try await self.coordinator.handover(to: direction.source)
-        let comparison = try await Comparison(
-            source,
-            with: target,
-            direction,
-            after: nil,
-            sourceHandover: earlier,
-            at: self.now
-        )
-        return Uncopied(try await comparison.topics(copyEnds: handover.ends.mapValues { $0.map { $0 < 0 ? nil : $0 } }))
-    }
-
-    /// Reports a mirror that runs although the handover stopped it.
-    func revivedMirror(
-        into target: MirroredCluster,
-        _ direction: Direction,
-        since handover: Handover
-    ) async throws -> Risk? {
-        var state = try await target.state(asTargetOf: direction)
-        await self.addConnectors(into: direction.target, to: &state)
-        return state.mirrorRuns(after: handover.at, at: self.now, self.settings) ? .revivedMirror(direction) : nil
-    }
-
-    /// Checks a pair after a failover: whether the mirror stays stopped, and what it never copied.
-    ///
-    /// The records are `nil` while the old source cannot be read.
-    package func inspect(
-        after direction: Direction,
-        findsUncopied: Bool
-    ) async throws(FailoverProblem) -> (risks: [Risk], uncopied: Uncopied?) {
-        guard let handover = try await self.coordinator.handover(to: direction.target) else {
-            return ([], nil)
-        }
-        let target = try await self.connect(to: direction.target)
-        let revived = try await self.explaining("\(direction.target) cannot be read") {
-            try await self.revivedMirror(into: target, direction, since: handover)
-        }
-        guard findsUncopied, let source = try? await self.connect(to: direction.source) else {
-            return ([revived].compactMap { $0 }, nil)
-        }
-        return ([revived].compactMap { $0 }, try? await self.uncopied(from: source, to: target, direction, handover))
-    }
-
-    /// Reports a connector that copies back into the active cluster, which with the identity policy is a loop.
-    package func connectorsBack(_ direction: Direction) async -> Risk? {
-        var state = TargetState()
-        await self.addConnectors(into: direction.source, to: &state)
-        let runs = self.settings.keepsNames && state.mirrorRuns(after: self.now, at: self.now, self.settings)
-        return runs ? .revivedMirror(direction.reversed) : nil
-    }
-}
-
-extension Risk {
-    static func revivedMirror(_ direction: Direction) -> Risk {
-        let text =
-            "The mirror into \(direction.target) runs, although \(direction.target) is active. It can append old or "
-            + "duplicate records. Stop it; if an operator such as Strimzi manages it, set its state there."
-        return Risk(.revivedMirror, [direction.target], text)
     }
 }

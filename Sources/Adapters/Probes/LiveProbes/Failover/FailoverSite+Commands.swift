@@ -8,9 +8,16 @@ import RunVocabulary
 
 /// Performs the operations of `selfheal failover`, each of which is safe to repeat.
 extension FailoverSite {
+    /// The same site, for which a brief outage of the coordinator does not end a move halfway.
+    var patient: FailoverSite {
+        var site = self
+        site.patience = .seconds(20)
+        return site
+    }
+
     /// Fails unless the holder has the lock.
     package func checkLock() async throws(FailoverProblem) {
-        try await self.coordinator.token(of: self.holder())
+        try await self.patient.coordinator.token(of: self.holder())
     }
 
     private func holder() throws(FailoverProblem) -> String {
@@ -22,8 +29,28 @@ extension FailoverSite {
 
     /// Returns a line for each thing that was done.
     package func perform(_ command: FailoverCommand) async throws(FailoverProblem) -> [String] {
-        let holder = try self.holder()
+        if case .closeUncopied = command {
+            return try await self.perform(command, as: "")
+        }
+        return try await self.patient.perform(command, as: self.holder())
+    }
+
+    private func perform(_ command: FailoverCommand, as holder: String) async throws(FailoverProblem) -> [String] {
         switch command {
+        case .closeUncopied(let cluster):
+            _ = try self.brokers(of: cluster)
+            let texts = try await self.leftBehind(on: cluster).map { "closed: \($0.uncopied.text(of: cluster))" }
+            try await self.coordinator.set(Coordinator.key("uncopied", of: cluster), to: nil)
+            return texts.isEmpty
+                ? [
+                    "nothing to close for \(cluster); the records that a failover has left can be closed after its failback"
+                ] : texts
+        case .recordSuccess(let active):
+            let time = self.now.milliseconds
+            try await self.coordinator.write(Self.switchoverKey, as: holder) {
+                ["at": .int(time), "datacenter": .string(active), "run": .string(holder), "token": .int($0)]
+            }
+            return ["the move to \(active) is recorded as a success"]
         case .lock(let active):
             try await self.coordinator.lock(for: holder, whileActive: active)
             return ["\(holder) holds the failover lock"]
@@ -65,10 +92,23 @@ extension FailoverSite {
         guard earlier?.token != token else {
             return ["\(direction.target) has already been prepared"]
         }
-        let source = try? await self.connect(to: direction.source)
+        // A source that half answers must not use up the time of the command.
+        var brief = self
+        brief.timeout = min(self.timeout, .seconds(45))
+        var source = try? await brief.connect(to: direction.source)
+        if await source?.outage(direction)?.isReadable == false {
+            source = nil
+        }
         let target = try await self.connect(to: direction.target)
         let handover = try await self.coordinator.handover(to: direction.source)
-        let (before, stored, live) = try await self.observe(source, target, direction, since: handover)
+        let (before, stored, live) = try await self.observe(
+            source,
+            target,
+            direction,
+            since: handover,
+            isInterrupted: true,
+            passive: .opened
+        )
         let measurement = live ?? stored
         let readiness = Readiness(direction, before, measurement, at: self.now)
         let created = try await target.createTopics(readiness.topics, like: measurement, direction)
@@ -91,44 +131,64 @@ extension FailoverSite {
                     (name, Handover.Group(progress: progress, wasConsuming: consuming.contains(name)))
                 }
             ),
-            expectsWrites: measurement?.recordsPerSecond ?? 0 >= Self.busyRate
+            expectsWrites: measurement?.recordsPerSecond ?? 0 >= Measurement.busyRate
         )
         record.shareGroups = measurement?.shareGroups
+        (record.source, record.isSourceFinal) = (measurement.map(Contents.init), live != nil)
+        (record.busyTopics, record.isMirrored) = (measurement?.busyTopics, false)
         try await self.store(record, of: direction.target, as: holder)
         return created + offsets.lines + ["recorded the end offsets of \(record.ends.count.counted("topic"))"]
     }
 
-    /// The records per second from which producers are expected to write soon after the switch.
-    private static let busyRate = 0.1
-
     private func store(_ handover: Handover, of cluster: String, as holder: String) async throws {
         let json = try JSONEncoding.encode(handover)
-        try await self.coordinator.write(Coordinator.handoverKey(cluster), as: holder) { _ in json }
+        try await self.coordinator.write(Coordinator.key("handover", of: cluster), as: holder) { _ in json }
     }
 
     private func positionMirror(_ direction: Direction, as holder: String) async throws -> [String] {
-        try await self.coordinator.token(of: holder)
+        let token = try await self.coordinator.token(of: holder)
         let continues = "the mirror into \(direction.target) continues where it stopped"
+        let isPrimary = direction.source == self.settings.primary
         guard var handover = try await self.coordinator.handover(to: direction.source) else {
-            guard self.settings.keepsNames else { return [continues] }
+            let active = try await self.active()
+            guard self.settings.keepsNames, !isPrimary || active != nil else { return [continues] }
             throw FailoverProblem("the coordinator has no record of the offsets at which \(direction.source) took over")
         }
-        // The mirror may have run since an earlier attempt, and would then copy the same records again.
-        guard handover.uncopied == nil else { return [continues] }
+        let isMirrored = handover.uncopied != nil && handover.isMirrored ?? isPrimary
         let (source, target) = try await (self.connect(to: direction.source), self.connect(to: direction.target))
-        let uncopied = try await self.uncopied(from: target, to: source, direction.reversed, handover)
-        var lines = [uncopied.text(of: direction.target), continues]
+        let remains = try await self.remains(of: target, after: direction.reversed, in: source, handover)
+        if isMirrored, !self.settings.keepsNames || remains.rebuilt.riskWhileMirrored == nil {
+            return [continues]
+        }
+        if let risk = remains.rebuilt.risk {
+            throw FailoverProblem(risk.text)
+        }
+        var lines = [(handover.uncopied ?? remains.uncopied).text(of: direction.target)] + remains.rebuilt.notes
         if self.settings.keepsNames {
-            // A topic that the target lacks must be copied whole.
-            handover.ends = handover.ends.filter { [known = target.topicNames] in known.contains($0.key) }
-            let offsets = handover.mirrorOffsets(alias: direction.sourceAlias)
+            let whole = remains.rebuilt.empty
+            // The mirror may have run since an earlier attempt, and would then copy the same records again.
+            var positioned = handover
+            positioned.ends = handover.ends.filter { handover.uncopied == nil || whole.contains($0.key) }
+            let offsets = positioned.mirrorOffsets(alias: direction.sourceAlias, whole: whole)
             if !offsets.isEmpty, try await !self.positionConnector(at: offsets, direction) {
                 try await target.storeMirrorOffsets(offsets, direction)
             }
-            lines[1] =
-                "the mirror into \(direction.target) skips the records that \(direction.source) had at its handover"
+            handover.ends = handover.ends.filter { !whole.contains($0.key) }
+            lines.append("the mirror into \(direction.target) skips the records that both clusters had at the handover")
+        } else {
+            lines.append(continues)
         }
-        handover.uncopied = uncopied
+        if handover.uncopied == nil, !remains.uncopied.ranges.isEmpty {
+            let earlier = try await self.leftBehind(on: direction.target).filter { $0.at != handover.at }
+            let json = try JSONEncoding.encode(
+                Array((earlier + [LeftBehind(at: handover.at, remains.uncopied)]).suffix(LeftBehind.limit))
+            )
+            try await self.coordinator.write(Coordinator.key("uncopied", of: direction.target), as: holder) { _ in json
+            }
+        }
+        (handover.uncopied, handover.source) = (handover.uncopied ?? remains.uncopied, remains.contents)
+        // Only a planned move positions the mirror under the lock of its own handover.
+        (handover.isSourceFinal, handover.isMirrored) = (false, isMirrored || handover.token == token)
         try await self.store(handover, of: direction.source, as: holder)
         return lines
     }

@@ -52,7 +52,10 @@ extension FailoverSite {
                 throw FailoverProblem("the connector \(name) cannot be read: status \(configuration.status)")
             }
             guard kind.hasSuffix("MirrorSourceConnector") else { continue }
-            let list = offsets.map { ["partition": $0.partition, "offset": $0.offset] as JSON }
+            // Connect refuses a negative offset, and begins at the start without one.
+            let list = offsets.map {
+                ["partition": $0.partition, "offset": $0.offset["offset"] == -1 ? .null : $0.offset] as JSON
+            }
             let response = try await self.send("PATCH", "\(url)/offsets", ["offsets": .array(list)])
             guard response.status == 200 else {
                 let needs = "it must be STOPPED, in Connect 3.6 or later"

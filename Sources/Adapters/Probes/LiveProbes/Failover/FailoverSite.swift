@@ -31,9 +31,10 @@ package struct FailoverContext: Sendable {
 /// The reason that a failover's probe or command could not do its work.
 package struct FailoverProblem: Error {
     package let message: String
+    let cause: KafkaProblem?
 
-    init(_ message: String) {
-        self.message = message
+    init(_ message: String, cause: KafkaProblem? = nil) {
+        (self.message, self.cause) = (message, cause)
     }
 }
 
@@ -43,7 +44,11 @@ package struct FailoverSite: Sendable {
     let inventory: Inventory
     let context: FailoverContext
     package let settings: FailoverSettings
-    let timeout: Milliseconds
+    var timeout: Milliseconds
+    /// How long a coordinator that cannot be read is tried again.
+    var patience = Duration.zero
+    /// Whether an assessment does so too, as that of a run must.
+    var waitsForCoordinator = false
 
     package init(_ runner: LiveProbeRunner, in inventory: Inventory, timeout: Milliseconds) throws(FailoverProblem) {
         guard let context = runner.failover else {
@@ -69,6 +74,16 @@ package struct FailoverSite: Sendable {
         return brokers
     }
 
+    /// Returns the addresses of a cluster's listeners for clients: the configured ones, and the ports that were read.
+    func clientAddresses(of cluster: String, ports: [String: [Int]]?) -> [String] {
+        self.nodes(RoleTraits.kafkaBroker.name, of: cluster).flatMap { broker in
+            let read = broker.id.flatMap { ports?["\($0)"] } ?? (ports ?? [:]).values.flatMap { $0 }
+            let named = broker.ports.filter { $0.key == "broker" || $0.key.hasPrefix("clients") }.map { Int($0.value) }
+            return Set(read + named).sorted().map { "\(broker.host):\($0)" }
+                + LiveProbeRunner.names(in: broker.labels["client_addresses"])
+        }
+    }
+
     func connect(to cluster: String) async throws(FailoverProblem) -> MirroredCluster {
         let broker = try self.brokers(of: cluster)[0]
         return try await self.explaining("\(cluster) cannot be reached") {
@@ -84,7 +99,10 @@ package struct FailoverSite: Sendable {
         } catch let problem as FailoverProblem {
             throw problem
         } catch {
-            throw FailoverProblem("\(subject): \((error as? LiveProbeRunner.KafkaSetupProblem)?.message ?? "\(error)")")
+            throw FailoverProblem(
+                "\(subject): \((error as? LiveProbeRunner.KafkaSetupProblem)?.message ?? "\(error)")",
+                cause: error as? KafkaProblem
+            )
         }
     }
 

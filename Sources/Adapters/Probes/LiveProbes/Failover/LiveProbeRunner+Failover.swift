@@ -15,14 +15,15 @@ extension LiveProbeRunner {
         let start = ContinuousClock.now
         do throws(FailoverProblem) {
             // The rest of the time is for the coordinator and Connect.
-            let site = try FailoverSite(self, in: inventory, timeout: Milliseconds(timeout.count * 3 / 4))
+            var site = try FailoverSite(self, in: inventory, timeout: Milliseconds(timeout.count * 3 / 4))
+            site.waitsForCoordinator = timeout >= .minutes(1)
             let direction = Direction(from: call[required: "source"], to: call[required: "target"], site.settings)
             var facts =
                 call.descriptor == .takeover
                 ? try await site.takeover(direction)
                 : Self.facts(
                     of: await site.assess(direction, isReturn: call["purpose"] == "failback"),
-                    for: site.context.holder,
+                    for: site.context,
                     approvedLoss: call["approved_loss"].flatMap { Int64($0) }
                 )
             facts["answered"] = .bool(true)
@@ -34,19 +35,32 @@ extension LiveProbeRunner {
         }
     }
 
-    private static func facts(of found: Assessment, for holder: String?, approvedLoss: Int64?) -> [String: Fact] {
+    private static func facts(
+        of found: Assessment,
+        for context: FailoverContext,
+        approvedLoss: Int64?
+    ) -> [String: Fact] {
         var facts: [String: Fact] = [
             "source_serving": .bool(found.isSourceServing),
-            "handed_over": .bool(found.isHandedOver && found.lock == holder),
+            "source_port_open": .bool(found.isSourcePortOpen),
+            "first_move": .bool(found.isFirstMove),
+            "mirrored": .bool(found.isMirrored),
+            "source_addresses": .strings(found.sourceAddresses),
+            "target_addresses": .strings(found.targetAddresses),
+            "handed_over": .bool(found.isHandedOver && found.lock == context.holder),
             "obstacles": .strings(found.obstacles.map(\.text)),
             "risks": .strings(found.risks.map(\.text)),
             "site_risks": .strings(found.risks.filter { !$0.kind.concernsCopying }.map(\.text)),
-            "notes": .strings([found.note, found.uncopied?.text(of: found.direction.target)].compactMap { $0 }),
+            "notes": .strings(found.notes + [found.uncopied?.text(of: found.direction.target)].compactMap { $0 }),
         ]
+        if context.inheritsLock, !found.isCoordinatorRead {
+            // A retry that took this for false could roll back a target that is open.
+            facts["handed_over"] = nil
+        }
         guard let loss = found.loss else {
             return facts
         }
-        let isMeasured = found.measurement != nil && loss.isComplete
+        let isMeasured = found.measurement != nil && loss.isComplete && found.isCoordinatorRead
         facts["loss"] = .string(loss.text)
         facts["missing_records"] = loss.missing.map { .int($0) }
         facts["estimated_records"] = loss.estimated.map { .int($0) }
@@ -55,7 +69,9 @@ extension LiveProbeRunner {
         facts["allowance"] = .int(loss.allowance ?? -1)
         facts["covered"] = .bool(loss.isCovered(by: approvedLoss.flatMap { $0 < 0 ? nil : $0 }))
         facts["measured"] = .bool(isMeasured && found.measurement?.groupProblem == nil && found.consumerLag != nil)
-        facts["caught_up"] = .bool(isMeasured && loss.isWithinWrites(of: Self.caughtUpPeriod))
+        // A mirror that has just been started has written no offset sync yet.
+        let hasBegun = loss.missing == 0 || found.measurement?.syncTopic != nil
+        facts["caught_up"] = .bool(isMeasured && hasBegun && loss.isWithinWrites(of: Self.caughtUpPeriod))
         facts["groups_without_checkpoint"] = .strings(found.groupsWithoutCheckpoints)
         facts["consumer_lag_seconds"] = found.consumerLag.map { .int(($0.count + 999) / 1_000) }
         return facts
@@ -71,9 +87,16 @@ extension FailoverSite {
         return try await self.explaining("\(direction.target) cannot be read") {
             let takeover = try await target.takeover(since: handover, target.state(asTargetOf: direction))
             let revived = try await self.revivedMirror(into: target, direction, since: handover)
+            var written: Set<String> = []
+            if handover.isSourceFinal == true, let contents = handover.source {
+                written = (try? await self.connect(to: direction.source).topicsWritten(since: contents)) ?? []
+            }
+            let risks = [revived, written.isEmpty ? nil : .passiveWrites(to: written, direction.reversed)].compactMap {
+                $0?.text
+            }
             return [
-                "resumed": .bool(takeover.hasResumed), "mirror_running": .bool(revived != nil),
-                "applications": .string(([takeover.text] + (revived.map { [$0.text] } ?? [])).joined(separator: "\n")),
+                "resumed": .bool(takeover.hasResumed && written.isEmpty), "mirror_running": .bool(revived != nil),
+                "applications": .string(([takeover.text] + risks).joined(separator: "\n")),
             ]
         }
     }

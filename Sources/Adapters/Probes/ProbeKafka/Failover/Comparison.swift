@@ -13,14 +13,16 @@ package struct Comparison {
     /// An older measurement says nothing about the current write rate.
     private static let rateMemory = Milliseconds.minutes(5)
 
-    private let source: MirroredCluster
-    private let target: MirroredCluster
-    private let direction: Direction
-    private let previous: Measurement?
+    let source: MirroredCluster
+    let target: MirroredCluster
+    let direction: Direction
+    let previous: Measurement?
     /// The source's own handover, if the mirror was told to start from its end offsets.
     private let floors: Handover?
     private var measurement: Measurement
     private var syncs: [TopicPartition: Measurement.Sync] = [:]
+    /// The topics in which the mirror has gone back since the previous measurement.
+    private(set) var repeated: Set<String> = []
 
     /// Reads the offset syncs that were written since the previous measurement.
     package init(
@@ -32,8 +34,11 @@ package struct Comparison {
         at now: Instant
     ) async throws(KafkaProblem) {
         (self.source, self.target, self.direction, self.previous) = (source, target, direction, previous)
-        self.floors = direction.settings.keepsNames ? sourceHandover : nil
+        // A target that was rebuilt has lost the mirror's offsets with its records.
+        let isSameTarget = sourceHandover?.source?.clusterID.map { $0 == target.client.clusterID } ?? true
+        self.floors = direction.settings.keepsNames && isSameTarget ? sourceHandover : nil
         self.measurement = Measurement(at: now)
+        self.measurement.clusterID = source.client.clusterID
         if let (client, topic) = try await self.syncTopic(since: sourceHandover?.at) {
             try await self.readSyncs(from: topic, client)
         }
@@ -70,16 +75,24 @@ package struct Comparison {
                 }
             }
         }
+        var repeated: Set<String> = []
         try await client.readAll(topic, extent) { record throws(KafkaWireError) in
             if let sync = try MirrorOffsetSync(record) {
+                if let last = syncs[sync.partition], sync.sourceOffset <= last.source, sync.targetOffset != last.target
+                {
+                    repeated.insert(sync.partition.topic)
+                }
                 syncs[sync.partition] = Measurement.Sync(source: sync.sourceOffset, target: sync.targetOffset)
             }
         }
         (self.syncs, self.measurement.syncTopic, self.measurement.syncEnd) = (syncs, topic.topic, extent.upperBound)
+        self.repeated = repeated
     }
 
     /// Compares the topics with copies that end at these offsets, by their names on the target.
-    package func topics(copyEnds: [String: [Int64?]]) async throws(KafkaProblem) -> Measurement {
+    ///
+    /// Without `counts`, no record is read, and none is reported as missing.
+    package func topics(copyEnds: [String: [Int64?]], counts: Bool = true) async throws(KafkaProblem) -> Measurement {
         let client = self.source.client
         let names = self.source.topics.keys.filter(self.direction.isOwnTopic)
         let partitions = self.source.partitions(of: names)
@@ -95,6 +108,7 @@ package struct Comparison {
             let (own, copy) = (self.source.partitions(of: [name]), copyEnds[self.direction.copyName(of: name)] ?? [])
             let replicas = Int(self.source.topics[name]?.partitions.first?.replicas ?? 1)
             var topic = Measurement.Topic(partitions: [], replicas: replicas, isMirrored: copy.count >= own.count)
+            topic.id = self.source.topics[name]?.id
             for (index, partition) in own.enumerated() {
                 let (end, sync) = (max(ends[partition] ?? 0, 0), self.syncs[partition])
                 let copyEnd = index < copy.count ? copy[index] : 0
@@ -108,7 +122,7 @@ package struct Comparison {
             }
             measurement.topics[name] = topic
         }
-        for (partition, count) in await client.countRecords(in: uncopied) {
+        for (partition, count) in await client.countRecords(in: counts ? uncopied : [:]) {
             let index = Int(partition.partition)
             if measurement.topics[partition.topic]?.partitions.indices.contains(index) == true {
                 measurement.topics[partition.topic]?.partitions[index].missing = count
@@ -118,7 +132,9 @@ package struct Comparison {
     }
 
     /// Measures the topics, the lag, the write rate and the consumer groups.
-    package func measure(against state: TargetState) async throws(KafkaProblem) -> Measurement {
+    ///
+    /// `isInterrupted` if an outage or a move may be keeping the source's clients from working.
+    package func measure(against state: TargetState, isInterrupted: Bool) async throws(KafkaProblem) -> Measurement {
         var measurement = try await self.topics(copyEnds: state.topics.mapValues(\.ends))
         let (client, now) = (self.source.client, measurement.at.milliseconds)
         var (ends, behind): ([TopicPartition: Int64], [TopicPartition: Int64]) = ([:], [:])
@@ -133,9 +149,12 @@ package struct Comparison {
         let recent = self.previous.flatMap { measurement.at.elapsed(since: $0.at) <= Self.rateMemory ? $0 : nil }
         if recent == nil {
             let period = Measurement.ratePeriod.count
-            measurement.averageRate =
-                try await client.countOffsets(from: now - period, to: ends) * 1_000 / Double(period)
-            measurement.latestRate = try await client.countOffsets(from: now - 5_000, to: ends) / 5
+            let rates = try await client.countOffsets(from: now - period, to: ends).mapValues {
+                $0 * 1_000 / Double(period)
+            }
+            for (name, rate) in rates { measurement.topics[name]?.rate = rate }
+            measurement.averageRate = rates.values.reduce(0, +)
+            measurement.latestRate = try await client.countOffsets(from: now - 5_000, to: ends).values.reduce(0, +) / 5
         }
         do throws(KafkaProblem) {
             let listed = try await client.consumerGroups().filter {
@@ -148,6 +167,13 @@ package struct Comparison {
             (measurement.groups, measurement.groupProblem) = (self.previous?.groups ?? [:], "\(error)")
         }
         if let recent { measurement.follow(recent) }
+        if let previous = self.previous,
+            measurement.at.elapsed(since: previous.at) > self.direction.settings.staleAfter
+                || isInterrupted && measurement.latestRate == 0
+        {
+            measurement.keepActivity(of: previous)
+        }
+        await self.addClientNeeds(to: &measurement)
         return measurement
     }
 

@@ -24,6 +24,7 @@ package final class MirroredCluster {
 
     let client: KafkaClient
     let configuredBrokers: Int
+    private let prober: SocketProber
     /// All topics, as of the last ``refresh()``.
     private(set) var topics: [String: MetadataRequest.Topic] = [:]
 
@@ -40,10 +41,22 @@ package final class MirroredCluster {
             using: access.prober
         )
         self.configuredBrokers = access.brokers.count
+        self.prober = access.prober
         try await self.refresh()
     }
 
     package var topicNames: Set<String> { Set(self.topics.keys) }
+
+    /// Returns the ids of the listed brokers that answer.
+    func answeringBrokers() async -> Set<Int32> {
+        var quick = self.client.probe
+        quick.timeout = min(quick.timeout, Self.contactTime * 3)
+        let endpoints = self.client.brokers.compactMap { broker in quick.locate(broker).map { (broker.id, $0) } }
+        let answering = await quick.contact(endpoints.map(\.1), all: true, using: self.prober).filter {
+            $0.problem == nil
+        }
+        return Set(endpoints.filter { endpoint in answering.contains { $0.broker == endpoint.1 } }.map(\.0))
+    }
 
     func refresh() async throws(KafkaProblem) {
         self.topics = Dictionary(try await self.client.allTopics().map { ($0.name, $0) }) { first, _ in first }

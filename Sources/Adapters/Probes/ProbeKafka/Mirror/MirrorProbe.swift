@@ -171,10 +171,13 @@ package struct MirrorProbe: Sendable {
         into report: inout MirrorReport
     ) async throws(KafkaProblem) {
         let age = report.heartbeatAgeSeconds ?? 0
-        let after = try await client.countOffsets(from: heartbeat, to: ends)
+        let after = try await client.countOffsets(from: heartbeat, to: ends).values.reduce(0, +)
         var rate = 0.0
         for period in Self.ratePeriods {
-            let count = try await client.countOffsets(from: max(heartbeat - 1_000 * period, 0), to: ends)
+            let count = try await client.countOffsets(from: max(heartbeat - 1_000 * period, 0), to: ends).values.reduce(
+                0,
+                +
+            )
             rate = max(rate, (count - after) / Double(period))
         }
         report.recordsPerSecond = (rate * 100).rounded(.up) / 100

@@ -38,13 +38,14 @@ extension KafkaClient {
         return counts
     }
 
-    /// Returns the number of offsets from the first record at or after a time to these ends.
-    func countOffsets(from time: Int64, to ends: [TopicPartition: Int64]) async throws(KafkaProblem) -> Double {
-        var count = 0.0
+    /// Returns the number of offsets of each topic from the first record at or after a time to these ends.
+    func countOffsets(from time: Int64, to ends: [TopicPartition: Int64]) async throws(KafkaProblem) -> [String: Double]
+    {
+        var counts: [String: Double] = [:]
         for (partition, first) in try await self.offsets(of: Array(ends.keys), at: time)
         where first.offset >= 0 && first.timestamp >= 0 {
-            count += max(Double(ends[partition] ?? 0) - Double(first.offset), 0)
+            counts[partition.topic, default: 0] += max(Double(ends[partition] ?? 0) - Double(first.offset), 0)
         }
-        return count
+        return counts
     }
 }

@@ -26,6 +26,7 @@ final class KafkaClient {
     private(set) var brokers: [KafkaBroker] = []
     private(set) var controller: Int32 = -1
     private(set) var software: BrokerSoftware?
+    private(set) var clusterID: String?
     /// The leader of each partition that a metadata response has listed; -1 for none.
     private(set) var leaders: [TopicPartition: Int32] = [:]
 
@@ -39,6 +40,11 @@ final class KafkaClient {
 
     func connect() async throws(KafkaProblem) {
         _ = try await self.link(to: self.probe.endpoint)
+    }
+
+    func supports(_ api: KafkaAPI) async throws(KafkaProblem) -> Bool {
+        let link = try await self.link(to: self.probe.endpoint)
+        return link.connection.version(of: api) != nil
     }
 
     private func link(to endpoint: KafkaEndpoint) async throws(KafkaProblem) -> Link {
@@ -89,7 +95,7 @@ final class KafkaClient {
         let reply = try await self.ask(MetadataRequest(topics: wanted), at: self.probe.endpoint)
         let link = try await self.link(to: self.probe.endpoint)
         try self.probe.checkCluster(reply.clusterID, of: link.connection)
-        (self.brokers, self.controller) = (reply.brokers, reply.controller)
+        (self.brokers, self.controller, self.clusterID) = (reply.brokers, reply.controller, reply.clusterID)
         self.software = BrokerSoftware(link.connection.versions, clusterID: reply.clusterID)
         for topic in reply.topics {
             for partition in topic.partitions {

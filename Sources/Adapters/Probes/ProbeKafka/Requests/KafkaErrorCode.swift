@@ -25,6 +25,7 @@ package struct KafkaErrorCode: RawRepresentable, Hashable, Sendable, CustomStrin
     package static let invalidReplicationFactor = Self(rawValue: 38)
     package static let invalidRequest = Self(rawValue: 42)
     package static let transactionalIDAuthorizationFailed = Self(rawValue: 53)
+    package static let securityDisabled = Self(rawValue: 54)
     package static let unsupportedCompressionType = Self(rawValue: 76)
     package static let transactionalIDNotFound = Self(rawValue: 105)
 

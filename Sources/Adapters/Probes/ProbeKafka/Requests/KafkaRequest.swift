@@ -16,10 +16,12 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
     case saslHandshake = 17
     case apiVersions = 18
     case createTopics = 19
+    case describeACLs = 29
     case describeConfigs = 32
     case describeLogDirs = 35
     case saslAuthenticate = 36
     case listPartitionReassignments = 46
+    case describeUserScramCredentials = 50
     case describeQuorum = 55
     case describeCluster = 60
     case describeProducers = 61
@@ -44,6 +46,8 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .saslAuthenticate: 0...2
         case .apiVersions: 0...4
         case .describeConfigs: 0...4
+        case .describeACLs: 1...1
+        case .describeUserScramCredentials: 0...0
         case .listPartitionReassignments: 0...0
         case .describeQuorum: 0...2
         case .describeCluster: 0...1
@@ -61,7 +65,8 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .listGroups, .apiVersions: 3
         case .describeConfigs: 4
         case .saslHandshake, .produce, .fetch, .offsetCommit, .findCoordinator, .createTopics: .max
-        case .saslAuthenticate, .describeLogDirs: 2
+        case .saslAuthenticate, .describeLogDirs, .describeACLs: 2
+        case .describeUserScramCredentials: 0
         case .describeProducers, .describeTransactions, .listTransactions: 0
         case .listPartitionReassignments, .describeQuorum, .describeCluster: 0
         case .describeTopicPartitions, .describeShareGroupOffsets: 0
@@ -84,6 +89,8 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .saslAuthenticate: "SaslAuthenticate"
         case .apiVersions: "ApiVersions"
         case .describeConfigs: "DescribeConfigs"
+        case .describeACLs: "DescribeAcls"
+        case .describeUserScramCredentials: "DescribeUserScramCredentials"
         case .listPartitionReassignments: "ListPartitionReassignments"
         case .describeQuorum: "DescribeQuorum"
         case .describeCluster: "DescribeCluster"

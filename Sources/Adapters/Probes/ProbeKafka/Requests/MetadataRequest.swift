@@ -54,6 +54,8 @@ struct MetadataRequest: KafkaRequest {
         var name: String
         var error: KafkaErrorCode
         var partitions: [Partition]
+        /// `nil` before Kafka 2.8.
+        var id: String?
     }
 
     struct Reply: Hashable, Sendable {
@@ -122,7 +124,7 @@ struct MetadataRequest: KafkaRequest {
     ) throws(KafkaWireError) -> Topic {
         let error = try reader.readErrorCode()
         let name = try reader.readNullableString() ?? ""
-        if version >= 10 { try reader.skip(16) }
+        let id = version >= 10 ? try reader.readUUID() : nil
         _ = try reader.readBool()  // internal
         var partitions: [Partition] = []
         for _ in 0..<(try reader.readCount(ofAtLeast: 18) ?? 0) {
@@ -130,7 +132,7 @@ struct MetadataRequest: KafkaRequest {
         }
         if version >= 8 { _ = try reader.readInt32() }
         try reader.skipTags()
-        return Topic(name: name, error: error, partitions: partitions)
+        return Topic(name: name, error: error, partitions: partitions, id: id)
     }
 
     private func partition(

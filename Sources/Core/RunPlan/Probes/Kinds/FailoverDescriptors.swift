@@ -13,7 +13,7 @@ extension ProbeDescriptor {
     package static let failoverSettings = [
         "coordination_service", "coordination_url", "coordination_prefix", "primary_alias", "secondary_alias",
         "mirror_policy", "mirror_stale_after", "tolerated_loss", "peak_write_rate", "fence_within", "ignored_topics",
-        "ignored_groups", "pattern_groups",
+        "ignored_groups", "ignored_users", "pattern_groups",
     ]
 
     package static let failover = ProbeDescriptor(
@@ -26,7 +26,28 @@ extension ProbeDescriptor {
         ],
         fields: [
             .answered,
-            ProbeField("source_serving", .bool, "Whether Selfheal reaches a broker of the source."),
+            ProbeField(
+                "source_serving",
+                .bool,
+                "Whether most partitions of the source take writes. A refused login counts as true."
+            ),
+            ProbeField(
+                "source_port_open",
+                .bool,
+                "Whether Selfheal can connect to a broker of the source, which may hang."
+            ),
+            ProbeField(
+                "first_move",
+                .bool,
+                "Whether the clients have never been moved, so that the target is not fenced."
+            ),
+            ProbeField(
+                "mirrored",
+                .bool,
+                "Whether the mirror into the target runs all the time, and not only in a failback."
+            ),
+            ProbeField("source_addresses", .list(.string), "The source's listeners for clients, as HOST:PORT."),
+            ProbeField("target_addresses", .list(.string), "The target's, if the purpose is a failback."),
             ProbeField("handed_over", .bool, "Whether the run that this one retries has handed over to the target."),
             ProbeField(
                 "obstacles",
@@ -38,7 +59,7 @@ extension ProbeDescriptor {
             ProbeField(
                 "notes",
                 .list(.string),
-                "The groups that may miss their backlog, and the records never copied."
+                "Remarks for the approver, such as the records never copied."
             ),
             ProbeField("loss", .string, "The known, the estimated and the unknown loss, in words."),
             ProbeField("missing_records", .int, "The records known to be missing. Unknown without a measurement."),
@@ -77,7 +98,9 @@ extension ProbeDescriptor {
             "notes": .strings([]), "loss": .string("0 records are known to be missing."), "missing_records": .int(0),
             "estimated_records": .int(0), "tolerated": .bool(true), "allowance": .int(0), "covered": .bool(true),
             "measured": .bool(true), "caught_up": .bool(true), "groups_without_checkpoint": .strings([]),
-            "consumer_lag_seconds": .int(0), "handed_over": .bool(false),
+            "consumer_lag_seconds": .int(0), "handed_over": .bool(false), "source_port_open": .bool(false),
+            "first_move": .bool(false), "mirrored": .bool(false), "source_addresses": .strings([]),
+            "target_addresses": .strings([]),
         ]
         let risk = Fact.strings(["A group has no checkpoint."])
         let variants: [[String: Fact]] = [
@@ -91,7 +114,10 @@ extension ProbeDescriptor {
         ]
         return [[:], lost].flatMap { source in
             variants.map { healthy.merging($0) { $1 }.merging(source) { $1 } }
-        }
+        } + [
+            healthy.merging(lost) { $1 }.merging(["source_port_open": .bool(true)]) { $1 },
+            healthy.merging(["first_move": .bool(true), "mirrored": .bool(true)]) { $1 },
+        ]
     }
 
     package static let takeover = ProbeDescriptor(
@@ -103,7 +129,7 @@ extension ProbeDescriptor {
             ProbeField(
                 "resumed",
                 .bool,
-                "Whether the topics accept writes, and the clients that were working have resumed."
+                "Whether the topics accept writes, the clients that were working have resumed, and none writes to the source."
             ),
             ProbeField("mirror_running", .bool, "Whether the mirror into the target has run since it was stopped."),
             ProbeField("applications", .string, "The topics and groups that have and have not resumed, in words."),

@@ -1,0 +1,61 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import Failover
+import RunVocabulary
+
+/// Compares what clients need on both clusters, and finds those that write to the passive one.
+extension Comparison {
+    /// These checks need rights on the cluster that a released configuration may lack, so a failure is only noted.
+    func addClientNeeds(to measurement: inout Measurement) async {
+        var unchecked: [String] = []
+        do throws(KafkaProblem) {
+            measurement.listeners = try await self.source.clientPorts()
+        } catch {
+            measurement.listeners = self.previous?.listeners
+            unchecked.append("the listeners of \(self.direction.source) (\(error))")
+        }
+        do throws(KafkaProblem) {
+            measurement.missingAccess = try await self.source.access().gaps(in: self.target.access(), self.direction)
+                .map(\.printable)
+        } catch {
+            measurement.missingAccess = self.previous?.missingAccess
+            unchecked.append("users and ACLs (\(error))")
+        }
+        measurement.unchecked = unchecked
+        measurement.ignoredTopics = self.source.topics.keys.filter(self.direction.settings.ignoredTopics.matches)
+            .sorted()
+    }
+
+    /// Follows the end offsets of the applications' topics on the target; `isCopying` if a mirror into it may run.
+    package func addPassiveTopics(to measurement: inout Measurement, _ state: TargetState, isCopying: Bool) async {
+        for (name, topic) in measurement.topics {
+            guard
+                var passive = state.topics[name].map({
+                    PassiveTopic(ends: $0.ends, isShared: isCopying && self.direction.settings.keepsNames)
+                })
+            else {
+                continue
+            }
+            if let before = self.previous?.topics[name], let earlier = before.passive {
+                let growth = passive.growth(since: earlier)
+                var records = growth.values.reduce(0) { $0 + Int64($1.count) }
+                let pairs = zip(before.partitions, topic.partitions)
+                let copied = pairs.reduce(0) { $0 + max($1.1.position - $1.0.position, 0) }
+                let isShared = passive.isShared || earlier.isShared
+                if records > (isShared ? copied : 0) {
+                    let ranges = growth.map { (TopicPartition(topic: name, partition: Int32($0.key)), $0.value) }
+                    records = await self.target.client.countRecords(in: Dictionary(uniqueKeysWithValues: ranges)).values
+                        .reduce(0, +)
+                }
+                let copying = PassiveTopic.Copying(
+                    copied: before.isMeasured && topic.isMeasured ? copied : records,
+                    hasRepeated: self.repeated.contains(name),
+                    wasIdle: pairs.allSatisfy { $0.position == $1.end }
+                )
+                passive.follow(earlier, records: records, isShared ? copying : nil, at: measurement.at)
+            }
+            measurement.topics[name]?.passive = passive
+        }
+    }
+}

@@ -1,0 +1,120 @@
+"""The cases: failovers with each kind of mirror, a planned switchover, and primaries that fail in other ways."""
+
+import itertools
+import signal
+import time
+
+from ha_lab.sandbox import run
+
+from .cases import Case, RoundTrip, ids, is_fenced, sample, wait_slowly
+from .servers import Datacenter
+
+
+class Switchover(RoundTrip):
+    """Moves the clients to west and back while they work."""
+
+    def run(self) -> None:
+        self.set_up()
+        self.switch(self.west, "there")
+        self.applications.start_stale_producer(self.west)
+        self.await_writes(self.west, 100, time.time())
+        on_west = self.settle(self.west)
+        lost = set(self.applications.ids("acknowledged")) - ids(on_west)
+        self.figures["lost"] = len(lost)
+        self.check(not lost, f"west lacks {sample(lost)}")
+        self.check_skipped("failover", on_west)
+        self.applications.execute("resume")
+
+        wait_slowly("Selfheal reports that the way back is ready", self.is_ready)
+        self.switch(self.east, "back")
+        self.await_writes(self.east, 100, time.time())
+        self.audit_failback()
+        self.check_passive_writes(expected=False)
+
+        self.applications.execute("resume")
+        unfence(self.west)
+        self.daemon.await_notice("Clients write to west")
+        self.say("a client that writes beside the mirror is reported")
+
+    def switch(self, target: Datacenter, name: str) -> None:
+        self.daemon.start("multi_dc_switchover", "--param", f"to={target.name}")
+        self.daemon.vote("approve", self.daemon.question("may_we_begin"), "ada", "vera")
+        question = self.daemon.question("may_producers_stop")
+        approved = self.daemon.vote("approve", question, "ada", "vera")
+        first = self.await_writes(target, 1, approved)
+        times = [each.seconds for each in self.applications.events("acknowledged", "orders")]
+        pauses = (later - earlier for earlier, later in itertools.pairwise(times) if approved < later <= first)
+        self.figures[f"s without writes: {name}"] = round(max(pauses), 1)
+        self.await_success(question, target)
+        self.check(self.daemon.status()["last_switchover"]["to"] == target.name, "the status lacks the success")
+
+
+class HungThenUnfenced(RoundTrip):
+    """The primary hangs with its ports open, and its fence is lost after it has recovered."""
+
+    def run(self) -> None:
+        self.set_up()
+        self.east.brokers[1].send_signal(signal.SIGSTOP)
+        self.daemon.await_notice("east cannot be measured, although its port is open")
+        self.daemon.start("multi_dc_failover")
+        self.fail_over()
+        self.east.brokers[1].send_signal(signal.SIGCONT)
+        self.daemon.await_notice("east is reachable again")
+        self.await_writes(self.west, 200, time.time())
+        behind_fence = self.applications.writes("stale-east", self.east, self.await_writes(self.west, 1, 0))
+        self.check(not behind_fence, f"east took {len(behind_fence)} writes on its second listener")
+
+        pages, lost_fence = len(self.daemon.notices()), time.time()
+        unfence(self.east)
+        wait_slowly("the page", lambda: any("Clients write to east" in each for each in self.daemon.notices()[pages:]))
+        self.figures["s from lost fence to page"] = round(time.time() - lost_fence)
+        brokers = f"brokers={self.east.servers},{self.east.stale_servers}"
+        self.daemon.start("failover_fence", "--param", "action=fence", "--param", "datacenter=east", "--param", brokers)
+        wait_slowly("east is fenced again", lambda: is_fenced(self.east))
+        self.audit_failover()
+
+
+class Rebuilt(RoundTrip):
+    """The primary loses its disks, and returns as a new cluster with empty topics."""
+
+    def repair(self) -> None:
+        self.east.lose_disks()
+        super().repair()
+        if self.case.uses_connect:
+            self.site.rebuild_connect(self.east)
+        for topic in ("orders", "idle"):
+            self.auditor.execute("create", self.east.servers, topic, 2)
+        self.auditor.execute("grant", self.east.servers, "orders")
+
+    def audit_failover(self) -> None:
+        on_west = self.settle(self.west)
+        self.destroyed = set(self.applications.ids("acknowledged")) - ids(on_west)
+        self.figures["lost"] = len(self.destroyed)
+        self.check_skipped("failover", on_west)
+        notes = " ".join(self.daemon.status()["notes"])
+        self.check("Topics that east has lost: orders" in notes, f"the status does not name the lost topic: {notes}")
+        self.check("Every record" not in notes, f"the status claims that nothing was lost: {notes}")
+        self.applications.execute("resume")
+        self.await_writes(self.west, 100, time.time())
+
+
+def unfence(datacenter: Datacenter) -> None:
+    """Removes a fence, as a reboot of the router does."""
+    run("nft", "delete", "table", "inet", f"selfheal_fence_{datacenter.name}")
+
+
+CASES: dict[str, tuple[type[RoundTrip], Case]] = {
+    "default-dedicated": (RoundTrip, Case(False, False, "kill", stops_west_broker=True)),
+    # The failed task leaves more records behind than on_call may give up, although heartbeats flow.
+    "identity-dedicated": (RoundTrip, Case(True, False, "cut", fails_task=True, tolerated_loss=200)),
+    "default-connect": (RoundTrip, Case(False, True, "partition", has_transactions=True, rolls_back_first=True)),
+    "identity-connect": (
+        RoundTrip,
+        Case(True, True, "partition", has_transactions=True, tolerated_loss=20_000, gate="ask_on_call"),
+    ),
+    "switchover": (Switchover, Case(True, False, "none", is_secured=True)),
+    # The loss is tolerated, but only the role cto may overrule the witnesses.
+    "hung-unfenced": (HungThenUnfenced, Case(True, False, "hang", tolerated_loss=20_000, is_secured=True)),
+    "rebuilt": (Rebuilt, Case(True, False, "kill", is_secured=True)),
+    "rebuilt-connect": (Rebuilt, Case(True, True, "kill", is_secured=True)),
+}
