@@ -60,11 +60,12 @@ package final class LabBroker: Sendable {
         func hasOldSession() -> Bool {
             !hall.alive.contains(setting.id) && hall.hasSession(setting.id, timeout: setting.timing.session)
         }
-        // A KRaft broker retries its registration until its old session has expired.
+        // Only ZooKeeper refuses a registration; without it, a broker retries until its old session has expired.
+        let waits = setting.isKRaft || setting.zooKeepers.isEmpty
         guard
             setting.timing.wait(
                 atMost: setting.timing.start,
-                until: { setting.hasQuorum && !(setting.isKRaft && hasOldSession()) }
+                until: { setting.hasQuorum && !(waits && hasOldSession()) }
             )
         else {
             throw BrokerRegistry.Refusal(
