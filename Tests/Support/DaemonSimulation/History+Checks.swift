@@ -86,7 +86,7 @@ extension History {
 
     private func page(of message: OutboxMessage) -> Pager.Page {
         // The page of an outage links the run that asks, which may be about another node of the same service.
-        let run = self.run(RunID(message.run)).flatMap { message.runbook.isEmpty ? nil : $0 }
+        let run = self.run(RunID(message.run)).flatMap { message.runbook == "watch" ? nil : $0 }
         let named = Pager.subjects(in: message.text) + (run?.concerns ?? [])
         let own = message.text.firstRange(of: "with node ").map {
             Pager.subjects(in: String(message.text[$0.upperBound...].prefix(4)))
