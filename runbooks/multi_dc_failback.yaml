@@ -66,7 +66,7 @@ properties:
   - before: { first: [is_fenced, position_mirror_back], then: copy_back }
   - before: { first: [catch_up, may_producers_stop], then: fence_secondary }
   - before: { first: fence_secondary, then: [drain, stop_copying_back] }
-  - before: { first: [stop_copying_back, nothing_followed], then: apply_offsets }
+  - before: { first: stop_copying_back, then: apply_offsets }
   - exclusive:                             # a retry reaches was_fenced only after an earlier run's apply_offsets
       the groups lack their offsets: { initially: true, until: [apply_offsets, was_fenced] }
       clients use the primary: *opened
@@ -227,16 +227,16 @@ steps:
       - id: stop_copying_back
         title: Stop the mirror
         call: { runbook: failover_mirror, with: { action: "'stop'", datacenter: to } }
-      # Only the records show whether the fence has missed a client.
-      - id: nothing_followed
-        title: Check that no record has been written behind the fence
-        wait: { failover: *pair, until: result.measured && result.missing_records <= drained.missing_records, every: 1s }
-        timeout: 20s
       - id: apply_offsets
         title: Create the missing topics, and set the groups' offsets
         run: { local: true, command: [selfheal, failover, hand-over, "${{ active }}", "${{ to }}"], effect: changes }
         timeout: 5m
         retry: { attempts: 3, initial: 2s }
+      # Only the records show whether the fence has missed a client. Writes after the handover are found by 'applications'.
+      - id: nothing_followed
+        title: Check that no record has been written behind the fence
+        wait: { failover: *pair, until: result.measured && result.missing_records <= drained.missing_records, every: 1s }
+        timeout: 20s
     else:
       - id: was_fenced
         title: Check that the fence of the earlier run still holds

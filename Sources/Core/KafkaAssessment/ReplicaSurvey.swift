@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What the partitions say about each broker, gathered in one pass.
+/// The state of each broker's replicas, gathered in one pass over the partitions.
 struct ReplicaSurvey {
     struct Broker {
         /// The number of its partitions that refuse writes.

@@ -6,7 +6,7 @@ import ProbeKafka
 import RunVocabulary
 import Synchronization
 
-/// What the probes of one process remember about Kafka clusters.
+/// The state of Kafka clusters that the probes of one process share.
 package final class KafkaMemory: Sendable {
     /// The facts that cannot be read during an outage, as they were last seen.
     struct LastSeen: Sendable {
