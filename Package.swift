@@ -201,7 +201,8 @@ let package = Package(
         module(
             "Runtime/ProjectFiles",
             [
-                "CELExpressions", "CLinux", "CPages", "Doctor", "Escalations", "ExternalSources", "InventoryImport",
+                "CELExpressions", "CLinux", "CPages", "Crypto", "Doctor", "Escalations", "ExternalSources",
+                "InventoryImport",
                 "Monitoring", "NodeDiscovery", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler",
                 "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SecretSources",
                 "SelfhealConfiguration", "SelfhealEngine",

@@ -19,11 +19,13 @@ steps:
           script: echo "set server web/$SERVER state drain" | socat - "UNIX-CONNECT:$SOCKET"
           env: { SERVER: "${{ server.name }}", SOCKET: "${{ parameters.socket }}" }
           effect: changes
+          drains: server
         cleanup:
           run:
             script: echo "set server web/$SERVER state ready" | socat - "UNIX-CONNECT:$SOCKET"
             env: { SERVER: "${{ server.name }}", SOCKET: "${{ parameters.socket }}" }
             effect: changes
+            returns: server
           # A server that has not come back stays drained, and the run says so.
           require: server.serving
       - id: restart

@@ -19,9 +19,9 @@ steps:
     steps:
       - id: drain
         title: Drain the server
-        run: { targets: server, command: [lbctl, drain], effect: changes }
+        run: { targets: server, command: [lbctl, drain], effect: changes, drains: server }
         cleanup:
-          run: { command: [lbctl, undrain], effect: changes }
+          run: { command: [lbctl, undrain], effect: changes, returns: server }
           # A server that is down stays drained, and the run escalates.
           require: server.health == 'up'
       - id: upgrade

@@ -50,6 +50,7 @@ steps:
         ${{ old_boot.problem != '' ? old_boot.problem : old_boot.stderr.trim() }}
     if_unknown: *no_boot_id
 
+  - { id: before_stop, call: { hook: before_stop, with: { node: parameters.node } } }
   - id: reboot
     title: Reboot the host
     run:
@@ -70,4 +71,5 @@ steps:
       until: result.exit_status == 0
       every: 5s
     timeout: 15m
+  - { id: after_recovery, call: { hook: after_recovery, with: { node: parameters.node } } }
   - finish: { outcome: succeeded, message: "${{ parameters.node }} was rebooted, and is ready after ${{ run.elapsed }}." }

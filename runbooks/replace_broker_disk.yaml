@@ -50,6 +50,8 @@ autonomy: approve
 deadline: 24h
 locks: [cluster]
 
+assume:
+  live_wipes: [brokers]                    # the format skips every directory that Kafka uses
 properties:
   - before: { first: allow_start, then: format }
   - before: { first: assess_again, then: start_broker }

@@ -215,7 +215,7 @@ steps:
     run:
       targets: chosen
       script: |
-        set -u
+        set -u +e
         umask 077
         folder="${BECOME_STATE_DIR:-$HOME/.selfheal}/evidence/$RUN"
         mkdir -p "$folder" || exit 1

@@ -57,9 +57,10 @@ steps:
     title: Restart each controller
     for_each: { as: controller, in: leader_last }
     steps:
+      - { id: before_stop, call: { hook: before_stop, with: { node: controller } } }
       - id: restart_controller
         title: Restart the controller
-        run: { targets: controller, service: kafka_controller, do: restart }
+        run: { targets: controller, service: kafka_controller, do: restart, hook: while_stopped }
         require: controllers.all(n, n.serving)
         timeout: 10m
         verify: { kafka: { ask: [quorum, process] }, expect: result.answered, abort_if: result.exited, every: 5s }
@@ -67,6 +68,7 @@ steps:
         title: Wait until all voters follow the leader
         wait: { targets: controllers, kafka: { ask: [quorum] }, until: result.serving, every: 2s, consecutive: 3 }
         timeout: 10m
+      - { id: after_recovery, call: { hook: after_recovery, with: { node: controller } } }
       - title: Let the brokers reconnect
         pause: parameters.between
 

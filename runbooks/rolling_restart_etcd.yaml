@@ -73,9 +73,10 @@ steps:
     title: Restart each member
     for_each: { as: member, in: leader_last }
     steps:
+      - { id: before_stop, call: { hook: before_stop, with: { node: member } } }
       - id: restart_member
         title: Restart the member
-        run: { targets: member, service: etcd, do: restart }
+        run: { targets: member, service: etcd, do: restart, hook: while_stopped }
         require: members.all(n, n.serving)
         timeout: 2m
       - id: it_is_back
@@ -86,6 +87,7 @@ steps:
           until: result.exit_status == 0 && members.all(n, n.serving)
           every: 1s
         timeout: 5m
+      - { id: after_recovery, call: { hook: after_recovery, with: { node: member } } }
       - title: Let the clients return
         pause: parameters.between
   - finish: { outcome: succeeded, message: "All ${{ size(members) }} etcd members were restarted in ${{ run.elapsed }}." }

@@ -139,9 +139,10 @@ steps:
           every: 10s
           consecutive: 3
         timeout: 30m
+      - { id: before_stop, call: { hook: before_stop, with: { node: broker } } }
       - id: restart_broker
         title: Restart the broker
-        run: { targets: broker, service: kafka, do: restart }
+        run: { targets: broker, service: kafka, do: restart, hook: while_stopped }
         # A broker that starts without a quorum blocks and exits. No broker is restarted while another one is down.
         require: brokers.all(b, b.serving) && quorum_is_up
         timeout: 30m                       # it hands over leadership and flushes its logs, and then loads them again
@@ -155,6 +156,7 @@ steps:
           every: 10s
           consecutive: 3
         timeout: 30m
+      - { id: after_recovery, call: { hook: after_recovery, with: { node: broker } } }
       - title: Let the clients return
         pause: parameters.between
       - id: clients_are_served

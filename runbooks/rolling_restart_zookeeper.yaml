@@ -62,9 +62,10 @@ steps:
     title: Restart each member
     for_each: { as: member, in: leader_last }
     steps:
+      - { id: before_stop, call: { hook: before_stop, with: { node: member } } }
       - id: restart_member
         title: Restart the member
-        run: { targets: member, service: zookeeper, do: restart }
+        run: { targets: member, service: zookeeper, do: restart, hook: while_stopped }
         require: ensemble.all(n, n.serving)
         timeout: 2m
         verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
@@ -72,6 +73,7 @@ steps:
         title: Wait until all members are serving again
         wait: { targets: ensemble, zookeeper: { ask: [srvr, cluster_id] }, until: is_whole, every: 2s, consecutive: 3 }
         timeout: 5m
+      - { id: after_recovery, call: { hook: after_recovery, with: { node: member } } }
       - title: Let the clients return
         pause: parameters.between
 

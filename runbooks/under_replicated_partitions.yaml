@@ -149,7 +149,7 @@ steps:
         run:
           targets: missed
           script: |
-            set -u
+            set -u +e
             umask 077
             folder="${BECOME_STATE_DIR:-$HOME/.selfheal}/evidence/$RUN"
             mkdir -p "$folder" || exit 1

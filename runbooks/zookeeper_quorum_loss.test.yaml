@@ -117,7 +117,7 @@ cases:
       outcome: succeeded
       path: [look, ..., look_once_more, ..., start_members, validate_cluster_state, ...]
       commands: []
-      notices: [{ severity: info, says: "still down: [zk3]" }]
+      notices: [{ severity: info, says: "still down: zk3" }]
 
   - case: the run escalates if the members elect no leader
     timeline: [{ at: 1s, wipe: zk3 }]

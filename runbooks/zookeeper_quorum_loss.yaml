@@ -339,5 +339,6 @@ steps:
   - finish:
       outcome: succeeded
       message: >-
-        ${{ cluster.name }} has its quorum again after ${{ run.elapsed }}. Members still down:
-        ${{ steps.validate_cluster_state.results.filter(r, !r.answered).map(r, r.target) }}
+        ${{ cluster.name }} has its quorum again after ${{ run.elapsed }}.
+        ${{ steps.validate_cluster_state.results.all(r, r.answered) ? 'Every member is running.' :
+        'Members still down: ' + steps.validate_cluster_state.results.filter(r, !r.answered).map(r, r.target.name).join(', ') }}

@@ -70,7 +70,7 @@ extension IntegrationTests {
             #expect(self.lab.ledger.dropFirst(before) == ["kafka1 kafka stop", "kafka1 kafka start"])
 
             try await self.stop([1], "fell_twice")
-            try await daemon.writes("may_it_start: waiting for 1 approval from role:sre")
+            try await daemon.writes("Approve the start: waiting for 1 approval from role:sre")
             #expect(self.lab.ledger.dropFirst(before + 2) == ["kafka2 kafka stop"], "nobody has agreed yet")
             let second = try #require(try await self.runs(configuration).first)
             let word = ["approve", second, "may_it_start", "--as", "dana", "--config", configuration]
@@ -223,7 +223,7 @@ extension IntegrationTests {
 
         /// Approves the run that the daemon asks about, and waits for it to succeed.
         private func agree(with daemon: Running, _ configuration: String) async throws {
-            try await daemon.writes("may_it_start: waiting for 1 approval from role:sre")
+            try await daemon.writes("Approve the start: waiting for 1 approval from role:sre")
             let run = try #require(try await self.runs(configuration).first)
             let word = ["approve", run, "may_it_start", "--as", "dana", "--config", configuration]
             #expect(try await Selfheal.run(word).status == 0)

@@ -59,7 +59,7 @@ extension IntegrationTests {
             let first = try Running(["serve", runbook, "--config", configuration])
             try await first.writes("start_brokers: quiet")
             try await self.breakBroker("stop_a_broker")
-            try await first.writes("may_it_start: waiting for 1 approval from role:sre")
+            try await first.writes("Approve the start: waiting for 1 approval from role:sre")
             let ledger = self.lab.ledger.count
             let run = try await self.run(configuration)
             first.signal(SIGKILL)
@@ -103,7 +103,7 @@ extension IntegrationTests {
             let daemon = try Running(["serve", runbook, "--config", configuration])
             try await daemon.writes("start_at_once: quiet")
             try await self.breakBroker("stop_it_again")
-            try await daemon.writes("start_at_once: held: ")
+            try await daemon.writes("start_at_once: delayed: ")
             let why = try await Selfheal.run("why", "start_at_once", "--config", configuration)
             #expect(why.output.contains("frozen by you: a change"), "\(why)")
             let ledger = self.lab.ledger.count

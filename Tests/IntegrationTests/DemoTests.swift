@@ -18,7 +18,7 @@ extension IntegrationTests {
             // The daemon detected the failure by itself, and an approver let the run start.
             #expect(demo.complaint.contains("is down") && demo.complaint.contains("started: the trigger has been true"))
             #expect(demo.complaint.firstMatch(of: /size\(|\.(filter|all|exists|map)\(/) == nil, "\(demo)")
-            #expect(demo.complaint.contains("may_it_start succeeded"))
+            #expect(demo.complaint.contains("Approve the start: succeeded"))
             // Approvers and readers of the log are told what is wrong.
             #expect(demo.complaint.contains("Not serving: zk1, zk2, zk3."))
             let holds = story == "data" ? "data lost" : "data intact"

@@ -25,7 +25,7 @@ extension IntegrationTests {
             try await self.command("down")
             #expect(demo.status == 0 && demo.output.contains("succeeded"), "\(demo)")
             #expect(demo.complaint.contains("killed kafka2") && demo.complaint.contains("killed kafka3"), "\(demo)")
-            #expect(demo.complaint.contains("may_it_start succeeded"), "\(demo)")
+            #expect(demo.complaint.contains("Approve the start: succeeded"), "\(demo)")
             #expect(demo.complaint.contains("The demo shortens the runbook's waits"))
             #expect(ledger.suffix(2) == ["kafka2 kafka start", "kafka3 kafka start"])
         }

@@ -86,8 +86,8 @@ import Testing
         let plan = try await project.run("plan", "it.yaml", "--format", format)
         for part in [
             "find-biggest demo", "-mtime +7 -delete", "DIR='${{ steps.biggest.results[0].stdout }}'",
-            "RUN='${{ run.id }}'",
-            "HOST=web1", "is-it-clean", "report '${{ steps.clean.succeeded }}'", "the-input",
+            "${{ run.id }}", "HOST=web1", "is-it-clean", "the-input",
+            format == "json" ? "report '${{ steps.clean.succeeded }}'" : "report true",
         ] {
             #expect(plan.output.contains(part), "\(part) is missing in \(plan)")
         }

@@ -150,9 +150,9 @@ extension IntegrationTests {
             #expect(try await Site.alert(#""job":"kafka""#, to: port).contains("accepted 0"))
             try await first.writes("do not identify one of its clusters (east, west)")
             #expect(try await Site.alert(#""instance":"e2""#, to: port).contains("accepted 1,"))
-            try await first.writes("[east] heal: held")
+            try await first.writes("[east] heal: delayed")
             let why = try await site.project.run("why", "--cluster", "east")
-            #expect(why.output.hasPrefix("[east] heal: held") && !why.output.contains("[west]"), "\(why)")
+            #expect(why.output.hasPrefix("[east] heal: delayed") && !why.output.contains("[west]"), "\(why)")
             let blocked = try await site.project.run("run", "heal.yaml", "--cluster", "east")
             #expect(blocked.status == 1 && blocked.complaint.contains("selfheal unfreeze --cluster east"), "\(blocked)")
             #expect(try await site.project.run("unfreeze").status == 1)
@@ -177,9 +177,9 @@ extension IntegrationTests {
             for id: Int32 in 1...3 {
                 site.east.kill(id)
             }
-            try await first.writes("[*] switch: held")
+            try await first.writes("[*] switch: delayed")
             #expect(try await site.project.run("unfreeze").status == 0)
-            try await first.writes("may_it_start: waiting")
+            try await first.writes("Approve the start: waiting")
             let run = try #require(try await site.runs().first)
             #expect(run.text == "switch site east west")
             #expect(try await site.project.run("approve", run.id, "may_it_start", "--as", "ada").status == 0)

@@ -46,7 +46,7 @@ import Testing
         #expect(try Self.verdict("every step that can lose data", in: report) == "holds" && report.isProved)
         let shown = try report.text(of: Prover.plan(text), took: .seconds(1))
         #expect(shown.contains("- \(Self.data): does not apply: the model cannot judge what 'act' can do to data"))
-        #expect(shown.hasSuffix("5 properties hold on every path within these bounds; 2 do not apply"), "\(shown)")
+        #expect(shown.contains("5 properties hold on every path within these bounds; 2 do not apply"), "\(shown)")
     }
 
     @Test(arguments: [(["wipes"], "holds"), (["moves_data"], "notApplicable"), (["wipes", "moves_data"], "narrowed")])

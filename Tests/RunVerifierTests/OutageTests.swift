@@ -65,12 +65,38 @@ import Testing
         #expect(text.split(separator: "\n").count <= 30, "\(text)")
     }
 
+    private static let drain = "{ run: { targets: node, command: [drain], effect: changes, drains: node } }"
+    private static let undrain = "{ run: { targets: node, command: [undrain], effect: changes, returns: node } }"
+    private static let fence = "{ run: { targets: 'web[0]', service: web, do: stop } }"
+    private static let caughtUp = "wait: { targets: 'web[1]', redis: {}, until: result.link_up }, timeout: 1m"
+    private static let promote = "{ run: { targets: 'web[1]', command: [promote], effect: promotes } }"
+
+    private static let orders: [(String, VerificationReport.Warning.Kind?)] = [
+        (roll([drain, restart, isUp, undrain]), nil),
+        (roll([restart, isUp, drain, undrain]), .lateDrain),
+        (roll([drain, undrain, restart, isUp]), .lateDrain),
+        (roll([drain, restart, undrain, isUp]), .earlyReturn),
+        (roll([drain, restart, isUp]), .leftDrained),
+        ("[\(fence), { \(caughtUp) }, \(promote)]", nil),
+        ("[{ \(caughtUp) }, \(fence), \(promote)]", nil),
+        ("[\(fence), \(promote)]", .blindPromotion),
+        ("[\(fence), { \(caughtUp), if_timed_out: continue }, \(promote)]", .blindPromotion),
+    ]
+
+    @Test(arguments: orders)
+    func `the order of drains and promotions is checked`(steps: String, kind: VerificationReport.Warning.Kind?) throws {
+        let (report, text) = try Self.verify(steps)
+        #expect(kind.map(report.warnings.map(\.kind).contains) ?? report.warnings.isEmpty, "\(text)")
+    }
+
     @Test func `an intended outage can be declared`() throws {
         let steps = "[{ run: { targets: web, service: web, do: stop } }]"
         let (report, text) = try Self.verify(steps)
-        #expect(report.warnings.count == 3 && text.contains("full_stop: [web]") && text.contains("left_stopped: [web]"))
+        #expect(report.warnings.count == 4 && text.contains("full_stop: [web]") && text.contains("left_stopped: [web]"))
         #expect(
-            try Self.verify(steps, head: "assume: { full_stop: [web] }").report.warnings.map(\.kind) == [.leftStopped]
+            try Self.verify(steps, head: "assume: { full_stop: [web] }").report.warnings.map(\.kind) == [
+                .leftDown, .leftStopped,
+            ]
         )
         #expect(
             try Self.verify(steps, head: "assume: { full_stop: [web], left_stopped: [web] }").report.warnings.isEmpty

@@ -165,7 +165,7 @@ import Testing
     }
 
     @Test func `SIGKILL is accepted only after SIGTERM`() throws {
-        let gentle = "script: pkill -f kafka.Kafka; sleep 300; pkill -9 -f kafka.Kafka, effect: stops"
+        let gentle = "script: set -e; pkill -f kafka.Kafka; sleep 300; pkill -9 -f kafka.Kafka, effect: stops"
         _ = try plan(of: runbook("  - id: act\n    run: { targets: brokers, \(gentle) }"))
         let hard = "script: ❶pkill -9 -f kafka.Kafka❶, effect: stops"
         expectProblems([403], in: runbook("  - id: act\n    run: { targets: brokers, \(hard) }"))

@@ -70,7 +70,7 @@ import Testing
     }
 
     @Test func `a script that restarts what it stops leaves no member down`() throws {
-        let script = "systemctl stop zookeeper; rsync -a /a /b; systemctl start zookeeper"
+        let script = "set -e; systemctl stop zookeeper; rsync -a /a /b; systemctl start zookeeper"
         _ = try plan(of: runbook("  - id: act\n    run: { targets: ensemble, script: \"\(script)\", effect: stops }"))
     }
 

@@ -31,10 +31,10 @@ enum TestFixture {
     static func plan(text: String, path: String = "runbook.yaml") throws -> Plan {
         let file = SourceFile(path: path, text: text)
         let document = YAMLDocument.parse(file)
-        let (syntax, shape) = RunbookParser.parse(try #require(document.root))
         let loader = RunbookLoader { path in (try? self.text(path)).map { SourceFile(path: path, text: $0) } }
-        let compiled = RunbookCompiler.compile(try #require(syntax), path: path, loader: loader)
-        let diagnostics = document.diagnostics + shape + compiled.diagnostics
+        let parsed = loader.parse(document)
+        let compiled = RunbookCompiler.compile(try #require(parsed.syntax), path: path, loader: loader)
+        let diagnostics = parsed.diagnostics + compiled.diagnostics
         let complaints = DiagnosticRenderer(files: [file]).render(diagnostics)
         #expect(!diagnostics.hasErrors, "\(complaints)")
         return try #require(compiled.plan)

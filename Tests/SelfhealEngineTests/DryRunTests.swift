@@ -91,7 +91,7 @@ import Testing
             - pause: 2h
             """
         )
-        #expect(lines[0].contains("not true now") && lines.contains("  would end here as not_needed"), "\(lines)")
+        #expect(lines[0].contains("now: false") && lines.contains("  would end here as not_needed"), "\(lines)")
         #expect(lines.suffix(3) == ["if 'recover' times out:", "  fix", "  would pause for 2h"], "\(lines)")
         #expect(summary[0].hasSuffix("hold, the run would end as succeeded (or, as shown above, as not_needed)"))
     }

@@ -57,7 +57,10 @@ import Testing
     private static func value(of parameter: PlanParameter, in inventory: Inventory) -> Fact? {
         let nodes = parameter.candidates(in: inventory).map(\.text)
         return switch parameter.kind {
-        case .string: .string(parameter.name == "member" ? "zk1" : "kafka1")
+        case .string:
+            [parameter.name == "member" ? "zk1" : "kafka1", "2.0", "3.9.1"].map(Fact.string).first {
+                parameter.patternProblem(with: $0) == nil
+            }
         case .node: nodes.first.map(Fact.string)
         case .list, .nodes: .strings(nodes)
         case .int: .int(1)

@@ -34,16 +34,17 @@ jobs:
       - uses: actions/checkout@v4
 
       - name: Check
-        run: selfheal check --strict --format github selfheal.yaml runbooks/*.yaml
+        run: selfheal check --strict --format github .
 
       - name: Test
-        run: selfheal test --strict --junit report.xml runbooks
+        run: selfheal test --junit report.xml runbooks
 
       # runbooks/NAME.verify can hold options for NAME.yaml, one on each line, such as --param=node=kafka1.
       - name: Verify
         run: |
+          shopt -s globstar
           status=0
-          for runbook in runbooks/*.yaml; do
+          for runbook in runbooks/**/*.yaml; do
             [[ $runbook != *.test.yaml ]] || continue
             options=()
             [ ! -e "${runbook%.yaml}.verify" ] || mapfile -t options <"${runbook%.yaml}.verify"

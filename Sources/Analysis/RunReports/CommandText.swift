@@ -46,7 +46,11 @@ extension Action {
 extension Action.File {
     /// The summary with the mode, and with the user if it is not the login user.
     package func line(with setting: Action.Setting) -> String {
-        let details = [self.mode.map { "mode \($0)" }, setting.become.map { "as user \($0.user)" }].compactMap { $0 }
+        let details = [
+            self.mode.map { "mode \($0)" }, self.owner.map { "owner \($0)" }, self.group.map { "group \($0)" },
+            self.validation.map { "validated by: \($0.split(whereSeparator: \.isNewline).joined(separator: "; "))" },
+            setting.become.map { "as user \($0.user)" },
+        ].compactMap { $0 }
         return self.summary + (details.isEmpty ? "" : "  (\(details.joined(separator: ", ")))")
     }
 }

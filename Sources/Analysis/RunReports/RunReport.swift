@@ -76,6 +76,9 @@ package struct RunReport {
             "cluster      \(self.binding.inventory.clusterName)",
             "plan         \(planDigest)",
         ]
+        if let revision = self.binding.revision {
+            lines.append("commit       \(revision.text)")
+        }
         if let trigger {
             lines.append("trigger      \(trigger.printable)")
         }

@@ -13,6 +13,20 @@ package struct TextTable {
         self.rows.append(row)
     }
 
+    /// Returns the table without as many of the `optional` columns, in their order, as it takes to fit `width`.
+    package func fitting(_ width: Int?, without optional: [String]) -> TextTable {
+        var table = self
+        for title in optional where table.text.split(separator: "\n").contains(where: { $0.count > width ?? .max }) {
+            if let column = table.rows[0].firstIndex(of: title) {
+                table.rows = table.rows.map { Array($0.prefix(column) + $0.dropFirst(column + 1)) }
+            }
+        }
+        return table
+    }
+
+    /// The columns that a narrow list of runs gives up; a run's id begins with its start.
+    package static let optionalRunColumns = ["STARTED", "REQUESTED BY", "TOOK", "CLUSTER"]
+
     package var text: String {
         let columns = self.rows.map(\.count).max() ?? 0
         let widths = (0..<columns).map { column in

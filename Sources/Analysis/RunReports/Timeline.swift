@@ -142,9 +142,11 @@ package struct Timeline: Sendable {
             let how = "To approve: selfheal approve \(gate.approveArguments(in: self.run))"
             let head =
                 "\(self.name(of: gate.step).beforeClause) waiting for \(gate.needed.counted("approval")) from \(who) (timeout "
-                + "\(left.rounded)). \(how)"
+                + "\(left.rounded))"
             return [Line(at: at, weight: .main, text: head)]
-                + gate.message.split(separator: "\n").map { Line(at: at, weight: .main, text: "  \($0)") }
+                + gate.message.split(separator: "\n").map { Line(at: at, weight: .main, text: "  \($0)") } + [
+                    Line(at: at, weight: .main, text: how)
+                ]
         case .notify(let notice):
             let channels = notice.channels.joined(separator: ", ")
             let message = self.narration.abridged(notice.message)

@@ -18,29 +18,73 @@ extension Verification {
         let guessing = self.assuming {
             $0.guesses = !LackedData(self.actual.plan, isConfigured: $0.isConfigured).fields.isEmpty
         }
-        var report = guessing.reportWithOtherValues(explore)
+        var (base, report) = guessing.reportWithEachKind(explore)
         report.excuseOptionalSteps(of: self.actual.plan)
         guard guessing.assumptions.guesses, !report.isProved, report.exploration.ending != .interrupted else {
             return report
         }
-        var plain = VerificationReport(self, explore(self))
+        base = base.assuming { $0.guesses = false }
+        var plain = VerificationReport(base, base.exploreEachKind(explore).merged)
         guard !plain.isProved else {
             plain.adoptWarnings(of: report)
             return plain
         }
         report.preferTraces(of: plain)
         if report.violatesLimitByGuess(in: self.actual.plan) {
-            let trusting = guessing.assuming { $0.trustsWaits = true }
+            let trusting = base.assuming { ($0.guesses, $0.trustsWaits) = (true, true) }
             report.excuseLimits(thatHoldIn: VerificationReport(trusting, explore(trusting)), of: self.actual.plan)
         }
         return report
     }
 
-    /// Searches with the defaults, and then with each set of other values that opens a part which is still needed.
+    private func reportWithEachKind(_ explore: (Verification) -> Exploration) -> (Verification, VerificationReport) {
+        let (base, merged, others) = self.exploreEachKind(explore)
+        var report = base.reportWithOtherValues(after: merged, explore)
+        report.otherValues = others + report.otherValues
+        return (base, report)
+    }
+
+    /// Searches with each kind of node for each `node` parameter that the user has not given.
+    ///
+    /// The values that reach the most steps become the base of the report, and the others are named as `NAME=VALUE`.
+    private func exploreEachKind(
+        _ explore: (Verification) -> Exploration
+    ) -> (base: Verification, merged: Exploration, others: [String]) {
+        let plan = self.actual.plan
+        var (base, merged, others) = (self, explore(self), [String]())
+        for parameter in plan.parameters where parameter.defaultValue == nil {
+            let path = Selection.name(ofParameter: parameter.name)
+            guard !self.assumptions.givenValues.contains(path), let first = base.actual.parameters[parameter.name]
+            else {
+                continue
+            }
+            var (current, reached) = (OtherValue(path: path, value: first), merged.reached.count)
+            for node in plan.kinds(of: parameter, in: self.actual.inventory) where node.text != first.text {
+                var value = OtherValue(path: path, value: .string(node.text))
+                guard merged.isComplete, let other = base.with([value]) else {
+                    continue
+                }
+                var found = explore(other)
+                if found.isComplete, found.reached.count > reached {
+                    (base, reached) = (other, found.reached.count)
+                    swap(&found, &merged)
+                    swap(&value, &current)
+                }
+                merged.merge(found, with: value.text)
+                others.append(value.text)
+            }
+        }
+        return (base, merged, others)
+    }
+
+    /// Continues a search of the defaults with each set of other values that opens a part which is still needed.
     ///
     /// A set that opens one is varied in a further value, because a step may need several.
-    private func reportWithOtherValues(_ explore: (Verification) -> Exploration) -> VerificationReport {
-        var exploration = explore(self)
+    private func reportWithOtherValues(
+        after first: Exploration,
+        _ explore: (Verification) -> Exploration
+    ) -> VerificationReport {
+        var exploration = first
         var report = VerificationReport(self, exploration)
         guard report.hasUnexercisedParts else {
             return report

@@ -290,7 +290,7 @@ extension Targets? {
 // MARK: - Covered transitions
 
 extension Plan {
-    /// Returns the transitions that a simulation took.
+    /// Returns the transitions that a simulation took, except those that an assumed condition decided.
     package func walked(by result: SimulationResult) -> Set<Transition> {
         var entered: [StepKey: Instant] = [:]
         var walked: Set<Transition> = []
@@ -299,7 +299,10 @@ extension Plan {
             switch moment.what {
             case .entered(let key): entered[key] = moment.at
             case .left(let key, let outcome, let chosen, let isAnswered):
-                guard let state = self.state(of: key) else {
+                guard let state = self.state(of: key),
+                    !result.assumedSteps.contains(state.step)
+                        || [.failed, .timedOut, .inDoubt].contains(outcome) && state.action.acting != nil
+                else {
                     continue
                 }
                 let length = moment.at.elapsed(since: entered.removeValue(forKey: key) ?? moment.at)

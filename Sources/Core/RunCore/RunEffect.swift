@@ -138,6 +138,8 @@ package struct Action: Hashable, Sendable {
     package var affectsMachine = false
     /// The nodes that a local command or a request is known to be about.
     package var subjects: [NodeName] = []
+    /// The nodes that it takes out of service, and those that it puts back.
+    package var traffic = Traffic()
     /// Set if it is the first change after a delay, and something must still be true for it.
     package var premises: Premises?
 

@@ -63,6 +63,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var onEvidence: EvidenceStart?
     /// The subject and the harm that a triggered run was started for, such as `web2 is down`.
     package var headline: String?
+    /// The commit of its runbook, or `nil` if that is not in a git checkout.
+    package var revision: ProjectRevision?
 
     package init(
         run: RunID,
@@ -117,7 +119,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
             leftOut: self.leftOut,
             isScheduled: self.isScheduled,
             onEvidence: self.onEvidence,
-            headline: self.headline
+            headline: self.headline,
+            revision: self.revision
         )
         let values = try JSONEncoding.encode(rest).members ?? []
         var members = values.map { (name: $0.name, bytes: $0.value.canonicalBytes) }
@@ -152,6 +155,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let isScheduled: Bool?
         let onEvidence: EvidenceStart?
         let headline: String?
+        let revision: ProjectRevision?
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -170,6 +174,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case isScheduled = "isScheduled"
             case onEvidence = "onEvidence"
             case headline = "headline"
+            case revision = "revision"
         }
     }
 
@@ -200,6 +205,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case isScheduled = "isScheduled"
         case onEvidence = "onEvidence"
         case headline = "headline"
+        case revision = "revision"
     }
 }
 

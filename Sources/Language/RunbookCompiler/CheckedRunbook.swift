@@ -33,10 +33,10 @@ package struct CheckedRunbook {
     ) {
         self.file = document.file
         self.root = document.root
-        let parsed = document.root.map { RunbookParser.parse($0) }
-        self.syntax = parsed?.syntax
-        var diagnostics = document.diagnostics + (parsed?.diagnostics ?? [])
-        let compiled = parsed?.syntax.map { syntax in
+        let parsed = loader.parse(document)
+        self.syntax = parsed.syntax
+        var diagnostics = parsed.diagnostics
+        let compiled = parsed.syntax.map { syntax in
             RunbookCompiler.compile(
                 syntax,
                 path: document.file.path,

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunbookSource
-import RunbookYAML
+package import RunbookYAML
 
 /// Loads called runbooks and validates time zone names.
 ///
@@ -10,7 +10,9 @@ import RunbookYAML
 /// a test uses a dictionary.
 package struct RunbookLoader: Sendable {
     /// Returns the file at a path, or `nil`.
-    private let file: @Sendable (String) -> SourceFile?
+    let file: @Sendable (String) -> SourceFile?
+    /// Returns the reason that a runbook may not take a script or a file's content from a path, or `nil`.
+    package var refusal: @Sendable (_ path: String, _ runbook: String) -> String? = { _, _ in nil }
     /// Whether the system has this time zone.
     ///
     /// It returns `true` if that cannot be checked.
@@ -31,18 +33,31 @@ package struct RunbookLoader: Sendable {
     package struct Loaded: Sendable {
         package var syntax: RunbookSyntax?
         package var diagnostics: [Diagnostic]
+        /// The hooks that it has.
+        package var hooks: [String] = []
     }
 
-    package func load(_ path: String) -> Loaded? {
-        guard let file = self.file(path) else {
-            return nil
-        }
-        let document = YAMLDocument.parse(file, features: .runbook)
+    /// Loads a runbook; `hooks` has the path of the runbook for each hook that its caller fills.
+    package func load(_ path: String, hooks: [String: String] = [:]) -> Loaded? {
+        self.file(path).map { self.parse(YAMLDocument.parse($0, features: .runbook), hooks: hooks) }
+    }
+
+    /// Parses a runbook with its hooks and with the files that its steps name.
+    package func parse(_ document: YAMLDocument, hooks: [String: String] = [:]) -> Loaded {
         guard let root = document.root else {
             return Loaded(syntax: nil, diagnostics: document.diagnostics)
         }
-        let (syntax, shape) = RunbookParser.parse(root)
-        return Loaded(syntax: syntax, diagnostics: document.diagnostics + shape)
+        var texts = ProjectTexts(loader: self, path: document.file.path)
+        var points = HookPoints(
+            filled: hooks.mapValues { path in
+                self.file(path).flatMap { YAMLDocument.parse($0, features: .runbook).root?["parameters"]?.mapping }
+                    ?? []
+            }
+        )
+        let prepared = root.replacingSteps { step in points.expanded(step) ?? texts.inlined(step).map { [$0] } }
+        let (syntax, shape) = RunbookParser.parse(points.addingParameters(to: prepared ?? root))
+        let diagnostics = document.diagnostics + texts.diagnostics + points.diagnostics + shape
+        return Loaded(syntax: syntax, diagnostics: diagnostics, hooks: points.offered)
     }
 
     /// Resolves the name of a runbook that is called from the file at `path`.

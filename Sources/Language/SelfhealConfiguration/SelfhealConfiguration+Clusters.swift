@@ -3,6 +3,7 @@
 
 import Monitoring
 package import RunPlan
+import RunVocabulary
 
 /// Selects among the clusters of a configuration.
 extension SelfhealConfiguration {
@@ -44,6 +45,7 @@ extension SelfhealConfiguration {
         var copy = self
         (copy.inventory, copy.unselected[index]) = (self.unselected[index], self.inventory)
         copy.watch.load = self.loadRules[copy.inventory.clusterName]
+        copy.clusterValues = self.valuesByCluster[copy.inventory.clusterName] ?? copy.clusterValues
         return copy
     }
 
@@ -73,5 +75,12 @@ extension SelfhealConfiguration {
     package func nodes(outside inventory: Inventory) -> [Node] {
         let included = (inventory.members ?? [inventory]).map(\.home)
         return self.clusters.filter { !included.contains($0.home) }.flatMap(\.nodes)
+    }
+}
+
+extension SelfhealConfiguration {
+    /// Returns whether any cluster has a node of that name.
+    package func hasNode(named name: String) -> Bool {
+        self.clusters.contains { $0.nodes.contains { $0.name.text == name } }
     }
 }

@@ -17,6 +17,11 @@ package struct SelfhealConfiguration: Hashable, Settings {
     var unselected: [Inventory] = []
     /// The load rule of each cluster by name, if there are several clusters.
     var loadRules: [String: LoadRule] = [:]
+    /// The values of every cluster by name, or empty if none has its own.
+    var valuesByCluster: [String: ClusterValues] = [:]
+    /// The lists that name each runbook, by its path; empty unless a cluster has its own.
+    var listings: [String: [RunbookListing]] = [:]
+    package var names = NameMap()
     /// The people in file order, with unique names and unix users.
     package var people: [Person] = []
     /// The channels in file order, with unique names.
@@ -144,6 +149,9 @@ package struct SelfhealConfiguration: Hashable, Settings {
         loaded.lacksLayer = !layers.consul.unread.isEmpty
         if leavingOutIncompleteChannels {
             loaded.incomplete = tree.removeIncompleteChannels(&expansion)
+        }
+        if sources.assumesSecrets {
+            loaded.assumedSecrets = expansion.assumeMissingValues(in: &tree)
         }
         loaded.sought += expansion.secretFiles
         var extraction = SecretExtraction(expansion)
@@ -322,6 +330,7 @@ extension SelfhealConfiguration {
             .map(.text, keys: .string(matching: "^[a-z][a-z0-9_]{0,63}$", label: "name")),
             "Values for every runbook that declares a setting of the same name."
         ),
+        Key("names", .table(.nameMap), "The site's channels and approver roles for those that runbooks name."),
         Key("defaults", .map(.map(.text)), "Defaults of parameters, by runbook. They replace the runbook's own."),
         Key(
             "fixed_parameters",

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunPlan
 package import RunVocabulary
 
 /// The result of a request that succeeded.
@@ -61,10 +62,10 @@ package enum ControlResult: Hashable, Sendable {
     package var text: String {
         switch self {
         case .question(let run, let step, let message, _, _, let awaited):
-            "Run \(run) is waiting for \(awaited) at '\(step)':\n\(message)"
+            "Run \(run) is waiting for \(awaited) at '\(step.shown)':\n\(message)"
         case .approved(let person, let step, let approvals, let needed):
-            "\(person) approved '\(step)': \(approvals) of \(needed)"
-        case .denied(let person, let step): "\(person) denied '\(step)'"
+            "\(person) approved '\(step.shown)': \(approvals) of \(needed)"
+        case .denied(let person, let step): "\(person) denied '\(step.shown)'"
         case .answered(let step, let text): "'\(step)': \(text)"
         case .cancelling(let run, []): "run \(run) is being cancelled; no command is running"
         case .cancelling(let run, let commands):
@@ -103,6 +104,12 @@ package enum ControlResult: Hashable, Sendable {
         case .tokens(let tokens): tokens.count.counted("token")
         case .revoked(let id): "revoked \(id)"
         }
+    }
+}
+
+extension StepKey {
+    fileprivate var shown: String {
+        self.stepName.entryGateTitle ?? self.text
     }
 }
 

@@ -22,6 +22,8 @@ package struct ManualRunOrder: Hashable, Sendable, Codable {
     package var isStepwise = false
     package var holds = HoldChoices()
     package var retry: RetryOrder?
+    /// The commit of a plan that the caller has compiled.
+    package var revision: ProjectRevision?
     /// The digest of the preview that the caller has confirmed, if any.
     package var confirmation: String?
 

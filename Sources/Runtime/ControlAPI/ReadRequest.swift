@@ -3,7 +3,7 @@
 
 /// A request for the output of a command that changes nothing; a `nil` run is the newest that the caller may read.
 package enum ReadRequest: Hashable, Sendable, Codable {
-    case runList(RunQuery, isJSON: Bool)
+    case runList(RunQuery, width: Int? = nil, isJSON: Bool)
     case timeline(run: String?, isBrief: Bool, isAbsolute: Bool, showsExpressions: Bool, width: Int, isJSON: Bool)
     case runReport(run: String?, isJSON: Bool)
     /// A test file that reproduces a run.
@@ -12,6 +12,8 @@ package enum ReadRequest: Hashable, Sendable, Codable {
     case periodReport(length: String, isJSON: Bool)
     /// `target` is a node, `role:NAME` or a run, or `nil` for every node that fails.
     case diagnosis(target: String?, isFresh: Bool, showsFacts: Bool, isJSON: Bool)
+    /// The runbooks that the caller has read from the project, filtered and with their newest runs.
+    case catalogue([RunbookEntry], CatalogueQuery, isJSON: Bool)
     /// The ``StoreCounts`` as JSON.
     case storeCounts
 }

@@ -41,7 +41,15 @@ package protocol RemoteControl: ControlAPI, AccessRecorder {
     func triggers(as principal: Principal) async throws(ControlFailure) -> TriggerReport
     func freezes(as principal: Principal) async throws(ControlFailure) -> [FreezeStatus]
     func channels(as principal: Principal) async throws(ControlFailure) -> [ChannelHealth]
-    func runbooks(as principal: Principal) async throws(ControlFailure) -> [RunbookEntry]
+    /// Returns the names of the clusters with nodes in which the caller may read something.
+    func clusters(as principal: Principal) async -> [String]
+    /// Makes a dry run from the daemon's machine, which needs the permission to start the runbook.
+    func dryRun(
+        _ runbook: String,
+        _ options: RunOptions,
+        as principal: Principal
+    ) async throws(ControlFailure) -> DryRunResult
+    func runbooks(_ query: CatalogueQuery, as principal: Principal) async throws(ControlFailure) -> [RunbookEntry]
     func runbook(_ name: String, as principal: Principal) async throws(ControlFailure) -> RunbookDetail
     func plan(
         _ runbook: String,

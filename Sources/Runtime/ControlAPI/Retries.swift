@@ -45,10 +45,12 @@ package struct RetryOrder: Hashable, Sendable, Codable {
 package struct RunbookVersion: Hashable, Sendable, Codable {
     package var plan: Plan
     package var source: String
+    package var revision: ProjectRevision?
 
-    package init(plan: Plan, source: String) {
+    package init(plan: Plan, source: String, revision: ProjectRevision? = nil) {
         self.plan = plan
         self.source = source
+        self.revision = revision
     }
 }
 

@@ -67,6 +67,21 @@ package enum FileTree {
         }
     }
 
+    /// Returns the absolute path without symbolic links, or `nil` if there is no such file.
+    static func realPath(of path: String) -> String? {
+        guard let resolved = realpath(path, nil) else {
+            return nil
+        }
+        defer { free(resolved) }
+        return String(cString: resolved)
+    }
+
+    /// Returns the real path of a directory, and those above it other than the root, innermost first.
+    static func ancestors(of directory: String) -> [String] {
+        let parts = self.realPath(of: directory)?.split(separator: "/") ?? []
+        return parts.indices.reversed().map { "/" + parts[...$0].joined(separator: "/") }
+    }
+
     private static func isLink(_ path: String) -> Bool {
         var status = stat()
         return lstat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFLNK

@@ -1,8 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Glibc
+import RunVocabulary
 import RunbookEditor
 import RunbookSource
+import RunbookYAML
+package import SelfhealConfiguration
 
 /// The YAML files in and below a directory, divided into Selfheal's own and the others.
 package struct ProjectDirectory: Sendable {
@@ -27,6 +31,61 @@ package struct ProjectDirectory: Sendable {
                 reason: "there is no runbook, test, scenario or \(Self.configurationName) in or below it"
             )
         }
+    }
+
+    /// Returns the runbooks in and below a directory, or `nil` if the path is none.
+    package static func runbooks(in directory: String) throws(TextFile.Problem) -> [FoundRunbook]? {
+        guard FileTree.exists(directory) else {
+            return nil
+        }
+        guard access(directory, R_OK | X_OK) == 0 else {
+            throw TextFile.Problem(reason: "the directory cannot be read")
+        }
+        return try FileTree.files(below: directory, endings: self.endings).compactMap { path in
+            guard !path.hasSuffix(TestFiles.ending), !path.hasSuffix(self.configurationName), self.isOwn(path) else {
+                return nil
+            }
+            let file = SourceFile(
+                path: path,
+                text: (try? TextFile.readStored(path).get()).map { String(decoding: $0, as: UTF8.self) } ?? ""
+            )
+            guard ![.scenario, .tests].contains(DocumentKind(of: file)) else {
+                return nil
+            }
+            // A file with a syntax error keeps its kind, so that its previous version can stay in use.
+            let hasTriggers =
+                file.text.contains("triggers")
+                && YAMLDocument.parse(file).root.map { $0["triggers"]?.sequence?.isEmpty == false }
+                    ?? file.text.contains("\ntriggers:")
+            return FoundRunbook(path: path, hasTriggers: hasTriggers)
+        }
+    }
+
+    /// Returns a text that changes when a YAML file in or below the directory is added, removed or changed.
+    package static func changeMark(of directory: String) -> String {
+        let files = (try? FileTree.files(below: directory, endings: self.endings)) ?? []
+        return ContentDigest(of: Array(files.map { "\($0) \(TextFile.changeMark(of: $0))" }.joined().utf8)).description
+    }
+
+    /// Returns the reason that a runbook may not take a script or a file's content from a path, or `nil`.
+    ///
+    /// Its project is the nearest directory with a `selfheal.yaml` or a `.git`, or else its own.
+    static func refusal(toInclude path: String, in runbook: String) -> String? {
+        let directories = FileTree.ancestors(of: TextFile.directory(of: runbook))
+        let root = directories.first { directory in
+            [self.configurationName, ".git"].contains { TextFile.exists("\(directory)/\($0)") }
+        }
+        guard let real = FileTree.realPath(of: path) else {
+            return nil
+        }
+        guard let root = root ?? directories.first, real.hasPrefix(root + "/") else {
+            return "it is outside the project"
+        }
+        // A ConfigMap keeps its files in a directory that begins with two dots.
+        let isHidden = real.dropFirst(root.count).split(separator: "/").dropLast().contains {
+            $0.hasPrefix(".") && !$0.hasPrefix("..")
+        }
+        return isHidden ? "it is in a hidden directory" : nil
     }
 
     private static func isOwn(_ path: String) -> Bool {

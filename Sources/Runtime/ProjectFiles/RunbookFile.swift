@@ -6,7 +6,7 @@ import RunSimulator
 import RunVocabulary
 import RunbookCompiler
 import RunbookEditor
-import RunbookLanguage
+package import RunbookLanguage
 package import RunbookSource
 import RunbookTesting
 import RunbookYAML
@@ -33,6 +33,14 @@ package struct RunbookFile {
     /// The YAML tree, if the file is a runbook.
     var root: YAMLNode? { self.checked?.root }
 
+    package var shellScripts: [(script: ScriptSyntax, shell: String)] { self.checked?.shellScripts ?? [] }
+
+    /// Adds the warnings of another program, except those that the runbook allows.
+    package mutating func add(_ warnings: [Diagnostic]) {
+        self.diagnostics = (self.diagnostics + Suppressions.applyAgain(to: warnings, in: self.file, self.root))
+            .inSourceOrder()
+    }
+
     /// Every file that a diagnostic may refer to.
     package var files: [SourceFile] {
         [self.file] + self.called
@@ -57,7 +65,7 @@ package struct RunbookFile {
 
     /// Loads a file like ``load(_:)``, but also recognizes and checks configurations, scenarios and test files.
     ///
-    /// With `asProject`, the daemon must also be able to watch the runbooks that a configuration lists.
+    /// The daemon must be able to serve the runbooks that a configuration lists. With `asProject`, no secret is needed.
     package static func loadToCheck(
         _ path: String,
         _ sources: ConfigurationSources,
@@ -91,17 +99,14 @@ package struct RunbookFile {
         let document = YAMLDocument.parse(path: path, bytes: bytes, features: .configuration)
         // Channel secrets and sources of nodes need not be available where files are checked, such as in a repository.
         var sources = sources
-        sources.assumesDiscovered = true
+        (sources.assumesDiscovered, sources.assumesSecrets) = (true, asProject)
         let loaded = SelfhealConfiguration.load(
             document,
             from: sources,
             baseDirectory: TextFile.directory(of: path),
             leavingOutIncompleteChannels: true
         )
-        var checked = WatchRules.withMaintenanceChecked(loaded)
-        if asProject {
-            checked = WatchRules.withRunbooksChecked(checked)
-        }
+        let checked = WatchRules.withRunbooksChecked(WatchRules.withMaintenanceChecked(loaded))
         return self.of(checked, checked.files.first ?? document.file)
     }
 
@@ -129,14 +134,24 @@ package struct RunbookFile {
         if let roles = configuration.inventory.roles, roles.contains(where: \.hasQuorum) {
             compared.diagnostics = Self.compile(YAMLDocument.parse(self.file), roles: roles).diagnostics
         }
-        let settled = ResolvedPlan(plan, by: configuration).plan
-        compared.diagnostics += RunbookFit.mismatches(
-            of: settled,
+        // With several clusters, it is enough that it fits the ones that list it, or else one.
+        for cluster in ServedClusters(
+            of: plan,
             in: compared,
-            requestedBy: "nobody",
             configuration,
-            incomplete: loaded.incomplete
-        )
+            incomplete: loaded.incomplete,
+            isManual: true
+        ).configurations {
+            let settled = ResolvedPlan(plan, by: cluster).plan
+            let mismatches = RunbookFit.mismatches(
+                of: settled,
+                in: compared,
+                requestedBy: "nobody",
+                cluster,
+                incomplete: loaded.incomplete
+            )
+            compared.diagnostics += mismatches.filter { [known = compared.diagnostics] in !known.contains($0) }
+        }
         return compared
     }
 
@@ -168,7 +183,9 @@ package struct RunbookFile {
             + (unread.isEmpty ? "" : ", channels with unreadable secrets: \(unread.joined(separator: ", "))")
         let assumed =
             nodes.isEmpty || loaded.assumedNodes == 0 ? "" : " (\(loaded.assumedNodes) assumed for 'discover')"
-        return "a configuration\(environment)\(nodes)\(assumed)\(channels), "
+        let secrets =
+            loaded.assumedSecrets == 0 ? "" : ", \(loaded.assumedSecrets.counted("unavailable value")) assumed"
+        return "a configuration\(environment)\(nodes)\(assumed)\(secrets)\(channels), "
     }
 
     private static func compile(
@@ -177,7 +194,8 @@ package struct RunbookFile {
         reading read: TextFile.Reader? = nil
     ) -> RunbookFile {
         let called = CalledFiles(read ?? { TextFile.readStored($0) })
-        let loader = RunbookLoader(knowsZone: SystemZones.knows) { called.read($0) }
+        var loader = RunbookLoader(knowsZone: SystemZones.knows) { called.read($0) }
+        loader.refusal = ProjectDirectory.refusal
         let checked = CheckedRunbook(document, loader: loader, roles: roles)
         let selections = (checked.root?["targets"]?.mapping ?? []).map { ($0.key.text, $0.key.span) }
         var file = RunbookFile(

@@ -18,13 +18,23 @@ package struct ServedClusters {
     package private(set) var omissions: [String] = []
 
     /// A runbook with `cluster` selectors or without targets is watched once, as a runbook of the default cluster.
+    ///
+    /// One that only clusters list is served in exactly those. With `isManual`, the lists of manual runbooks count too.
     package init(
         of plan: Plan,
         in file: RunbookFile,
         _ configuration: SelfhealConfiguration,
-        incomplete: [IncompleteChannel] = []
+        incomplete: [IncompleteChannel] = [],
+        isManual: Bool = false
     ) {
         let selections = plan.allSelections
+        if !plan.spansClusters,
+            let names = configuration.clusters(listing: file.file.path, isWatched: isManual ? nil : true),
+            !names.isEmpty
+        {
+            self.configurations = configuration.perCluster.filter { names.contains($0.inventory.clusterName) }
+            return
+        }
         guard configuration.hasSeveralClusters, plan.isWatchedInEachCluster else {
             self.configurations = [configuration.selecting(home: nil) ?? configuration]
             return

@@ -15,12 +15,25 @@ import SelfhealEngine
 ///
 /// `serve` monitors nothing if a check fails, and other commands run the same checks in advance.
 package enum WatchRules {
-    /// Returns the plan with the autonomy that applies in the selected cluster.
+    /// Returns the plan with the settings, names and autonomy that apply in the selected cluster.
     package static func effective(_ plan: Plan, in cluster: SelfhealConfiguration) -> Plan {
-        var plan = plan
+        var plan = ResolvedPlan(plan, by: cluster).plan
         plan.autonomy =
             cluster.watch.chosenAutonomy(of: plan.runbook, in: cluster.inventory.clusterName) ?? plan.autonomy
         return plan
+    }
+
+    /// Returns the problems of the settings and parameters that the configuration gives a runbook, in each of its clusters.
+    package static func valueProblems(
+        of plan: Plan,
+        at path: String,
+        _ configuration: SelfhealConfiguration
+    ) -> [Diagnostic] {
+        let names = configuration.clusters(listing: path)
+        let clusters = configuration.differsByCluster ? configuration.perCluster : [configuration]
+        var seen: Set<Diagnostic> = []
+        return clusters.filter { names?.contains($0.inventory.clusterName) ?? true }
+            .flatMap { ResolvedPlan(plan, by: $0).diagnostics }.filter { seen.insert($0).inserted }
     }
 
     /// Returns the first reason that the plan cannot be watched in one of these clusters.
@@ -84,7 +97,10 @@ package enum WatchRules {
                 return isComplete ? [.autonomyOfUnwatchedRunbook(names.runbook, known: watched.map(\.runbook))] : []
             }
             return names.clusters
-                .filter { !plan.isWatchedInEachCluster && $0.value != configuration.clusters[0].clusterName }
+                .filter {
+                    !plan.isWatchedInEachCluster && !configuration.differsByCluster
+                        && $0.value != configuration.clusters[0].clusterName
+                }
                 .map { .autonomyOfSiteWideRunbook(plan.runbook, in: $0) }
         }
     }
@@ -135,9 +151,21 @@ package enum WatchRules {
             let found = self.diagnostics(ofWatching: path, configuration, loaded.incomplete)
             loaded.diagnostics += found.filter { !loaded.diagnostics.contains($0) }
         }
-        for path in configuration.manualRunbooks {
+        var owners: [String: String] = [:]
+        for (index, path) in (configuration.watchedRunbooks + configuration.manualRunbooks).enumerated() {
             let file = RunbookFile.load(path.value)
+            if let name = file.plan?.runbook, let owner = owners.updateValue(path.value, forKey: name) {
+                let problem = "the runbook in \(owner) is also called '\(name)'"
+                loaded.diagnostics.append(.unwatchableRunbook(path, problem, remedy: "rename one of them"))
+            }
+            guard index >= configuration.watchedRunbooks.count else {
+                continue
+            }
             loaded.diagnostics += self.firstError(of: file.diagnostics, in: path)
+            let values = file.plan.map { self.valueProblems(of: $0, at: path.value, configuration) } ?? []
+            loaded.diagnostics += values.filter { [known = loaded.diagnostics] in
+                $0.severity == .error && !known.contains($0)
+            }
             let late = file.plan.map { RunbookFit.lateEscalations(of: $0, in: file, configuration.escalation) } ?? []
             loaded.diagnostics += Suppressions.applyAgain(to: late, in: file.file, file.root).map { $0.moved(to: path) }
         }
@@ -210,8 +238,7 @@ package enum WatchRules {
             guard let written = file.plan else {
                 return []
             }
-            let plan = ResolvedPlan(written, by: configuration).plan
-            return ServedClusters(of: plan, in: file, configuration, incomplete: incomplete).omissions
+            return ServedClusters(of: written, in: file, configuration, incomplete: incomplete).omissions
         }
     }
 
@@ -224,16 +251,19 @@ package enum WatchRules {
         guard let written = file.plan else {
             return self.firstError(of: file.diagnostics, in: path)
         }
-        let settled = ResolvedPlan(written, by: configuration)
+        let settled = (
+            plan: ResolvedPlan(written, by: configuration).plan,
+            diagnostics: self.valueProblems(of: written, at: path.value, configuration)
+        )
         guard !settled.diagnostics.hasErrors else {
             return settled.diagnostics
         }
-        let served = ServedClusters(of: settled.plan, in: file, configuration, incomplete: incomplete)
-        if let obstacle = self.obstacle(toWatching: settled.plan, in: served.configurations) {
+        let served = ServedClusters(of: written, in: file, configuration, incomplete: incomplete)
+        if let obstacle = self.obstacle(toWatching: written, in: served.configurations) {
             return settled.diagnostics + [.unwatchableRunbook(path, obstacle)]
         }
         let mismatches = served.configurations.flatMap { cluster in
-            let asked = self.asked(settled.plan, in: cluster)
+            let asked = self.asked(written, in: cluster)
             return RunbookFit.mismatches(
                 of: asked,
                 in: file,

@@ -23,19 +23,24 @@ extension Console {
             before: visit[query: "before"]
         )
         (query.search, query.node) = (text, visit[query: "node"])
+        (query.cluster, query.details) = (visit[query: "cluster"], true)
+        query.scheduled = visit[query: "scheduled"].flatMap { Bool($0) }
         query.since = zone.time(visit[query: "since"], isEnd: false)
         query.until = zone.time(visit[query: "until"], isEnd: true)
         let filters: KeyValuePairs<String, String?> = [
             "only": query.runbook, "q": text, "node": query.node, "outcome": query.state,
-            "since": visit[query: "since"], "until": visit[query: "until"],
+            "since": visit[query: "since"], "until": visit[query: "until"], "scheduled": query.scheduled?.description,
         ]
         let pairs = filters.compactMap { name, value in value.map { "\(name)=\($0.percentEncoded)&" } }
+        let cluster = query.cluster.map { "cluster=\($0.percentEncoded)&" } ?? ""
         func address(before: String?) -> String {
-            "runs?\(pairs.joined())before=\((before ?? "").percentEncoded)"
+            "runs?\(pairs.joined())\(cluster)before=\((before ?? "").percentEncoded)"
         }
         var fields: Fields = [
             "isRuns": true, "q": text, "only": query.runbook, "node": query.node, "zone": zone.name,
             "since": visit[query: "since"], "until": visit[query: "until"], "isFiltered": !pairs.isEmpty,
+            "cluster": query.cluster, "hidesSchedules": query.scheduled == false,
+            "clusterSwitch": await self.clusterSwitch(visit, address: "runs?\(pairs.joined())"),
             "outcomes": Self.outcomeFilters.map { state -> Fields in
                 ["value": state, "state": Fields.state(state), "isSelected": state == query.state]
             },

@@ -24,8 +24,9 @@ extension Console {
         guard (search?.utf8.count ?? 0) <= Self.searchLimit else {
             throw ControlFailure(.invalid, "the search for nodes has more than \(Self.searchLimit) bytes; shorten it")
         }
+        let cluster = visit[query: "cluster"]
         func runs(_ state: String?, limit: Int = Self.listLimit) async throws -> [RunEntry] {
-            try await self.control.runs(RunQuery(state: state, limit: limit), as: principal).runs
+            try await self.control.runs(RunQuery(state: state, cluster: cluster, limit: limit), as: principal).runs
         }
         // Each state is read separately, so that many running runs cannot hide one that waits.
         var urgent: [RunEntry] = []
@@ -34,7 +35,7 @@ extension Console {
         }
         let active = try await runs("unfinished")
         let recent = try await runs(nil, limit: Self.recentLimit).filter { $0.outcome != nil }
-        let status = try await self.control.status(of: nil, as: principal)
+        let status = try await self.control.status(of: cluster, as: principal)
         let freezes = status.freezes.map { freeze -> Fields in
             [
                 "cluster": freeze.cluster, "by": freeze.by, "reason": freeze.reason.printable,
@@ -48,11 +49,12 @@ extension Console {
         let (problems, omitted, count) = Self.problems(in: status, urgent: urgent)
         let triggers = try await self.control.triggers(as: principal)
         let mayReadNodes = principal.may(.read, on: "nodes", in: .anyCluster)
-        let maps = mayReadNodes ? try await self.maps(for: principal, search: search) : []
+        let maps = mayReadNodes ? try await self.maps(for: principal, in: cluster, search: search) : []
         let unfolded = max(Self.unfoldedLimit, status.problems.count { $0.harm != nil })
         let folded = Array(problems.dropFirst(unfolded))
         let fields: Fields = [
-            "isOverview": true, "problems": Array(problems.prefix(unfolded)), "folded": folded,
+            "isOverview": true, "clusterSwitch": await self.clusterSwitch(visit, address: "?"),
+            "problems": Array(problems.prefix(unfolded)), "folded": folded,
             "foldedCount": folded.isEmpty ? nil : (folded.count + omitted).counted("more problem"),
             "omittedProblems": omitted > 0 ? omitted : nil, "isCalm": problems.isEmpty,
             "active": active.isEmpty ? nil : Self.table(active), "recent": Self.table(recent), "channels": channels,
@@ -65,11 +67,14 @@ extension Console {
             "mayFreezeAll": principal.may(.freeze, on: Permission.everything),
             "freezable": status.nodes.map(\.cluster).filter { principal.may(.freeze, on: $0) },
         ]
+        let filters = [("nodes", search), ("cluster", cluster)].compactMap { name, value in
+            value.map { "\(name)=\($0.percentEncoded)" }
+        }
         return visit.page(
             "overview",
             title: count == 0 ? "Overview" : "(\(count)) Overview",
             fields,
-            live: search.map { "?nodes=\($0.percentEncoded)" } ?? ""
+            live: filters.isEmpty ? "" : "?" + filters.joined(separator: "&")
         )
     }
 
@@ -98,8 +103,8 @@ extension Console {
         )
     }
 
-    private func maps(for principal: Principal, search: String?) async throws -> [Fields] {
-        let all = try await self.control.nodes(as: principal)
+    private func maps(for principal: Principal, in cluster: String?, search: String?) async throws -> [Fields] {
+        let all = try await self.control.nodes(as: principal).filter { cluster == nil || $0.cluster == cluster }
         let quorums = try await self.control.quorums(as: principal)
         let nodes = search.map { NodeMap.search(all, for: $0) } ?? all
         return Dictionary(grouping: nodes, by: \.cluster).sorted { $0.key < $1.key }.map { cluster, nodes in

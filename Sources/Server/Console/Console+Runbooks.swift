@@ -9,16 +9,26 @@ import WebAPI
 /// The list of runbooks, a runbook's page, starting and simulating.
 extension Console {
     private static let historyLimit = 10
+    /// The number of entries of a job that the confirmation shows.
+    private static let jobLimit = 300
     /// The start of the name of a query item that fills in a parameter.
     private static let prefillPrefix = "with."
 
     func runbookList(_ visit: Visit) async throws -> HTTPAnswer {
-        let runbooks = try await self.control.runbooks(as: visit.principal)
-        return visit.page(
-            "runbooks",
-            title: "Runbooks",
-            ["isRunbooks": true, "runbooks": runbooks.map(Self.fields(ofRunbook:))]
-        )
+        let query = CatalogueQuery(search: visit[query: "q"], cluster: visit[query: "cluster"])
+        let runbooks = try await self.control.runbooks(query, as: visit.principal)
+        let groups = Dictionary(grouping: runbooks) { $0.group ?? "" }.sorted { $0.key < $1.key }.map {
+            name,
+            entries -> Fields in
+            ["group": name.isEmpty ? nil : name.printable, "runbooks": entries.map(Self.fields(ofRunbook:))]
+        }
+        let address = "runbooks?\(query.search.map { "q=\($0.percentEncoded)&" } ?? "")"
+        let fields: Fields = [
+            "isRunbooks": true, "groups": groups, "hasRunbooks": !groups.isEmpty, "q": query.search,
+            "cluster": query.cluster,
+            "clusterSwitch": await self.clusterSwitch(visit, address: address),
+        ]
+        return visit.page("runbooks", title: "Runbooks", fields)
     }
 
     /// Shows a runbook, with the properties for the values of the form, the query or the defaults.
@@ -88,17 +98,7 @@ extension Console {
             return try await self.runbookPage(visit, refusal: refusal ?? error)
         }
         let defaults = runbook.parameters.compactMap { field in field.defaultText.map { (field.name, $0) } }
-        // A loop or a call is listed with the changes inside it.
-        let changing = plan.steps.indices.filter { index in
-            let inside = plan.steps[(index + 1)...].prefix { $0.depth > plan.steps[index].depth }
-            return ([plan.steps[index]] + inside).contains { $0.effect != nil && $0.effect != "reads" }
-        }
-        let changes = changing.map { plan.steps[$0] }.map { step -> Fields in
-            var fields = Fields(step)
-            fields["expressions"] = nil
-            fields["phase"] = nil
-            return fields
-        }
+        let job = plan.job ?? []
         let (hosts, isSame) = (plan.hosts ?? [], form["confirmation"].map { $0 == plan.confirmation } ?? true)
         let gates = plan.steps.filter { $0.verb == "approve" }.count
         let fields: Fields = [
@@ -114,7 +114,9 @@ extension Console {
             "irreversible": plan.steps.filter(\.irreversible).map { $0.title ?? $0.step }.joined(separator: "; "),
             "approvals": gates > 0 ? gates.counted("step") : nil,
             "best": plan.bestMilliseconds > 0 ? Fields.duration(plan.bestMilliseconds) : nil,
-            "worst": Fields.duration(plan.worstMilliseconds), "changes": changes,
+            "worst": Fields.duration(plan.worstMilliseconds),
+            "job": zip(job.prefix(Self.jobLimit), [nil] + job).map { Self.fields(of: $0, after: $1) },
+            "moreEntries": job.count > Self.jobLimit ? job.count - Self.jobLimit : nil, "ending": plan.ending,
             "steps": plan.steps.map { Fields($0) },
         ]
         return visit.page("plan", title: "Plan: \(runbook.summary.title)", fields, status: refusal?.httpStatus ?? 200)
@@ -166,6 +168,24 @@ extension Console {
         [
             "name": runbook.name, "title": runbook.title, "severity": runbook.severity, "autonomy": runbook.autonomy,
             "clusters": runbook.clusters.joined(separator: ", "), "mayStart": runbook.mayStart,
+            "schedules": runbook.schedules?.joined(separator: ", "), "next": runbook.nextRunAt.map { Fields.time($0) },
+            "last": runbook.lastRun.map { Fields($0) },
+        ]
+    }
+
+    private static func fields(of entry: JobEntry, after previous: JobEntry?) -> Fields {
+        let isSameBranch = entry.conditions == previous?.conditions ?? []
+        let isSameStep = isSameBranch && entry.title == previous?.title
+        // The title and the tag say what the notes of a terminal's line do.
+        let lines = entry.text.split(separator: "\n", omittingEmptySubsequences: false)
+        let notes = lines[0].ranges(of: "  (").last?.lowerBound
+        let head = lines[0][..<(notes ?? lines[0].endIndex)].trimmingPrefix("would run ")
+        return [
+            "branch": isSameBranch || entry.conditions.isEmpty ? nil : entry.conditions.joined(separator: ", "),
+            "isNested": !entry.conditions.isEmpty, "isCommand": entry.title != nil,
+            "title": isSameStep ? nil : entry.title, "effect": entry.effect, "isMutating": entry.effect != "reads",
+            "head": String(entry.kind == "command" || notes != nil && lines[0].hasSuffix(")") ? head : lines[0]),
+            "details": lines.count > 1 ? lines.dropFirst().joined(separator: "\n") : nil,
         ]
     }
 

@@ -45,7 +45,8 @@ extension Console {
         let fields: Fields = [
             "run": Fields(run.summary), "cause": run.cause?.printableLines, "reason": run.reason?.printableLines,
             "problem": run.problem,
-            "isRuns": true, "parameters": parameters, "gates": gates, "doubts": doubts, "commands": commands,
+            "isRuns": true, "commit": run.commit.map { String($0.prefix(12)) }, "filesDiffer": run.filesDiffer == true,
+            "parameters": parameters, "gates": gates, "doubts": doubts, "commands": commands,
             "omitted": omitted > 0 ? omitted : nil, "timeline": run.timeline.map { Fields($0) },
             "failure": hasEndedEarly ? Fields(failureOf: run, in: chart) : nil,
             "isUnfinished": run.summary.outcome == nil, "isAdHoc": run.isAdHoc ?? false,

@@ -8,7 +8,7 @@ import RunVocabulary
 extension Fields {
     /// The states of a trigger, those that need attention first.
     private static let triggerStates: [(name: String, word: String, tone: String)] = [
-        ("running", "run in progress", "busy"), ("refused", "refused", "bad"), ("held", "deferred", "warn"),
+        ("running", "run in progress", "busy"), ("refused", "refused", "bad"), ("held", "delayed", "warn"),
         ("observed", "would have run", "warn"), ("holding", "pending", "warn"), ("unknown", "unknown", "warn"),
         ("started", "has fired", "plain"), ("silenced", "silenced", "held"), ("none", "no result yet", "plain"),
         ("quiet", "quiet", "good"),

@@ -44,6 +44,10 @@ extension Fields {
             "took": run.outcome == nil ? nil : Fields.duration(max(0, run.updatedAt - run.createdAt)),
             "isWaiting": ["waiting_for_approval", "waiting_for_answer"].contains(run.state),
         ]
+        let nodes = (run.nodes ?? []).map { NodeName($0) }
+        let values = (run.parameters ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key) = \($0.value.prefix(40))" }
+        let subjects = (nodes.isEmpty ? [] : [nodes.abbreviatedList]) + values.prefix(4)
+        self["subjects"] = subjects.isEmpty ? nil : subjects.joined(separator: " · ").printable
     }
 
     init(_ line: TimelineLine) {

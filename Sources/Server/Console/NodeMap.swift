@@ -54,7 +54,7 @@ struct NodeMap {
     /// Sorts by rank, and then by name, with `web2` before `web10`.
     private static func ordered(_ nodes: [NodeStatus]) -> [NodeStatus] {
         let keys = nodes.map { node in
-            (self.rank(of: node), node.name.filter { !$0.isNumber }, node.name.utf8.count, node.name)
+            (self.rank(of: node), NodeName(node.name).naturalKey)
         }
         return nodes.indices.sorted { keys[$0] < keys[$1] }.map { nodes[$0] }
     }

@@ -79,6 +79,7 @@ struct Visit: Sendable {
         var fields = fields
         fields["root"] = self.root
         fields["pageTitle"] = title
+        fields["clusterQuery"] = self[query: "cluster"].map { "?cluster=\($0.percentEncoded)" }
         fields["live"] = live.map { self.root + $0 }
         fields["user"] = self.isSignedIn ? self.principal.name.text : nil
         fields["initial"] = String(self.principal.name.text.prefix(1))

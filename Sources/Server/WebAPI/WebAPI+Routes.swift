@@ -16,6 +16,11 @@ extension WebAPI {
     )
     private static let runFilters: [APIRoute.Parameter] = [
         runbook, cluster, .init(name: "state", description: "A state, an outcome, or 'unfinished'."),
+        .init(
+            name: "scheduled",
+            description: "'false' leaves out the runs that a schedule started, and 'true' all others."
+        ),
+        .init(name: "details", description: "With 'true', each run has its parameters and nodes."),
         .init(name: "outcome", description: "Another name for 'state'."),
         .init(name: "search", description: "A part of the runbook's name or title, in any case."),
         .init(
@@ -122,8 +127,19 @@ extension WebAPI {
     var runbookRoutes: [APIRoute] {
         let control = self.control
         return [
-            .get("/runbooks", "listRunbooks", "The runbooks that the daemon has loaded.", rule: .permission(.read)) {
-                try await control.runbooks(as: $0.principal)
+            .get(
+                "/runbooks",
+                "listRunbooks",
+                "The runbooks that the daemon has loaded.",
+                rule: .permission(.read),
+                parameters: [
+                    Self.cluster, .init(name: "search", description: "Words in a runbook's name, title or group."),
+                ]
+            ) { call in
+                try await control.runbooks(
+                    CatalogueQuery(search: call.request.query["search"], cluster: call.request.query["cluster"]),
+                    as: call.principal
+                )
             },
             .get("/runbooks/{runbook}", "getRunbook", "A runbook's source and parameters.", rule: .permission(.read)) {
                 try await control.runbook($0[path: "runbook"], as: $0.principal)
@@ -135,6 +151,14 @@ extension WebAPI {
                 rule: .permission(.read)
             ) { (call, body: RunOptions) in
                 try await control.plan(call[path: "runbook"], body, as: call.principal)
+            },
+            .post(
+                "/runbooks/{runbook}/dry-run",
+                "dryRun",
+                "A dry run, which probes the hosts and changes nothing.",
+                rule: .permission(.start)
+            ) { (call, body: RunOptions) in
+                try await control.dryRun(call[path: "runbook"], body, as: call.principal)
             },
             .post(
                 "/runbooks/{runbook}/simulate",
@@ -271,6 +295,13 @@ extension RunQuery {
             limit: try call.number("limit")
         )
         (self.search, self.node) = (query["search"], query["node"])
+        func flag(_ name: String) throws(ControlFailure) -> Bool? {
+            guard query[name].map({ Bool($0) != nil }) ?? true else {
+                throw ControlFailure(.invalid, "'\(name)' must be true or false")
+            }
+            return query[name].flatMap { Bool($0) }
+        }
+        (self.scheduled, self.details) = (try flag("scheduled"), try flag("details"))
         (self.since, self.until) = (query["since"], query["until"])
     }
 }

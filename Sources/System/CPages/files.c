@@ -14,6 +14,9 @@ static const cpages_file files[] = {
 {"console/audit.mustache", (const unsigned char[]){
 #embed "../../../console/audit.mustache" suffix(,)
 0}},
+{"console/clusters.mustache", (const unsigned char[]){
+#embed "../../../console/clusters.mustache" suffix(,)
+0}},
 {"console/console.js", (const unsigned char[]){
 #embed "../../../console/console.js" suffix(,)
 0}},

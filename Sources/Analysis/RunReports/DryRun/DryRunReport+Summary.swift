@@ -74,6 +74,9 @@ extension DryRunReport {
             "  commands:  \(admitted.count)\(counts.isEmpty ? "" : " (\(counts.joined(separator: ", ")))")",
             "  approvals: \(Self.list(self.approvals))",
             "  refusals:  \(refusals.isEmpty && !unchecked.isEmpty ? "none found" : Self.list(refusals))\(unchecked)",
+            self.failedLogins.isEmpty ? nil : "  logins:    failed on \(self.failedLogins.abbreviatedList)",
+            self.hasSkippedLookups
+                ? "  lookups:   not all logins and later probes were tried, because they took too long" : nil,
             "  duration:  \(self.duration)",
             plan.liveOnlyChecks.map { "  not tried: \($0)" },
             self.hasAssumed && self.outcome?.isEarly == false && hasFailureSteps
@@ -91,6 +94,7 @@ extension DryRunReport {
             JSONMember("approvals", .int(Int64(self.approvals.count))),
             JSONMember("refusals", .int(Int64(self.commands.count - self.admitted.count))),
             JSONMember("not_checked", .int(Int64(self.uncheckedCount))),
+            JSONMember("failed_logins", .array(self.failedLogins.map { .string($0.text) })),
             JSONMember("pauses_ms", .int(self.pauses.count)),
             JSONMember("worst_ms", longest == PlanPreview.endless ? .null : .int(longest.count)),
         ]

@@ -28,6 +28,8 @@ package struct DryRunReport: Sendable {
         package let conditions: [String]
         /// Whether it follows an assumption.
         package let isAssumed: Bool
+        /// The text as a terminal shows it: indented, and below the conditions that begin with it.
+        package let shown: String
         package var action: Action?
         package var fate: Fate?
     }
@@ -71,6 +73,12 @@ package struct DryRunReport: Sendable {
     package private(set) var ending: String?
     /// Whether `--run-reads` would have sent a further command.
     package var hasSkippedRead = false
+    /// The nodes on which a login was tried and failed.
+    package var failedLogins: [NodeName] = []
+    /// Whether lookups were left out, because they took too long.
+    package var hasSkippedLookups = false
+    /// Whether no host is contacted, so that every entry is assumed and no guard rail is checked.
+    package var isOffline = false
 
     /// Creates a report whose reasons are shortened for `width` columns.
     package init(of binding: RunBinding, width: Int, showsExpressions: Bool) {
@@ -96,22 +104,28 @@ package struct DryRunReport: Sendable {
         notes: [String] = [],
         details: [String] = []
     ) {
-        let notes = notes + (self.hasAssumed ? ["assumed"] : [])
+        let notes = notes + (self.hasAssumed && !self.isOffline ? ["assumed"] : [])
         let head = text + (notes.isEmpty ? "" : "  (\(notes.joined(separator: ", ")))")
         let whole = self.withoutRunID(([head] + details).joined(separator: "\n").printableLines)
-        self.entries.append(
-            Entry(kind: kind, step: step, text: whole, conditions: conditions, isAssumed: self.hasAssumed)
-        )
         let shared = zip(conditions, self.shownConditions).prefix { $0 == $1 }.count
-        for depth in shared..<conditions.count {
-            self.lines.append(.job(Self.indented("\(conditions[depth].printable):", by: depth)))
-        }
+        let headings = (shared..<conditions.count).map { Self.indented("\(conditions[$0].printable):", by: $0) }
+        let lines = headings + [Self.indented(whole, by: conditions.count)]
         self.shownConditions = conditions
-        self.lines.append(.job(Self.indented(whole, by: conditions.count)))
+        self.lines += lines.map(Line.job)
+        self.entries.append(
+            Entry(
+                kind: kind,
+                step: step,
+                text: whole,
+                conditions: conditions,
+                isAssumed: self.hasAssumed,
+                shown: lines.joined(separator: "\n")
+            )
+        )
     }
 
     /// The real run will have another id.
-    func withoutRunID(_ text: String) -> String {
+    package func withoutRunID(_ text: String) -> String {
         text.replacing(self.binding.run.text, with: "${{ run.id }}")
     }
 
@@ -121,7 +135,7 @@ package struct DryRunReport: Sendable {
     }
 
     /// Names a step with the calls around it, and without generated keys.
-    func name(of key: StepKey) -> String {
+    package func name(of key: StepKey) -> String {
         guard let label = self.narration.label(of: key) else {
             return key.text
         }
@@ -166,10 +180,10 @@ package struct DryRunReport: Sendable {
             act.setting.file.map { [$0.line(with: act.setting)] }
             ?? [self.withoutRepeatedScripts(act.command).text] + act.setting.details
         let command = "on \(act.setting.toolSite.machine(for: act.target?.text)): \(parts.joined(separator: ", "))"
-        var notes = [act.effectClass.rawValue, self.note(naming: act.step)]
+        var notes = [act.effectClass.rawValue] + act.traffic.phrases + [self.note(naming: act.step)]
         var (verb, details) = ("would run", details)
         switch fate {
-        case .assumed(let isChecked): notes += isChecked ? [] : ["guard rails not checked"]
+        case .assumed(let isChecked): notes += isChecked || self.isOffline ? [] : ["guard rails not checked"]
         case .executed: verb = "ran"
         case .refused(let reason): (verb, details) = ("would refuse", ["  because \(reason)"])
         }
@@ -213,19 +227,21 @@ package struct DryRunReport: Sendable {
         self.described.insert(gate.step)
     }
 
-    package mutating func add(_ assumption: Assumption, under conditions: [String]) {
+    /// Adds an assumption, with the answer to its lookup if that was sent.
+    package mutating func add(_ assumption: Assumption, under conditions: [String], answer: [ProbeReport]? = nil) {
         let step = assumption.step
         let notes = [self.note(naming: step)]
         self.hasAssumed = true
-        func add(_ kind: Entry.Kind, _ text: String, details: [String] = []) {
+        let found = answer.map { assumption.lookup?.verdict(on: $0).map { [$0] } ?? ProbeFindings($0).lines } ?? []
+        func add(_ kind: Entry.Kind, _ text: String, present: String? = nil) {
+            let details = (present.map { [$0] } ?? found).map { "  now: \($0.shortened(to: self.room))" }
             self.add(kind, at: step, under: conditions, text, notes: notes, details: details)
         }
         switch assumption.kind {
         case .ending(.succeeded, _) where self.isInCall(step): break
         case .probe(let order): add(.probe, "would probe \(order.text(in: self.binding.inventory))")
         case .wait(let order, let until, let present):
-            let details = present.map { ["  not true now: \($0.shortened(to: self.room))"] }
-            add(.wait, "would wait \(order.text(in: self.binding.inventory)), until \(until)", details: details ?? [])
+            add(.wait, "would wait \(order.text(in: self.binding.inventory)), until \(until)", present: present)
         case .verification(let order): add(.probe, "would verify \(order.text(in: self.binding.inventory))")
         case .check(let condition):
             // A `require` is checked for each target.

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -36,6 +37,10 @@ extension Simulation {
             guard facts["problem"] == SimulatedCluster.unscripted else {
                 return ProbeReport(target: report.target, facts: facts)
             }
+            if let node = self.unrepairedNode(awaitedBy: key, state, on: report.target) {
+                let problem = "the scenario has killed \(node), and no step starts it"
+                return ProbeReport(target: report.target, facts: ["problem": .string(problem)])
+            }
             guard !self.waitsForCluster(source, state) else {
                 return ProbeReport(
                     target: report.target,
@@ -52,6 +57,21 @@ extension Simulation {
             }
             return ProbeReport(target: report.target, facts: facts)
         }
+    }
+
+    /// Returns a node that a `wait` or a `verify` is about, if the author has killed it and the run will not start it.
+    private func unrepairedNode(awaitedBy key: StepKey, _ state: PlanState, on target: NodeName?) -> NodeName? {
+        guard !self.scenario.hasGeneratedFaults, state.action.verb != "probe", let machine = self.machine else {
+            return nil
+        }
+        let wait = machine.waitSubjects[key]
+        let subjects = (wait?.declared ?? []) + (target.map { [$0] } ?? wait?.mentioned ?? [])
+        let killed = self.scenario.faults.filter { $0.kind == .kill || $0.kind == .wipe }.flatMap(\.nodes)
+        guard let node = subjects.first(where: { killed.contains($0) && self.clusterState.meets([.down], $0) }) else {
+            return nil
+        }
+        let ahead = machine.ahead(PlanRelevance(of: self.plan)).states.map { self.plan[$0].action.acting?.effect }
+        return ahead.contains(.starts) || ahead.contains(.restarts) ? nil : node
     }
 
     /// Whether a `wait` or a `verify` should probe again, because it may be the one that waits for a starting node.
@@ -104,6 +124,12 @@ extension Simulation {
         case .generic, .ssh, .tcp, .zookeeper, .kafka: return nil
         }
         self.assumptionLog.offer(.isAtypical(state.step))
+        for (_, reader) in self.plan.states {
+            let paths = reader.exitConditions.flatMap(\.cel.referencedPaths).map(\.path)
+            if paths.contains(where: { $0.starts(with: ["steps", state.step.text]) }) {
+                self.assumedSteps.insert(reader.step)
+            }
+        }
         self.assume("'\(state.step)' \(finding)")
         return facts
     }

@@ -24,6 +24,7 @@ extension Simulation {
         self.guesses = guesser.guesses
         for decision in guesser.decisions {
             let site = self.expressionSites[decision.expression]
+            self.assumedSteps.formUnion(site?.steps ?? [])
             var others: [Guesser.Preference] = []
             let claim: String
             switch decision.value {
@@ -66,7 +67,7 @@ extension Simulation {
 
     /// Starts the failed nodes that a command names, if its effect is not simulated and it is assumed to repair them.
     mutating func assumeRepair(by act: Action) {
-        guard self.scenario.assumesSuccess, act.effectClass.isMutating,
+        guard self.scenario.assumesSuccess, self.scenario.hasGeneratedFaults, act.effectClass.isMutating,
             act.services(in: self.clusterState.inventory).isEmpty,
             act.effectClass == .changes || act.target == nil && [.starts, .restarts].contains(act.effectClass)
         else {
@@ -87,9 +88,12 @@ extension Simulation {
     }
 }
 
-/// The first step that has an expression.
+/// The steps that have an expression.
 struct ExpressionSite: Sendable {
+    /// The first of them.
     let step: StepName
+    /// Those whose exit it decides.
+    var steps: Set<StepName> = []
     /// Whether it is a condition that selects a path, so that false is no failure.
     var isBranch = false
 
@@ -99,6 +103,9 @@ struct ExpressionSite: Sendable {
         for state in plan.regions.lazy.flatMap(\.states) {
             for expression in state.expressionsAndValues where sites[expression.text] == nil {
                 sites[expression.text] = ExpressionSite(step: state.step)
+            }
+            for condition in state.exitConditions {
+                sites[condition.text]?.steps.insert(state.step)
             }
             var branches = state.when.map { [$0] } ?? []
             if case .choose(let action) = state.action, action.form != .ensure {
@@ -112,15 +119,15 @@ struct ExpressionSite: Sendable {
     }
 }
 
-extension Action {
-    /// Whether the node is its target, or a word of what it sends.
-    fileprivate func names(_ node: NodeName) -> Bool {
-        let texts: [String] =
-            switch self.command {
-            case .arguments(let words): words
-            case .script(_, let environment): environment.map(\.value)
-            case .request(let request): [request.url, request.body?.value ?? ""]
-            }
-        return self.target == node || texts.contains { $0.contains(node.text) }
+extension PlanState {
+    /// The conditions that decide by which exit the step is left.
+    var exitConditions: [Expression] {
+        var conditions = [self.when, self.require, self.action.acting?.verify?.expect].compactMap { $0 }
+        switch self.action {
+        case .choose(let action): conditions += action.branches.map(\.when)
+        case .wait(let action): conditions.append(action.until)
+        default: break
+        }
+        return conditions
     }
 }

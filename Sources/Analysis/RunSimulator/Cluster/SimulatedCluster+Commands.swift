@@ -170,6 +170,7 @@ extension SimulatedCluster {
     /// Applies the effect of a completed command.
     package mutating func complete(_ act: Action) {
         self.applyScript(of: act)
+        self.apply(act.traffic)
         guard let place = act.target.flatMap({ self.place(of: $0) }), !act.controlsOtherService(in: self.inventory)
         else {
             return
@@ -184,6 +185,9 @@ extension SimulatedCluster {
             if act.effectClass == .wipes {
                 let (hadZnodes, lost) = (self.ensemble.hasOriginalData, self.group.lost)
                 let hadLog = !self.controllers.hasLostLog
+                if case .host = place, self.process(at: place).phase != .down, let target = act.target {
+                    self.record(["\(target) is wiped while it runs"], [])
+                }
                 self.wipe(place)
                 if hadLog, self.controllers.hasLostLog {
                     self.record([], ["the last copy of the controllers' log is lost"])
@@ -197,6 +201,22 @@ extension SimulatedCluster {
             }
         }
         self.settle()
+    }
+
+    private mutating func apply(_ traffic: Action.Traffic) {
+        for (nodes, isDrained) in [(traffic.drained, true), (traffic.returned, false)] {
+            for node in nodes {
+                guard let place = self.place(of: node), self.process(at: place).isDrained != isDrained else {
+                    continue
+                }
+                self.change(place) { $0.isDrained = isDrained }
+                let state =
+                    isDrained
+                    ? "drained"
+                    : self.process(at: place).phase == .up ? "back in service" : "back in service, but not up"
+                self.record(["\(node) is \(state)"], [])
+            }
+        }
     }
 
     /// Returns the service verb that the command matches in the inventory.

@@ -93,6 +93,8 @@ extension SimulatedCluster {
                 if case .broker(let index) = place { self.group.brokers[index] } else { nil }
             switch condition {
             case .running: return self.process(at: place).phase != .down
+            case .drained: return self.process(at: place).isDrained
+            case .wiped: return self.process(at: place).wasWiped
             case .down: return self.process(at: place).phase == .down
             case .diskFull: return broker?.isDiskFull ?? false
             case .directoryOffline: return broker?.offlinePlacement != nil

@@ -245,6 +245,7 @@ package struct SimulatedCluster: Sendable {
 
     mutating func wipe(_ place: Place) {
         self.stop(place)
+        self.change(place) { $0.wasWiped = true }
         switch place {
         case .member(let index): self.ensemble.members[index].tree = nil
         case .broker(let index):

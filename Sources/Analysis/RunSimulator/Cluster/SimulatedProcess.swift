@@ -21,6 +21,10 @@ struct SimulatedProcess: Hashable, Sendable {
     var isPreferredController = false
     /// For a KRaft controller, whether its log was wiped and it has not caught up since.
     var hasLostLog = false
+    /// Whether a command has drained the node, and none has returned it.
+    var isDrained = false
+    /// Whether its data was wiped at some time.
+    var wasWiped = false
     /// The incarnation number, so that events scheduled for an earlier one are dropped.
     private(set) var life = 0
 

@@ -43,6 +43,10 @@ package struct Scenario: Hashable, Sendable {
     var alternatives: [Alternative]?
     /// One sentence for each choice that was made for the user, which the report repeats.
     package var choices: [String] = []
+    /// Whether Selfheal chose the faults.
+    ///
+    /// An assumption may repair those, but never one that an author wrote.
+    package var hasGeneratedFaults = false
 
     package static let defaultLimit = Milliseconds.minutes(6 * 60)
 
@@ -218,6 +222,10 @@ extension Scenario {
         case directoryOffline = "directory_offline"
         /// A running controller without a leader. It rewrites its metadata directory at every election round.
         case electing
+        /// A command has drained it, and none has returned it.
+        case drained
+        /// A command or the timeline has wiped its data.
+        case wiped
     }
 
     /// The effect of a step's command on the brokers' disks, which the simulator cannot read from the script.

@@ -108,6 +108,8 @@ package struct Simulation {
     var waitingSince: [OpaqueSource: Instant] = [:]
     /// Whether a run has tried to send a command that changes something.
     var hasActed = false
+    /// The steps whose conditions were decided by an assumption.
+    var assumedSteps: Set<StepName> = []
     private var moments: [SimulationResult.Moment] = []
     /// Whether a vote is being handled, which distinguishes an answered gate from one that timed out.
     private(set) var isHandlingVote = false
@@ -477,6 +479,7 @@ package struct Simulation {
         )
         (result.advice, result.hasActed) = (self.advice, self.hasActed)
         result.usedEntries = self.clusterState.usedEntries
+        result.assumedSteps = self.assumedSteps
         return result
     }
 

@@ -79,7 +79,7 @@ extension PlanState {
     }
 
     fileprivate var decidingExpressions: [CELExpression] {
-        var expressions: [Expression?] = [self.when, self.require, self.timeout, self.pause]
+        var expressions: [Expression?] = [self.when, self.require, self.timeout, self.pause, self.drains, self.returns]
         var templates: [Template] = []
         expressions.append(self.action.acting?.verify?.expect)
         switch self.action {

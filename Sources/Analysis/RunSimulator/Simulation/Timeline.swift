@@ -105,6 +105,8 @@ package struct SimulationResult: Hashable, Sendable {
     package var advice: [String] = []
     /// Whether a run tried to send a command that changes something.
     package var hasActed = false
+    /// The steps whose conditions were decided by an assumption, so that their exits are not covered.
+    package var assumedSteps: Set<StepName> = []
     /// The positions of the scenario's entries that gave a result.
     package var usedEntries: Set<SourceSpan> = []
 

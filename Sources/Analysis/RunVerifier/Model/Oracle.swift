@@ -14,7 +14,8 @@ struct Oracle: Sendable {
     private let lags: [Int64]
     /// Whether a condition can tell a refused HTTP connection from no answer.
     private let triesRefusal: Bool
-    private let readings: OracleReadings
+    private var readings: OracleReadings
+    private var readingsByStep: [StepName: OracleReadings] = [:]
     /// Its probe is answered by the state of the disks.
     private let fullDisk: KafkaAssumptions.FullDisk?
     /// The candidate outputs and response bodies: the empty text, those that the runbook compares with, and the assumed
@@ -35,7 +36,7 @@ struct Oracle: Sendable {
     /// The fields that expose command output or response bodies.
     static let textFields: Set<String> = ["stdout", "body", "json"]
     /// The maximum number of answer combinations for one probe and one text.
-    static let combinationLimit = 256
+    static let combinationLimit = 1_024
     /// The lag to try if no threshold can be found.
     private static let largeLag: Int64 = 1_000_000
 
@@ -71,6 +72,24 @@ struct Oracle: Sendable {
         }
         self.texts = texts
         self.outputTexts = outputTexts
+        let reads = ResultReads(binding.plan)
+        for (_, state) in binding.plan.states where self.readingsByStep[state.step] == nil {
+            if case .generic? = state.action.probe {
+                self.readingsByStep[state.step] = self.readings.narrowed(to: reads.fields(of: state.step))
+            }
+        }
+    }
+
+    /// Returns the oracle for a pending request, which varies only the fields that are read from its step.
+    func answering(_ ask: RunSearchState.PendingRequest, of machine: RunMachine) -> Oracle {
+        guard case .visibility(let request, let order) = ask, case .generic = order.question,
+            let readings = machine.state(awaiting: request).flatMap({ self.readingsByStep[$0.step] })
+        else {
+            return self
+        }
+        var oracle = self
+        oracle.readings = readings
+        return oracle
     }
 
     /// Returns the indices of the texts to try for a step, of which the first is the empty text.

@@ -20,6 +20,12 @@ struct OracleReadings: Sendable {
 
         var count: Int { self.answers.count }
 
+        /// Returns one answer for each combination of these fields.
+        func distinct(in fields: Set<String>) -> Answers {
+            var seen: Set<[String: Fact]> = []
+            return Answers(self.answers.filter { seen.insert($0.facts.filter { fields.contains($0.key) }).inserted })
+        }
+
         /// Returns `nil` for a timeout.
         func facts(_ option: Int) -> [String: Fact]? {
             self.answers.indices.contains(option) ? self.answers[option].facts : nil
@@ -57,6 +63,13 @@ struct OracleReadings: Sendable {
 
     subscript(descriptor: ProbeDescriptor) -> Answers {
         self.answers[descriptor] ?? Answers([])
+    }
+
+    /// Returns the readings of a step, of whose results only these fields are read.
+    func narrowed(to fields: Set<String>) -> OracleReadings {
+        var readings = self
+        readings.answers = self.answers.mapValues { $0.distinct(in: fields) }
+        return readings
     }
 
     private static func certificates(_ boundaryValues: BoundaryValues) -> [Answer] {

@@ -9,7 +9,10 @@ extension Plan {
     ///
     /// The form is the first pattern with `^` that a condition matches the value against.
     func wellFormedValue(of path: String, insteadOf text: String) -> String? {
-        let patterns = self.states.flatMap(\.state.conditions).flatMap { $0.cel.patterns(for: path, in: $0.cel.root) }
+        let declared = self.parameters.first { Selection.name(ofParameter: $0.name) == path }?.pattern
+        let patterns =
+            (declared.map { ["^(\($0))$"] } ?? [])
+            + self.states.flatMap(\.state.conditions).flatMap { $0.cel.patterns(for: path, in: $0.cel.root) }
         guard let pattern = patterns.first(where: { $0.hasPrefix("^") }), !PatternSample.matches(text, pattern) else {
             return nil
         }

@@ -62,7 +62,10 @@ package enum SyntheticInventory {
             let usual = self.sizes[role] ?? (plan.assumptions?.quorums?.contains(role) ?? false ? self.quorumSize : 1)
             // Labels single out members of a cluster that exists, instead of enlarging it.
             let isPart = !labels.isEmpty && usual > 1 && !alike.isEmpty
-            let least = max(usual, plainSize, self.takesDown(selection.name, in: plan) ? outageSize : 1)
+            let isSingledOut = plan.singlesOut(selection)
+            let takesDown =
+                self.takesDown(selection.name, in: plan) && !(isSingledOut && plan.takesFirst(of: selection))
+            let least = max(usual, isSingledOut ? 1 : plainSize, takesDown ? outageSize : 1)
             var wanted = counts[selection.name] ?? self.size(of: selection.name, in: plan, usual: isPart ? 1 : least)
             if parameterNodes != nil {
                 // A node of a quorum needs its peers.
@@ -73,17 +76,15 @@ package enum SyntheticInventory {
                 nodes[index].labels.merge(labels) { own, _ in own }
             }
             let known = alike.filter { index in labels.allSatisfy { nodes[index].labels[$0] == $1 } }
-            let prefix = self.shortNames[role] ?? role
             for _ in known.count..<max(wanted, known.count) {
-                var number = nodes.count { $0.roles == [role] } + 1
-                while nodes.contains(where: { $0.name.text == "\(prefix)\(number)" }) {
-                    number += 1
-                }
-                nodes.append(self.node(NodeName("\(prefix)\(number)"), role, datacenter))
+                nodes.append(self.nextNode(role, datacenter, after: nodes))
             }
             for name in parameterNodes ?? [] where !nodes.contains(where: { $0.name == name }) {
                 nodes.append(self.node(name, role, datacenter))
             }
+        }
+        for role in Set(plan.selections.filter(plan.singlesOut).compactMap(\.role)).sorted() {
+            self.addUnlabelledNodes(of: role, upTo: plainSize, to: &nodes)
         }
         var inventory = Inventory(
             clusterName: "pretended",
@@ -93,6 +94,26 @@ package enum SyntheticInventory {
         )
         inventory.roles = self.roles(of: plan, configured: [])
         return inventory.withPlaceholderClusters(of: plan)
+    }
+
+    private static func nextNode(_ role: String, _ datacenter: String, after nodes: [Node]) -> Node {
+        let prefix = self.shortNames[role] ?? role
+        var number = nodes.count { $0.roles == [role] } + 1
+        while nodes.contains(where: { $0.name.text == "\(prefix)\(number)" }) {
+            number += 1
+        }
+        return self.node(NodeName("\(prefix)\(number)"), role, datacenter)
+    }
+
+    /// Gives a role at least `size` nodes, of which one has no label.
+    private static func addUnlabelledNodes(of role: String, upTo size: Int, to nodes: inout [Node]) {
+        while case let alike = nodes.filter({ $0.roles == [role] }), let first = alike.first,
+            alike.count < size || !alike.contains(where: \.labels.isEmpty)
+        {
+            var node = self.nextNode(role, first.datacenter, after: nodes)
+            node.cluster = first.cluster
+            nodes.append(node)
+        }
     }
 
     /// The configured roles, with those that the runbook assumes to be quorums; `nil` if there are none.
@@ -134,6 +155,9 @@ package enum SyntheticInventory {
                     && labels.allSatisfy { node.labels[$0] == $1 }
             }
             chosen.formUnion(selected.prefix(names == nil ? counts[selection.name] ?? .max : .max).map(\.name))
+            if let parameter = plan.parameters.first(where: { $0.name == selection.parameter }) {
+                chosen.formUnion(plan.kinds(of: parameter, in: configured))
+            }
         }
         var inventory = Inventory(
             clusterName: configured.clusterName,

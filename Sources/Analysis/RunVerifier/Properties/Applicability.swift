@@ -32,7 +32,7 @@ struct Applicability {
     func verdict(on property: Property) -> Verdict {
         switch property {
         case .own(let index): return self.verdict(on: self.plan.properties[index], at: index)
-        case .everyPathEnds, .everyStepCanBeReached, .nodeLeftStopped, .nextNodeDown, .allNodesDown: return .holds
+        case .everyPathEnds, .everyStepCanBeReached, .warning: return .holds
         case .nothingIsRepeatedBlindly:
             return self.exploration.decisions.hasUnsafeDoubt
                 ? .holds : .notApplicable(reason: "no path leaves a command in doubt that is unsafe to repeat")

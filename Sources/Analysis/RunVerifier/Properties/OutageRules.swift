@@ -5,7 +5,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// The nodes and steps that the warnings about outages concern, with sets of nodes as bit masks.
+/// The nodes and steps that the warnings concern, with sets of nodes as bit masks.
 struct OutageRules: Sendable {
     struct Group: Sendable {
         let role: String
@@ -27,15 +27,34 @@ struct OutageRules: Sendable {
     /// The nodes that may be down together, because the runbook says so or limits them with `at_most`.
     let mayOverlap: UInt16
     let mayStayStopped: UInt16
+    /// The nodes that a step may wipe, and those that may run while it does.
+    let wiped: UInt16
+    let mayBeWipedLive: UInt16
+    /// The steps that delete records through a Kafka tool, which needs a running broker.
+    let toolSteps: Set<StepName>
+    /// The nodes that a step may fence, and so keep down on purpose.
+    let fenced: UInt16
+    let places: StepLocations
+    let oversights: OversightRules
+    /// Whether a step drains or returns nodes.
+    let hasTraffic: Bool
     let evidence: [StepName: Evidence]
-    /// The states that can take a node down.
+    /// The states that can take a node down or return it to service.
     let takingDown: [StateID]
+    /// The states whose `wait` or `verify` may or may not show a node to be back.
+    let waiting: [StateID]
     /// The batch size or `serial` of each step that has one; `nil` inside if it is computed.
     private let widths: [StepName: TargetCount?]
     private let selections: [(name: String, nodes: UInt16)]
 
-    /// `plan` has the step names of ``StepLocations``.
-    init(_ plan: Plan, _ model: ClusterModel, selections: [String: UInt16]) {
+    init(_ places: StepLocations, _ preview: PlanPreview, _ model: ClusterModel, selections: [String: UInt16]) {
+        let plan = places.plan
+        func targets(of effect: EffectClass) -> UInt16 {
+            let steps = preview.steps.filter {
+                $0.state.action.acting?.effect == effect && !$0.state.needsRunningBroker
+            }
+            return model.mask(steps.flatMap { $0.targets?.candidates ?? [] }.compactMap(model.index))
+        }
         func nodes(of names: [String]?) -> UInt16 {
             names?.reduce(0) { $0 | selections[$1, default: 0] } ?? 0
         }
@@ -52,7 +71,15 @@ struct OutageRules: Sendable {
         let limited = plan.properties.compactMap { if case .atMost(_, let name) = $0 { name } else { nil } }
         self.mayOverlap = plan.isForMassFailure ? .max : nodes(of: plan.assumptions?.fullStop) | nodes(of: limited)
         self.mayStayStopped = nodes(of: plan.assumptions?.leftStopped)
-        self.takingDown = plan.states.filter { $0.state.action.acting?.effect.takesDown ?? false }.map(\.id)
+        self.mayBeWipedLive = nodes(of: plan.assumptions?.liveWipes)
+        (self.wiped, self.fenced) = (targets(of: .wipes) & ~self.mayBeWipedLive, targets(of: .fences))
+        self.toolSteps = Set(plan.states.filter(\.state.needsRunningBroker).map(\.state.step))
+        (self.places, self.oversights) = (places, OversightRules(plan))
+        self.hasTraffic = plan.states.contains { $0.state.drains != nil || $0.state.returns != nil }
+        self.takingDown = plan.states.filter {
+            $0.state.action.acting?.effect.takesDown == true || $0.state.returns != nil
+        }.map(\.id)
+        self.waiting = plan.states.filter(\.state.waitsForOneServer).map(\.id)
         var (evidence, widths): ([StepName: Evidence], [StepName: TargetCount?]) = ([:], [:])
         for (_, state) in plan.states {
             switch state.action {
@@ -77,6 +104,18 @@ struct OutageRules: Sendable {
         node.flatMap(self.model.index).map { 1 << UInt16($0) } ?? 0
     }
 
+    func bits(of nodes: [NodeName]) -> UInt16 {
+        nodes.reduce(0) { $0 | self.bit(of: $1) }
+    }
+
+    func list(_ nodes: UInt16) -> String {
+        self.names(nodes).map(\.text).joined(separator: ", ")
+    }
+
+    func finding(_ kind: VerificationReport.Warning.Kind, at step: StepKey?, _ text: String, help: String) -> Finding {
+        Finding(property: .warning(kind), text: text, help: help, spot: step.flatMap { self.places[$0] })
+    }
+
     func names(_ nodes: UInt16) -> [NodeName] {
         self.model.kinds.indices.filter { nodes & 1 << UInt16($0) != 0 }.map(self.model.name)
     }
@@ -89,12 +128,24 @@ struct OutageRules: Sendable {
 
     /// Says how to declare that an outage of these nodes is intended.
     func declaration(_ key: String, for nodes: UInt16) -> String {
-        let written = self.selections.filter { !$0.name.contains(".") }
+        let written =
+            self.selections.filter { !$0.name.contains(".") } + self.selections.filter { $0.name.contains(".") }
         let names =
             written.first { $0.nodes & nodes == nodes }.map { [$0.name] }
             ?? written.filter { $0.nodes & nodes != 0 }.map(\.name)
         return names.isEmpty
             ? "if that is intended, select the nodes in 'targets' and name them in 'assume: { \(key): […] }'"
             : "if that is intended, write 'assume: { \(key): [\(names.joined(separator: ", "))] }'"
+    }
+}
+
+extension PlanState {
+    fileprivate var needsRunningBroker: Bool {
+        self.uses.map { !$0.contains(KafkaTools.filesEntry) && !$0.contains("kafka-storage") } ?? false
+    }
+
+    /// Whether it has a `wait` or a `verify` that does not ask Kafka or ZooKeeper about the cluster.
+    fileprivate var waitsForOneServer: Bool {
+        self.action.verb != "probe" && self.action.probe.map { ![.kafka, .zookeeper].contains($0.descriptor) } == true
     }
 }

@@ -19,10 +19,8 @@ package enum Property: Hashable, Sendable {
     /// These two are checked only where ``KafkaHarm`` finds that they apply.
     case writesAreNotStoppedByUs
     case retentionFreesSpace
-    /// These three are mistakes that give a warning; see ``OutageMonitor``.
-    case nodeLeftStopped
-    case nextNodeDown
-    case allNodesDown
+    /// A mistake that gives a warning; see ``MistakeMonitor``.
+    case warning(VerificationReport.Warning.Kind)
 
     package static let builtIn: [Property] = [
         .everyPathEnds, .everyStepCanBeReached, .nothingIsRepeatedBlindly, .dataLossIsApproved,
@@ -35,6 +33,8 @@ struct Finding: Hashable, Sendable {
     var property: Property
     var text: String
     var help: String?
+    /// The step to change.
+    var spot: StepLocations.Spot?
 }
 
 /// A plan's properties, compiled so that a path's history fits in a few bits.

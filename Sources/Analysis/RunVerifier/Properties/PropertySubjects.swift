@@ -19,7 +19,7 @@ struct PropertySubjects {
         var isAboutEveryPath = false
         switch property {
         case .everyPathEnds, .operatorIsNotified: isAboutEveryPath = true
-        case .everyStepCanBeReached, .nodeLeftStopped, .nextNodeDown, .allNodesDown: break
+        case .everyStepCanBeReached, .warning: break
         case .nothingIsRepeatedBlindly: states = steps { $0.isMutating }
         case .dataLossIsApproved: states = steps { $0.endangersData }
         case .quorumIsNotBrokenByUs:

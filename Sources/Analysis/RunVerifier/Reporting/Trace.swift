@@ -36,6 +36,8 @@ package struct Trace: Sendable {
     /// The value of a parameter or a setting that the path needs, as `NAME=VALUE`, if it is not the default.
     package var otherValue: String?
     package var help: String?
+    /// The step to change, for a warning.
+    var spot: StepLocations.Spot?
     /// The first step on the path that does not succeed, with its outcome.
     var failure: String?
     /// The cost of the trace.
@@ -163,6 +165,7 @@ struct TraceBuilder {
             weight: violation.weight
         )
         (trace.guesses, trace.help, trace.failure) = (replay.guesses, found?.help, replay.failure)
+        trace.spot = found?.spot
         return trace
     }
 }

@@ -260,7 +260,8 @@ struct TraceReplay {
     }
 
     private mutating func notifyOfAnswer(_ ask: Int, _ variant: Int, _ lie: Move.FalseReport?) {
-        let (rules, oracle) = (self.explorer.setting.rules, self.explorer.setting.oracle)
+        let rules = self.explorer.setting.rules
+        let oracle = self.explorer.setting.oracle.answering(self.runState.asks[ask], of: self.runState.machine)
         var targets: [NodeName] = []
         if case .observe(_, let nodes) = self.runState.asks[ask] {
             targets = nodes

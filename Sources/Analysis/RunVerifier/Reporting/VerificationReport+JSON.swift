@@ -116,8 +116,9 @@ extension VerificationReport.Warning {
             [
                 JSONMember("kind", .string(self.kind.rawValue)), JSONMember("text", .string(self.text)),
                 JSONMember("help", .string(self.help)),
-            ]
-                + self.trace.members
+                JSONMember("line", self.trace.spot.map { .int(Int64($0.line)) } ?? .null),
+                JSONMember("called_runbook", self.trace.spot?.runbook.map { .string($0) } ?? .null),
+            ] + self.trace.members
         )
     }
 }

@@ -16,6 +16,12 @@ extension VerificationReport {
         self.items.compactMap { if case .violated(_, let trace) = $0.verdict { trace } else { nil } }
     }
 
+    /// The warnings without a `left_stopped` that tells the same story as `left_down`.
+    private var distinctWarnings: [Warning] {
+        let isLeftDown = self.warnings.contains { $0.kind == .leftDown }
+        return self.warnings.filter { $0.kind != .leftStopped || !isLeftDown || $0.trace.failure != nil }
+    }
+
     /// How much is left out so that the report fits a screen; each level includes those before it.
     private enum Brevity: Int, CaseIterable, Comparable {
         case whole
@@ -47,7 +53,8 @@ extension VerificationReport {
                 lines.append("more      '--verbose' shows the whole report")
             }
             lines.append(
-                self.conclusion(plan) + (self.warnings.isEmpty ? "" : "; \(self.warnings.count.counted("warning"))")
+                self.conclusion(plan)
+                    + (self.warnings.isEmpty ? "" : "; \(self.distinctWarnings.count.counted("warning"))")
             )
             guard lines.reduce(0, { $0 + max($1.count - 1, 0) / Self.screen.columns + 1 }) >= Self.screen.rows else {
                 break
@@ -88,7 +95,8 @@ extension VerificationReport {
         lines +=
             inapplicable == 0
             ? [] : ["- \(inapplicable) \(inapplicable == 1 ? "property does" : "properties do") not apply"]
-        for (index, warning) in self.warnings.enumerated() {
+        let warnings = self.distinctWarnings
+        for (index, warning) in warnings.enumerated() {
             let injected = warning.trace.lines.filter(\.isInjectedFault).map(\.text)
             let faults =
                 injected.isEmpty && warning.kind == .leftStopped ? warning.trace.failure.map { [$0] } ?? [] : injected
@@ -100,8 +108,9 @@ extension VerificationReport {
                     self.lines(of: warning.trace)
                     + (warning.property == nil ? [] : ["    ! \(warning.trace.violation)"])
             }
-            if self.warnings.dropFirst(index + 1).first?.help != warning.help {
-                lines.append("    help: \(warning.help)")
+            if warnings.dropFirst(index + 1).first?.help != warning.help {
+                let place = warning.trace.spot.map { "\($0.runbook.map { "\($0), " } ?? "")line \($0.line): " } ?? ""
+                lines.append("    help: \(place)\(warning.help)")
             }
         }
         return lines

@@ -8,14 +8,41 @@ import RunVocabulary
 /// The counterexamples that do not fail a verification.
 extension VerificationReport {
     package struct Warning: Sendable {
-        package enum Kind: String, Sendable {
-            case leftStopped = "left_stopped"
-            case nextNodeDown = "next_node_down"
+        /// The kinds in the order in which they are reported.
+        package enum Kind: String, Sendable, CaseIterable {
+            case liveWipe = "live_wipe"
+            case blindPromotion = "blind_promotion"
+            case changeAfterRefusal = "change_after_refusal"
+            case weakWait = "weak_wait"
             case allNodesDown = "all_nodes_down"
+            case nextNodeDown = "next_node_down"
+            case lateDrain = "late_drain"
+            case earlyReturn = "early_return"
+            case leftDrained = "left_drained"
+            case leftDown = "left_down"
+            case leftStopped = "left_stopped"
             /// The counterexample needs a guess about data that the model lacks.
             case guess = "guess"
             /// The counterexample needs a value of a parameter that skips an optional step.
             case otherValue = "other_value"
+
+            var headline: String {
+                switch self {
+                case .liveWipe: "a running node can be wiped"
+                case .blindPromotion: "a replica can be promoted without a check"
+                case .changeAfterRefusal: "a change can follow a refused approval"
+                case .weakWait: "a wait can pass while its node is down"
+                case .allNodesDown: "all nodes of a role can be down at once"
+                case .nextNodeDown: "the next node can go down before the last is back"
+                case .lateDrain: "a node can go down before it is drained"
+                case .earlyReturn: "a node can get traffic before it is back"
+                case .leftDrained: "a run can succeed with a node drained"
+                case .leftDown: "a run can succeed with a node down"
+                case .leftStopped: "a node can be left stopped"
+                case .guess: "a counterexample needs a guess"
+                case .otherValue: "a counterexample needs another value"
+                }
+            }
         }
 
         package let kind: Kind
@@ -26,13 +53,10 @@ extension VerificationReport {
         var property: Property?
     }
 
-    static func outageWarnings(of exploration: Exploration) -> [Warning] {
-        let kinds: [(Property, Warning.Kind)] = [
-            (.allNodesDown, .allNodesDown), (.nextNodeDown, .nextNodeDown), (.nodeLeftStopped, .leftStopped),
-        ]
-        return kinds.compactMap { property, kind in
-            exploration.violations[property].map { trace in
-                Warning(kind: kind, text: "\(property.text): \(trace.violation)", help: trace.help ?? "", trace: trace)
+    static func mistakes(in exploration: Exploration) -> [Warning] {
+        Warning.Kind.allCases.compactMap { kind in
+            exploration.violations[.warning(kind)].map { trace in
+                Warning(kind: kind, text: "\(kind.headline): \(trace.violation)", help: trace.help ?? "", trace: trace)
             }
         }
     }

@@ -72,7 +72,7 @@ package struct VerificationReport: Sendable {
     package init(_ verification: Verification, _ exploration: Exploration) {
         let plan = verification.binding.plan
         self.exploration = exploration
-        self.warnings = Self.outageWarnings(of: exploration)
+        self.warnings = Self.mistakes(in: exploration)
         self.initialStates = verification.initialStates
         self.nodeNames = verification.binding.inventory.nodes.map(\.name)
         self.assumptions = verification.assumptions
@@ -331,9 +331,7 @@ extension Property {
         case .operatorIsNotified: "a run that fails or escalates sends a notification"
         case .writesAreNotStoppedByUs: "the run blocks no writes while the quorum is lost"
         case .retentionFreesSpace: "retention is shortened only where it frees a full disk"
-        case .nodeLeftStopped: "a node can be left stopped"
-        case .nextNodeDown: "the next node can go down before the last is back"
-        case .allNodesDown: "all nodes of a role can be down at once"
+        case .warning(let kind): kind.headline
         }
     }
 }

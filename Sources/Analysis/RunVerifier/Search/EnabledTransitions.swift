@@ -41,6 +41,8 @@ struct EnabledTransitions: Sendable {
         var words: ProbeRequest.Question?
         var targets: [NodeName]
         var live: ObjectIdentifier
+        /// The step, on which the possible answers depend.
+        var step: StepName?
     }
 
     /// The part of the cluster state that an answer reveals.
@@ -232,8 +234,9 @@ struct EnabledTransitions: Sendable {
             if case .zookeeper = order.question, self.showsFollowers {
                 others = rules.members
             }
-            let options = setting.oracle.options(for: order.question)
-            let alternatives = setting.oracle.combinations(for: order.question, targets: order.targets.count)
+            let oracle = setting.oracle.answering(ask, of: runState.machine)
+            let options = oracle.options(for: order.question)
+            let alternatives = oracle.combinations(for: order.question, targets: order.targets.count)
             var tried =
                 setting.oracle.hasText(order.question) ? texts(of: runState.machine.state(awaiting: request)) : [0]
             if case .kafka(let asked) = order.question, asked.contains(.replication), self.readsReassigning {
@@ -250,7 +253,12 @@ struct EnabledTransitions: Sendable {
                 }
             let mayLie = options == 1 || asksCluster
             self.questions.append(
-                Question(words: order.question, targets: order.targets, live: ObjectIdentifier(self.live))
+                Question(
+                    words: order.question,
+                    targets: order.targets,
+                    live: ObjectIdentifier(self.live),
+                    step: runState.machine.state(awaiting: request)?.step
+                )
             )
             self.addProbe(
                 index,

@@ -65,7 +65,7 @@ struct EventMaker: Sendable {
         _ clusterState: AbstractCluster
     ) -> RunSearchState.Event {
         // Nested in the next call, this would copy the cache of facts.
-        let reports = self.reports(runState.asks[ask], variant, lie, clusterState)
+        let reports = self.reports(runState.asks[ask], of: runState.machine, variant, lie, clusterState)
         return .answer(ask, self.hiding(reports, variant, ask, runState))
     }
 
@@ -106,7 +106,8 @@ struct EventMaker: Sendable {
         guard let opaque = self.oracle.opaqueText, case .visibility(let request, let order) = runState.asks[ask] else {
             return reports
         }
-        let text = variant / self.oracle.combinations(for: order.question, targets: order.targets.count)
+        let oracle = self.oracle.answering(runState.asks[ask], of: runState.machine)
+        let text = variant / oracle.combinations(for: order.question, targets: order.targets.count)
         let hidesText = text == opaque && self.oracle.hasText(order.question)
         let fields = self.oracle.opaqueFields.union(hidesText ? LackedData.outputFields : [])
         guard !fields.isEmpty, let step = runState.machine.step(awaiting: request) else {
@@ -125,6 +126,7 @@ struct EventMaker: Sendable {
 
     private mutating func reports(
         _ ask: RunSearchState.PendingRequest,
+        of machine: RunMachine,
         _ variant: Int,
         _ lie: Move.FalseReport?,
         _ clusterState: AbstractCluster
@@ -139,21 +141,22 @@ struct EventMaker: Sendable {
                 return ProbeReport(target: name, facts: self.observedFacts(of: index, node, clusterState))
             }
         case .visibility(_, let order):
-            let options = self.oracle.options(for: order.question)
-            let alternatives = self.oracle.combinations(for: order.question, targets: order.targets.count)
+            let oracle = self.oracle.answering(ask, of: machine)
+            let options = oracle.options(for: order.question)
+            let alternatives = oracle.combinations(for: order.question, targets: order.targets.count)
             // The variants beyond the combinations choose a text, or for the kafka probe whether partitions are being reassigned.
             let hasText = self.oracle.hasText(order.question)
             let text = hasText ? self.oracle.texts[variant / alternatives] : ""
             guard !order.targets.isEmpty else {
                 let facts =
-                    self.oracle.facts(variant % alternatives, saying: text, for: order.question) ?? ClusterModel.silence
+                    oracle.facts(variant % alternatives, saying: text, for: order.question) ?? ClusterModel.silence
                 return [ProbeReport(target: nil, facts: facts)]
             }
             var rest = variant % alternatives
             return order.targets.enumerated().map { position, name in
                 let option = rest % options
                 rest /= options
-                var said = self.oracle.facts(option, saying: text, for: order.question)
+                var said = oracle.facts(option, saying: text, for: order.question)
                 if !hasText, variant >= alternatives {
                     said?["reassigning"] = .int(1)
                 }

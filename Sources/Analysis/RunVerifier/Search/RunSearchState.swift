@@ -54,7 +54,7 @@ struct RunSearchState: Sendable {
     private(set) var machine: RunMachine
     private(set) var asks: [PendingRequest] = []
     private(set) var memory: PropertyMonitor
-    private var outages = OutageMonitor()
+    private var mistakes = MistakeMonitor()
     private var guesses = Guesses()
     private(set) var deferred: DeferredEvent?
     private(set) var now = Instant(milliseconds: 0)
@@ -98,7 +98,7 @@ struct RunSearchState: Sendable {
         }
         let live = self.machine.ahead(view)
         self.memory.mix(into: &fingerprint, live, rules)
-        rules.outages.map { self.outages.mix(into: &fingerprint, live, $0) }
+        rules.outages.map { self.mistakes.mix(into: &fingerprint, live, $0) }
         self.guesses.mix(into: &fingerprint, live)
         self.deferred?.mix(into: &fingerprint, view, live)
         for ask in self.asks {
@@ -134,7 +134,7 @@ struct RunSearchState: Sendable {
         if case .guessed(let truth) = choice {
             script.append(truth)
         }
-        let mayEndWait = if case .answer = event { rules.mayDefer || self.outages.away != 0 } else { false }
+        let mayEndWait = if case .answer = event { rules.mayDefer || self.mistakes.outages.isWatching } else { false }
         let waits = mayEndWait ? self.machine.waitSubjects : [:]
         guard rules.mayDefer else {
             return HandledEvent(event: try self.apply(event, waits, nil, rules), guesses: nil, script: [])
@@ -159,7 +159,7 @@ struct RunSearchState: Sendable {
     private func nodes(shownBy next: Self, _ waits: [StepKey: WaitSubjects], _ rules: PropertyRules) -> [NodeName] {
         var nodes: [NodeName] = []
         for case .left(let key, .succeeded, _) in waits.isEmpty ? [] : next.notes {
-            let restarted = rules.trustsWaits ? rules.outages?.names(self.outages.away) ?? [] : []
+            let restarted = rules.trustsWaits ? rules.outages?.names(self.mistakes.outages.away) ?? [] : []
             nodes += waits[key].map { $0.declared + $0.mentioned.filter(restarted.contains) } ?? []
         }
         return nodes
@@ -185,14 +185,14 @@ struct RunSearchState: Sendable {
             self.hasBegun = true
         }
         let isOpen = ending.map { self.machine.runningSteps.contains($0.step) } ?? false
-        rules.outages.map { self.lookForReturnedNodes(in: update, $0) }
+        rules.outages.map { self.mistakes.take(update, self.machine, $0) }
         let effects = try self.machine.handle(update, guessing: guesser)
         self.guesses = guesser?.guesses ?? self.guesses
         if case .ended(_, let report, _) = event, let act = ending {
             let isIgnored = effects.contains { if case .note(.ignored(.notWaitedFor)) = $0 { true } else { false } }
             self.memory.end(act, report, isWaitedFor: isOpen && !isIgnored, rules)
             if isOpen, !isIgnored, let outages = rules.outages {
-                self.outages.end(act, report, outages)
+                self.mistakes.end(act, report, outages)
             }
         }
         if case .resumed = event {
@@ -203,7 +203,7 @@ struct RunSearchState: Sendable {
         self.memory.take(update, rules)
         for index in effects.indices {
             if case .note(let note) = effects[index], let outages = rules.outages {
-                self.outages.take(note, waits, rules.places, outages)
+                self.mistakes.take(note, waits, outages)
             }
             self.take(effects[index], rules)
         }
@@ -214,18 +214,6 @@ struct RunSearchState: Sendable {
             self.trueOutcomes.removeAll { !acts.contains($0.act.effect) }
         }
         return update
-    }
-
-    /// Notes the nodes that a monitor sees serving, or that answer a `probe` step.
-    private mutating func lookForReturnedNodes(in event: RunEvent, _ rules: OutageRules) {
-        switch event {
-        case _ where self.outages.away == 0: break
-        case .observed(_, let reports, _):
-            self.outages.see(reports.filter { $0.facts["serving"] == .bool(true) }.compactMap(\.target), rules)
-        case .probed(let request, let reports, _) where self.machine.state(awaiting: request)?.action.verb == "probe":
-            self.outages.see(reports.filter { $0.facts.count > 1 }.compactMap(\.target), rules)
-        default: break
-        }
     }
 
     private mutating func rememberFate(after event: Event) {
@@ -338,7 +326,7 @@ struct RunSearchState: Sendable {
     private mutating func withdrawActs(_ rules: PropertyRules, where isMeant: (Action) -> Bool) {
         for case .act(let act) in self.asks where isMeant(act) {
             self.memory.withdraw(act, rules)
-            rules.outages.map { self.outages.end(act, nil, $0) }
+            rules.outages.map { self.mistakes.end(act, nil, $0) }
         }
         self.asks.removeAll { if case .act(let act) = $0 { isMeant(act) } else { false } }
     }
@@ -350,8 +338,8 @@ struct RunSearchState: Sendable {
         case .act(let act):
             self.asks.append(.act(act))
             self.findings += self.memory.decide(act, self.machine, self.guesses, rules)
-            if act.effectClass.isMutating, act.target != nil, let outages = rules.outages {
-                self.findings += self.outages.decide(act, in: rules.places.steps(act.step), self.machine, outages)
+            if let outages = rules.outages {
+                self.findings += self.mistakes.decide(act, self.machine, outages)
             }
         case .inquire(let act):
             let known = self.trueOutcomes.first { $0.act.effect == act.effect }?.hasHappened
@@ -379,7 +367,7 @@ struct RunSearchState: Sendable {
         case .finish(let outcome, _):
             self.asks.removeAll()
             self.findings += self.memory.finish(outcome, rules)
-            self.findings += rules.outages.map { self.outages.finish(outcome, $0) } ?? []
+            self.findings += rules.outages.map { self.mistakes.finish(outcome, self.machine, $0) } ?? []
         }
     }
 }

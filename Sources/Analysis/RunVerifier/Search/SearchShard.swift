@@ -441,7 +441,12 @@ struct SearchShard: Sendable {
         self.numbers[fingerprint] = number
         var runState = runState
         runState.settle()
-        for case .visibility(_, let order) in runState.asks where self.setting.oracle.isCutShort(order) {
+        for ask in runState.asks {
+            guard case .visibility(_, let order) = ask,
+                self.setting.oracle.answering(ask, of: runState.machine).isCutShort(order)
+            else {
+                continue
+            }
             self.decisions.cutShort.formUnion(
                 runState.machine.runningSteps.suffix(1).map(self.setting.properties.places.step)
             )

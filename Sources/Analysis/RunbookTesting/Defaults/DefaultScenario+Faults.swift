@@ -3,6 +3,7 @@
 
 import RunPlan
 import RunSimulator
+import RunVerifier
 import RunVocabulary
 
 /// Finds the default scenario's fault by simulating candidates.
@@ -49,6 +50,26 @@ extension DefaultScenario {
             first = first ?? scenario
         }
         return first
+    }
+
+    /// Returns the scenario with another node for a parameter, if the run acts only on that one, as on a replica.
+    func withSuitableNodes() -> DefaultScenario {
+        let inventory = self.cluster.inventory
+        let others = self.plan.parameters.flatMap { parameter -> [DefaultScenario] in
+            guard case .node = parameter.kind, let first = self.chosen[parameter.name] else {
+                return []
+            }
+            // A probe can tell apart nodes that have the same labels.
+            let next = parameter.candidates(in: inventory).prefix(2)
+            return Set(self.plan.kinds(of: parameter, in: inventory) + next).sorted().filter { $0.text != first.text }
+                .map { node in
+                    var scenario = self
+                    scenario.chosen[parameter.name] = .string(node.text)
+                    scenario.parameters[parameter.name] = .string(node.text)
+                    return scenario
+                }
+        }
+        return others.isEmpty ? self : ([self] + others).first { $0.trial()?.hasActed == true } ?? self
     }
 
     /// Returns the scenario of a manual start, with a fault only if the runbook does nothing without one.

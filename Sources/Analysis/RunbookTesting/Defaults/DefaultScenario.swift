@@ -20,8 +20,8 @@ package struct DefaultScenario {
     /// The texts of the parameters that the user gave.
     let given: [String: String]
     /// The values that were chosen for the other required parameters.
-    let chosen: [String: Fact]
-    let parameters: [String: Fact]
+    var chosen: [String: Fact]
+    var parameters: [String: Fact]
     var faults: [Fault] = []
     /// Whether the runbook's own trigger starts the run.
     var isTriggered = false
@@ -59,7 +59,7 @@ package struct DefaultScenario {
         self.init(withoutFault: plan, given: given, configured: configured)
         let killed = self.cluster.inventory.nodes.map(\.name).filter { down.contains($0.text) }
         if killed.isEmpty {
-            self = self.withTriggeringFault() ?? self.withMotivatingFault()
+            self = self.withTriggeringFault() ?? self.withSuitableNodes().withMotivatingFault()
         } else {
             self.faults = [Fault(kind: .kill, nodes: killed)]
             self.faultChoice = "this scenario kills the nodes that are down now: \(killed.abbreviatedList)"
@@ -113,6 +113,7 @@ package struct DefaultScenario {
         let document = YAMLDocument.parse(path: Self.path, bytes: Array(self.text.utf8))
         var (scenario, mistakes) = document.root.map { ScenarioReader.read($0) } ?? (nil, [])
         let stated = self.chosen.filter { !self.isTriggered || !self.plan.everyTriggerSupplies($0.key) }
+        scenario?.hasGeneratedFaults = true
         scenario?.choices =
             [self.cluster.choice] + Self.choices(of: stated)
             + [self.faultChoice, "every command succeeds"].compactMap { $0 }

@@ -31,6 +31,7 @@ package struct ScenarioCompletion {
         }
         var (scenario, diagnostics) = ScenarioReader.read(completion.root, as: form)
         scenario?.choices = completion.choices
+        scenario?.hasGeneratedFaults = root["timeline"] == nil
         diagnostics = diagnostics.inSourceOrder()
         return (scenario, diagnostics)
     }
@@ -61,6 +62,8 @@ package struct ScenarioCompletion {
 
     private mutating func addCluster() {
         var defaults = DefaultScenario(withoutFault: self.plan, given: self.parameters, configured: nil)
+        // A written fault is meant for the first node.
+        defaults = self.root["timeline"] == nil && self.plan.triggers.isEmpty ? defaults.withSuitableNodes() : defaults
         self.add(defaults.cluster.lines)
         self.choices.append(defaults.cluster.choice)
         self.add(defaults.chosen)

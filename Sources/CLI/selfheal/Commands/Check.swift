@@ -11,7 +11,7 @@ import RunbookSource
 import SelfhealConfiguration
 import SelfhealEngine
 
-struct Check: ParsableCommand {
+struct Check: AsyncParsableCommand {
     enum Format: String, ExpressibleByArgument, CaseIterable {
         case text
         case json
@@ -25,7 +25,8 @@ struct Check: ParsableCommand {
         commandName: "check",
         abstract: "Check runbooks, tests, scenarios and configurations for errors.",
         discussion: """
-            If one of the files is a configuration, the runbooks are also checked against it.
+            If one of the files is a configuration, the runbooks are also checked against it, and it fails wherever \
+            'serve' would refuse a runbook. For a directory, no secret needs to be available.
 
             A directory stands for the runbooks, tests, scenarios and files named selfheal.yaml in and below it, down \
             to 8 levels and without hidden ones. --watch does not notice files that are added later.
@@ -43,6 +44,12 @@ struct Check: ParsableCommand {
     @Flag(help: "Treat warnings as errors.")
     var strict = false
 
+    @Flag(
+        name: .customLong("shellcheck"),
+        help: "Also show ShellCheck's findings about the scripts. It must be installed."
+    )
+    var usesShellCheck = false
+
     @OptionGroup var layers: ConfigurationLayersOption
 
     @Flag(help: "Check again whenever a file changes.")
@@ -54,7 +61,20 @@ struct Check: ParsableCommand {
         }
     }
 
-    func run() throws {
+    private func addingShellCheck(to runbooks: [RunbookFile]) async throws -> [RunbookFile] {
+        var checked = runbooks
+        do {
+            for index in checked.indices where self.usesShellCheck {
+                checked[index].add(try await ShellCheck.diagnostics(of: runbooks[index]))
+            }
+        } catch {
+            Terminal.printMessage(error.text)
+            throw ExitCode.askedWrongly
+        }
+        return checked
+    }
+
+    func run() async throws {
         var configuration: LoadedConfiguration?
         func load(_ files: [String]) -> [RunbookFile] {
             let loaded = files.map {
@@ -66,7 +86,7 @@ struct Check: ParsableCommand {
             return configuration.map { found in loaded.map { $0.compared(with: found) } } ?? loaded
         }
         let (named, skipped) = try self.expandDirectories()
-        let loaded = load(named)
+        let loaded = try await self.addingShellCheck(to: load(named))
         Self.mention(skipped, unlessReadBy: loaded)
         guard self.watch else {
             let isFine = Self.report(loaded, self.format, strict: self.strict)
@@ -83,7 +103,7 @@ struct Check: ParsableCommand {
             let files = named.filter {
                 changed.contains($0) || read[$0]?.contains(where: changed.contains) == true
             }
-            let loaded = load(files)
+            let loaded = try await self.addingShellCheck(to: load(files))
             for (file, runbook) in zip(files, loaded) {
                 // Keep watching a file that is temporarily missing.
                 read[file] = Array(Set(read[file] ?? []).union(runbook.files.map(\.path)))

@@ -50,10 +50,13 @@ final class DemoDaemon: Sendable {
             runbooks: [runbook],
             dependencies: Daemon.Dependencies(
                 logger: Logger(clock: control.engine.clock) { entry in
-                    Terminal.printMessage("[watch] \(entry.message.printable)")
+                    // The run's own timeline has the other events.
+                    if !["run_began", "cleared", "run_ended"].contains(entry.event) {
+                        Terminal.printMessage("[daemon] \(entry.message.printable)")
+                    }
                     continuation.yield(entry)
                 },
-                observer: { _ in ProgressPrinter(isQuiet: false) },
+                observer: { _ in ProgressPrinter(isQuiet: false, isBrief: true) },
                 nextRun: { RunNaming.fresh() }
             )
         )

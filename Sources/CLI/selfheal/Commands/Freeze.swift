@@ -3,7 +3,10 @@
 
 import ArgumentParser
 import ControlAPI
+import ControlService
 import RunVocabulary
+import SelfhealEngine
+import SocketAPI
 import WebAPI
 
 struct FreezeCommand: AsyncParsableCommand {
@@ -78,11 +81,11 @@ struct Unfreeze: AsyncParsableCommand {
 struct Why: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "why",
-        abstract: "Explain why a runbook did or did not start.",
+        abstract: "Explain why a runbook did or did not start, or what is being done about a node.",
         discussion: "Needs a running daemon. Without a name, it explains every watched runbook."
     )
 
-    @Argument(help: "The runbook's name.")
+    @Argument(help: "The name of a runbook or of a node.")
     var runbook: String?
 
     @OptionGroup var configuration: ConfigurationOption
@@ -97,12 +100,13 @@ struct Why: AsyncParsableCommand {
                 ["why"],
                 query: ["runbook": self.runbook, "cluster": self.cluster.name]
             )
-            return Terminal.output(answer.message.printableLines)
+            return Terminal.report(answer.message)
         }
-        try await OperatorOptions.send(
-            .why(runbook: self.runbook, cluster: self.cluster.name),
-            self.configuration,
-            evenIfWrong: true
-        )
+        let request = DaemonRequest.why(runbook: self.runbook, cluster: self.cluster.name)
+        let answer = try await OperatorOptions.answer(try self.configuration.loadForStore()) {
+            client throws(EngineError) in
+            try await client.send(request)
+        }
+        Terminal.report(answer.text)
     }
 }

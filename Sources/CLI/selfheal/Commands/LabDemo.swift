@@ -212,17 +212,18 @@ struct LabDemo: AsyncParsableCommand {
         Terminal.printMessage("Detected:      \(noticed.rounded) after the fault; repaired \(healed.rounded) after it")
         Terminal.printMessage("Before:        \(before.sentence)")
         Terminal.printMessage("After:         \(after.sentence)")
-        Terminal.printMessage("Steps:")
-        for step in story.steps {
-            Terminal.printMessage("  \(step)")
-        }
+
         let votes = story.votes
         Terminal.printMessage(
             "Approved by:   \(votes.isEmpty ? "no approval was needed" : votes.joined(separator: ", "))"
         )
         Terminal.printMessage("Sent to hosts:")
-        for command in story.commands {
+        let (commands, limit) = (story.commands, 6)
+        for command in commands.prefix(limit) {
             Terminal.printMessage("  \(command)")
+        }
+        if commands.count > limit {
+            Terminal.printMessage("  … and \(commands.count - limit) more")
         }
     }
 
@@ -241,12 +242,6 @@ struct WallTime {
 }
 
 extension RunReport {
-    /// Each step with its outcome and time.
-    var steps: [String] {
-        let marks: [TimelineMark?] = [.heading, .succeeded, .failed, .decided]
-        return self.reportLines.filter { marks.contains(TimelineMark(startOf: $0)) }
-    }
-
     var votes: [String] {
         self.effects.compactMap { effect in
             guard case .note(.voteCounted(let step, let vote, _, _)) = effect else {
@@ -261,19 +256,11 @@ extension RunReport {
             guard case .act(let act) = effect else {
                 return nil
             }
-            return "\(act.target?.text ?? "this machine"): \(act.command.text.shortened(to: 100))"
+            return "\(act.target?.text ?? "this machine"): \(act.summary.shortened(to: 64))"
         }
     }
 
     private var effects: [RunEffect] {
         self.chapters.flatMap(\.effects)
-    }
-
-    private var reportLines: [String] {
-        var timeline = Timeline(of: self.run)
-        return self.chapters.flatMap { chapter in
-            timeline.lines(for: chapter.event).map(\.text)
-                + chapter.effects.flatMap { timeline.lines(for: $0, at: chapter.event.moment) }.map(\.text)
-        }
     }
 }

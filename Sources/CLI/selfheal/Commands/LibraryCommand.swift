@@ -2,11 +2,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
+import ControlService
 import Glibc
 import ProjectFiles
+import RunPlan
 import RunVocabulary
+import SelfhealConfiguration
 
-struct LibraryCommand: ParsableCommand {
+struct LibraryCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "library",
         abstract: "List, print and copy the built-in runbooks.",
@@ -18,22 +22,58 @@ struct LibraryCommand: ParsableCommand {
     )
 }
 
-struct LibraryList: ParsableCommand {
+struct LibraryList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List the built-in runbooks.",
+        abstract: "List the built-in runbooks, or those of your project.",
         discussion:
             "The daemon can watch a runbook that has triggers. The others are started manually. Superseded runbooks come last, and keep working."
     )
 
+    @Flag(help: "List the runbooks under 'watch' instead, with their last result and next run.")
+    var project = false
+
+    @Option(help: ArgumentHelp("Only runbooks with these words in their name, title or group.", valueName: "text"))
+    var search: String?
+
+    @OptionGroup var configuration: ConfigurationOption
+
+    @OptionGroup var remote: ServerOption
+
+    @OptionGroup var cluster: ClusterFilter
+
     @Option(help: "The output format.")
     var format = OutputFormat.text
 
-    func run() {
-        let entries = RunbookLibrary.entries
+    func run() async throws {
+        guard self.project else {
+            return self.listBuiltIn()
+        }
+        let (query, isJSON) = (CatalogueQuery(search: self.search, cluster: self.cluster.name), self.format == .json)
+        if let client = try self.remote.client() {
+            let entries: [RunbookEntry] = try await client.get(
+                ["runbooks"],
+                query: ["search": query.search, "cluster": query.cluster]
+            )
+            return Terminal.output(try entries.text(isJSON: isJSON).printableLines)
+        }
+        let site = try self.configuration.loadForReading()
+        let entries = site.catalogue(in: query.cluster)
+        guard FileTree.exists(site.storeDirectory) || site.storePostgres != nil else {
+            let cluster = try query.cluster.map { try site.selectingOrExit($0).inventory.clusterName }
+            return Terminal.output(try entries.matching(query.search, in: cluster).text(isJSON: isJSON))
+        }
+        try await self.configuration.read(.catalogue(entries, query, isJSON: isJSON)).print(isJSON: isJSON)
+    }
+
+    private func listBuiltIn() {
+        let words = (self.search ?? "").lowercased().split(separator: " ")
+        let entries = RunbookLibrary.entries.filter { entry in
+            words.allSatisfy { "\(entry.name) \(entry.title)".lowercased().contains($0) }
+        }
         switch self.format {
         case .text:
-            let width = entries.map(\.name.count).max() ?? 0
+            let width = entries.map(\.name.count).reduce("NAME".count, max)
             func row(_ name: String, _ rest: String) {
                 Terminal.output("\(name)\(String(repeating: " ", count: width - name.count))  \(rest)")
             }

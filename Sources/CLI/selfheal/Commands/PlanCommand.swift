@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import ControlAPI
+import ControlService
 import Glibc
 import Monitoring
 import RunCore
@@ -18,7 +19,7 @@ struct PlanCommand: AsyncParsableCommand {
         abstract:
             "Show a runbook's commands for each host, its approvals, and its shortest and longest duration.",
         discussion:
-            "No host is contacted. Commands are shown whole; a value that is known only at run time appears as its expression."
+            "It is a dry run that contacts no host, so whatever a probe would find appears as its expression. With --expressions it also lists every step with its routes and time limit."
     )
 
     /// The length at which a condition is shortened.
@@ -70,14 +71,15 @@ struct PlanCommand: AsyncParsableCommand {
         )
         let preview = PlanPreview(showing: fitting.binding)
         switch self.format {
-        case .text: self.printText(preview, fitting.binding, configuration)
+        case .text: await self.printText(preview, fitting.binding, configuration)
         case .json:
             let limits = self.limits(of: preview, fitting.binding, configuration.watch)
             Terminal.output(preview.json(fitting.binding.plan, limits).prettyText)
         }
     }
 
-    private func printText(_ preview: PlanPreview, _ binding: RunBinding, _ configuration: SelfhealConfiguration) {
+    private func printText(_ preview: PlanPreview, _ binding: RunBinding, _ configuration: SelfhealConfiguration) async
+    {
         let watch = configuration.watch
         let limits = watch.touch
         let plan = binding.plan
@@ -93,27 +95,8 @@ struct PlanCommand: AsyncParsableCommand {
             Terminal.output("setting \(setting.name): \(setting.value.text)")
         }
         Terminal.output("")
-        if let description = plan.description {
-            Terminal.output(description.asParagraphs + "\n")
-        }
-        let outline = preview.outline
-        for (index, (phase, step)) in outline.enumerated() {
-            let isOther = index > 0 && plan[step.region].role != plan[outline[index - 1].step.region].role
-            if let title = plan[step.region].role.title, isOther {
-                Terminal.output("\n\(title)")
-            }
-            let indent = String(repeating: "    ", count: step.depth)
-            if let phase {
-                Terminal.output("\(indent)── \(phase.printable) ──")
-            }
-            Terminal.output("\(indent)\(step.heading.printable)")
-            let source = self.expressions.isSet ? step.state.expressionLines : []
-            for line in step.details(room: Self.room) + step.routes(in: plan, room: Self.room) + source {
-                // The further lines of a multi-line argument must not look like steps.
-                let parts = line.printableLines.split(separator: "\n", omittingEmptySubsequences: false)
-                Terminal.output("\(indent)    \(parts.joined(separator: "\n\(indent)            | "))")
-            }
-        }
+        let outline = await PlanOutline(of: binding, room: Self.room)
+        Terminal.output(outline.lines(listsAllSteps: self.expressions.isSet).joined(separator: "\n"))
         Terminal.output("")
         let gates = preview.steps.compactMap { step -> String? in
             guard case .approve(let action) = step.state.action else {
@@ -191,17 +174,6 @@ extension PlanCommand {
             }
         }
         return nil
-    }
-}
-
-extension RegionRole {
-    /// The heading for steps that run outside the normal order.
-    fileprivate var title: String? {
-        switch self {
-        case .main, .loop, .branch, .called, .undo, .cleanup: nil
-        case .onFailure: "on_failure: if the run fails"
-        case .finally: "finally: however the run ends"
-        }
     }
 }
 

@@ -118,7 +118,7 @@ struct RetryCommand: AsyncParsableCommand {
         }
         var (first, order) = try await preview(RetryOptions(), nil)
         let path = self.file ?? first.storedFrom.flatMap { TextFile.exists($0) ? $0 : nil }
-        let runbook = try path.map { try Self.load($0, configuration.selectingOrExit(order.cluster)) }
+        let runbook = try path.map { try self.load($0, configuration.selectingOrExit(order.cluster)) }
         let options = try await self.agree { options in
             (first, order) = try await preview(options, runbook)
             return first
@@ -127,13 +127,17 @@ struct RetryCommand: AsyncParsableCommand {
         return order
     }
 
-    private static func load(_ path: String, _ configuration: SelfhealConfiguration) throws -> RunbookVersion {
+    private func load(_ path: String, _ configuration: SelfhealConfiguration) throws -> RunbookVersion {
         let loaded = RunbookFile.load(path).variant(for: configuration)
         guard let plan = loaded.plan else {
             Terminal.printMessage(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
             throw loaded.failure
         }
-        return RunbookVersion(plan: plan, source: TextFile.text(of: path))
+        return RunbookVersion(
+            plan: plan,
+            source: TextFile.text(of: path),
+            revision: self.configuration.revision(ofRunbook: path)
+        )
     }
 
     // MARK: Questions

@@ -88,15 +88,16 @@ struct Run: AsyncParsableCommand {
 
     func run() async throws {
         if let client = try self.remote.client() {
-            guard !self.dryRun, self.parameterFiles.isEmpty else {
-                throw ValidationError(
-                    "--dry-run and --param-file work only on the daemon's machine; 'selfheal plan' works with --server"
-                )
+            guard !self.runReads, self.parameterFiles.isEmpty else {
+                throw ValidationError("--run-reads and --param-file work only on the daemon's machine")
             }
             let parameters = try self.parameters.namedValues(of: "--param")
             var options = RunOptions(cluster: self.cluster.name, parameters: parameters, force: self.anyway)
             options.step = self.step ? true : nil
             (options.skipHeld, options.exclude) = self.leftOut.fields
+            if self.dryRun {
+                return try await client.printDryRun(of: self.file, options, isQuiet: self.quiet, self.format)
+            }
             return try await client.run(
                 self.file,
                 options,
@@ -119,6 +120,7 @@ struct Run: AsyncParsableCommand {
             return try await self.printDryRun(of: binding, configuration)
         }
         binding.isStepwise = self.step ? true : nil
+        binding.revision = self.configuration.revision(ofRunbook: file)
         try await self.submit(binding, from: file, configuration)
         guard incomplete == nil else {
             Terminal.printMessage("the run was not started: the daemon has stopped, and the configuration lacks values")
@@ -260,7 +262,7 @@ enum ParameterValues {
             }
             values[parameter.name] = value
         }
-        if let refusal = plan.refusalToOverride(with: values) {
+        if let refusal = plan.refusal(of: values) {
             try self.refuse(refusal)
         }
         return values

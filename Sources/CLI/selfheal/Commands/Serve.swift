@@ -9,6 +9,7 @@ import Glibc
 import Leadership
 import Logging
 import Monitoring
+import ProjectFiles
 import RunCore
 import RunPlan
 import RunPorts
@@ -46,6 +47,20 @@ struct Serve: AsyncParsableCommand {
     )
     var logFile: String?
 
+    /// Warns if the store lies behind a symbolic link that a deployment may point elsewhere, as git-sync does.
+    private static func warnOfStore(of configuration: SelfhealConfiguration, behindLink directory: String) {
+        var status = stat()
+        guard configuration.storePostgres == nil, lstat(directory, &status) == 0, status.st_mode & S_IFMT == S_IFLNK,
+            [directory, directory.absolutePath].contains(where: { configuration.storeDirectory.hasPrefix("\($0)/") })
+        else {
+            return
+        }
+        Terminal.printMessage(
+            "warning: the store is inside the link \(directory.printable), so it is lost when that is replaced; "
+                + "set 'store: { folder: … }' to a directory outside"
+        )
+    }
+
     func run() async throws {
         let inherited = Reexecution.takeState()
         let output = DaemonLog(format: self.format, file: self.logFile)
@@ -59,6 +74,7 @@ struct Serve: AsyncParsableCommand {
         let discovering = Task { await files.keepDiscovering() }
         defer { discovering.cancel() }
         let followerLogger = Logger(clock: SystemWallClock()) { log.add($0) }
+        Self.warnOfStore(of: first, behindLink: TextFile.directory(of: self.configuration.resolvedPath))
         let restart: @Sendable (String) -> Void = { reason in
             Reexecution.restart(passing: reloader.current.snapshot.bytes) {
                 followerLogger.log(

@@ -52,6 +52,9 @@ struct Runs: AsyncParsableCommand {
     )
     var node: String?
 
+    @Flag(help: "Leave out the runs that a schedule started.")
+    var hideScheduled = false
+
     @Option(help: "Only runs with this outcome: \(Runs.outcomes.joined(separator: ", ")).")
     var outcome: String?
 
@@ -78,6 +81,7 @@ struct Runs: AsyncParsableCommand {
     private var query: RunQuery {
         var query = RunQuery(runbook: self.runbook, state: self.outcome, cluster: self.cluster.name, limit: self.limit)
         (query.search, query.node, query.since, query.until) = (self.search, self.node, self.since, self.until)
+        query.scheduled = self.hideScheduled ? false : nil
         return query
     }
 
@@ -86,7 +90,8 @@ struct Runs: AsyncParsableCommand {
             return try await client.printRuns(self.query, limit: self.limit, self.format)
         }
         let isJSON = self.format == .json
-        try await self.configuration.read(.runList(self.query, isJSON: isJSON)).print(isJSON: isJSON)
+        let request = ReadRequest.runList(self.query, width: Terminal.wrapWidth(of: STDOUT_FILENO), isJSON: isJSON)
+        try await self.configuration.read(request).print(isJSON: isJSON, isReport: true)
     }
 }
 

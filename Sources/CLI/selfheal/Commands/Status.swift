@@ -33,8 +33,7 @@ struct StatusCommand: AsyncParsableCommand {
         if self.output.isJSON {
             Terminal.output(try JSONEncoding.encode(report).prettyText)
         } else {
-            let width = Terminal.wrapWidth(of: STDOUT_FILENO)
-            Terminal.output(StatusText(report: report, listsAll: self.all, width: width).text.printableLines)
+            Terminal.report(StatusText(report: report, listsAll: self.all).text)
         }
         if report.needsOperator {
             throw ExitCode.negativeResult

@@ -12,12 +12,10 @@ struct StatusText {
 
     let report: StatusReport
     let listsAll: Bool
-    /// The width at which lines are wrapped, or `nil` for none.
-    let width: Int?
 
     var text: String {
         let sections = [[self.headline], self.problems, self.runs, self.overview].filter { !$0.isEmpty }
-        return sections.map { $0.flatMap(self.wrapped).joined(separator: "\n") }.joined(separator: "\n\n")
+        return sections.map { $0.joined(separator: "\n") }.joined(separator: "\n\n")
     }
 
     private var problemCount: Int { self.report.problems.count + self.report.omittedProblems }
@@ -27,10 +25,14 @@ struct StatusText {
         return "\(problems). \(self.report.needsOperator ? "An operator is needed." : "No operator is needed.")"
     }
 
-    private var problems: [String] {
-        // The outages come first, and none of them is left out.
+    /// The outages come first, and none of them is left out.
+    private var listedProblems: ArraySlice<ProblemEntry> {
         let outages = self.report.problems.count { $0.harm != nil }
-        let listed = self.report.problems.prefix(self.listsAll ? .max : max(outages, Self.listLimit))
+        return self.report.problems.prefix(self.listsAll ? .max : max(outages, Self.listLimit))
+    }
+
+    private var problems: [String] {
+        let listed = self.listedProblems
         let lines = listed.flatMap { problem in
             let cluster = self.report.nodes.count > 1 ? problem.cluster.map { "[\($0)] " } ?? "" : ""
             let runbook = problem.source == "run" ? nil : problem.runbook
@@ -38,14 +40,13 @@ struct StatusText {
                 "\(problem.id)  \(problem.severity), \(self.age(of: problem.since)): \(cluster)"
                 + "\(runbook.map { "\($0): " } ?? "")\(problem.summary.replacing("\n", with: " ").printable)"
             let lead = Self.leads[problem.state] ?? problem.state
-            let close = problem.isClosable && problem.state == "needs_operator"
+
             return [
                 head,
                 Self.indent + lead
                     + (problem.detail.isEmpty ? "" : ": \(problem.detail.replacing("\n", with: " ").printable)"),
             ]
-                + (close ? ["\(Self.indent)When it is dealt with: selfheal close \(problem.id)"] : [])
-                + (problem.isPaging == true ? ["\(Self.indent)To stop its pages: selfheal ack \(problem.id)"] : [])
+                + self.commands(for: problem).map { Self.indent + $0 }
         }
         return lines + self.remainder(self.problemCount - listed.count)
     }
@@ -54,22 +55,38 @@ struct StatusText {
         "pending": "Pending", "running": "Being handled", "delayed": "Delayed", "needs_operator": "Needs an operator",
     ]
 
-    private static let nextCommands = [
-        "waiting_for_approval": "approve", "waiting_for_answer": "show", "paused": "show", "in_doubt": "show",
-        "ended_in_doubt": "show",
-        "stopped": "show",
-    ]
+    /// Returns the commands that answer a problem; those of a run that waits are listed with the run.
+    private func commands(for problem: ProblemEntry) -> [String] {
+        let run = self.report.runs.first { $0.run == problem.run }
+        var commands: [String] = []
+        if problem.state == "needs_operator", run?.commands == nil {
+            commands += problem.run.map { ["To see what happened: selfheal show \($0)"] } ?? []
+            if problem.isClosable {
+                commands.append("When it is dealt with: selfheal close \(problem.id)")
+            } else if let node = problem.nodes.first {
+                commands.append("To find the cause: selfheal diagnose \(node)")
+            }
+        }
+        if commands.isEmpty, run == nil, let subject = problem.runbook ?? problem.nodes.first {
+            commands.append("For the details: selfheal why \(subject)")
+        }
+        return commands + (problem.isPaging == true ? ["To stop its pages: selfheal ack \(problem.id)"] : [])
+    }
 
     private var runs: [String] {
-        let waiting = self.report.runs.filter { Self.nextCommands[$0.state] != nil }
-        let all = waiting + self.report.runs.filter { Self.nextCommands[$0.state] == nil }
+        let all = self.report.runs.filter { $0.commands != nil } + self.report.runs.filter { $0.commands == nil }
         let listed = all.prefix(self.listsAll ? .max : Self.listLimit)
         let lines = listed.flatMap { run in
             let state = run.state.replacing("_", with: " ")
             return ["\(run.run)  \(run.runbook): \(state), started \(self.age(of: run.createdAt)) ago"]
-                + (Self.nextCommands[run.state].map { ["\(Self.indent)selfheal \($0) \(run.run)"] } ?? [])
+                + (run.commands ?? []).filter { !self.isShownWithProblem($0) }.map { Self.indent + $0 }
         }
         return lines + self.remainder(all.count - listed.count)
+    }
+
+    private func isShownWithProblem(_ command: String) -> Bool {
+        let words = command.firstRange(of: "selfheal ").map { command[$0.lowerBound...] } ?? command[...]
+        return self.listedProblems.contains { $0.detail.hasSuffix(words) }
     }
 
     private func remainder(_ count: Int) -> [String] {
@@ -104,17 +121,5 @@ struct StatusText {
 
     private func age(of moment: Int64) -> String {
         Milliseconds(max(1_000, self.report.at - moment) / 1_000 * 1_000).rounded
-    }
-
-    /// Breaks a line between words, and indents its continuation.
-    private func wrapped(_ line: String) -> [String] {
-        var (rest, lines) = (line[...], [String]())
-        while let width = self.width, rest.count > width,
-            let space = rest.prefix(width + 1).dropFirst(Self.indent.count + 1).lastIndex(of: " ")
-        {
-            lines.append(String(rest[..<space]))
-            rest = (Self.indent + rest[space...].drop { $0 == " " })[...]
-        }
-        return lines + [String(rest)]
     }
 }

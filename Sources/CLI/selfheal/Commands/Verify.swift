@@ -194,9 +194,11 @@ struct Verify: ParsableCommand {
         if let problem = configured.flatMap({ plan.problem(withNodesIn: values, $0) }) {
             try self.refuse(problem)
         }
+        let hasLabels = plan.allSelections.contains { $0.labels != nil }
         for (name, value) in chosen {
+            let isNode = plan.parameters.contains { if case .node = $0.kind { $0.name == name } else { false } }
             Terminal.printMessage(
-                "Assuming \(value.text) for the parameter '\(name)'; '--param \(name)=…' changes that."
+                "\(isNode && hasLabels ? "Trying each kind of node" : "Assuming \(value.text)") for the parameter '\(name)'; '--param \(name)=…' changes that."
             )
         }
         for secret in plan.parameters where secret.kind == .secret && !given.contains(secret.name) {

@@ -87,8 +87,13 @@ struct WatchedRunbookChecks {
             guard let plan = file.plan else {
                 continue
             }
-            let settled = ResolvedPlan(plan, by: self.configuration).plan
-            let served = ServedClusters(of: settled, in: file, self.configuration, incomplete: self.incomplete)
+            let served = ServedClusters(
+                of: plan,
+                in: file,
+                self.configuration,
+                incomplete: self.incomplete,
+                isManual: true
+            )
             for cluster in served.configurations where homes.contains(cluster.inventory.home) {
                 needs.add(plan, in: cluster)
             }

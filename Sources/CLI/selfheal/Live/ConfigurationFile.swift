@@ -235,9 +235,17 @@ extension SelfhealConfiguration {
 extension ConfigurationSources {
     /// The process environment and the local file system.
     static var here: Self {
-        Self(environment: Environment.all) { path in
+        var sources = Self(environment: Environment.all) { path in
             TextFile.readStored(path).mapError { Unreadable(reason: $0.reason, isMissing: $0.isMissing) }
         }
+        sources.list = { (path) throws(Unreadable) in
+            do throws(TextFile.Problem) {
+                return try ProjectDirectory.runbooks(in: path)
+            } catch {
+                throw Unreadable(reason: error.reason)
+            }
+        }
+        return sources
     }
 }
 

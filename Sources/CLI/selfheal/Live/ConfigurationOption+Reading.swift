@@ -18,7 +18,7 @@ extension ConfigurationOption {
     func read(_ request: ReadRequest) async throws -> Document {
         let configuration = try self.standaloneWithStore() ?? self.loadForOtherUsersEngine() ?? self.loadForStore()
         let state = StoreState(configuration: configuration)
-        if case .runList(let query, _) = request, !state.belongsToAnotherUser {
+        if case .runList(let query, _, _) = request, !state.belongsToAnotherUser {
             _ = try configuration.selectingOrExit(query.cluster)
         }
         let store: any Store
@@ -87,11 +87,13 @@ extension Document {
     static let timeLimit = Duration.seconds(300)
 
     /// Prints the document, and exits with status 3 if it is incomplete or with 1 if it has findings.
-    func print(isJSON: Bool) throws {
+    func print(isJSON: Bool, isReport: Bool = false) throws {
         for note in self.notes {
             Terminal.printMessage(note.printableLines)
         }
-        if !self.text.isEmpty {
+        if isReport, !isJSON, !self.text.isEmpty {
+            Terminal.report(self.text)
+        } else if !self.text.isEmpty {
             Terminal.output(isJSON ? self.text : self.text.printableLines)
         }
         if let problem = self.problem {

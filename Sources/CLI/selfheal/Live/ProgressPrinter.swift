@@ -33,7 +33,11 @@ final class ProgressPrinter: RunObserver {
 
     private let showsExpressions: Bool
 
-    init(isQuiet: Bool, showsExpressions: Bool = false) {
+    /// Whether each step has one line, with its result.
+    private let isBrief: Bool
+
+    init(isQuiet: Bool, showsExpressions: Bool = false, isBrief: Bool = false) {
+        self.isBrief = isBrief
         self.showsExpressions = showsExpressions
         self.isQuiet = isQuiet
     }
@@ -47,7 +51,7 @@ final class ProgressPrinter: RunObserver {
         if case .ended(let effect, _, _) = event {
             self.finishLines(of: effect, in: run)
         }
-        self.print(run) { $0.lines(for: event) }
+        self.print(run) { $0.lines(for: event).filter { !self.isBrief || $0.weight != .detail } }
     }
 
     func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
@@ -55,12 +59,16 @@ final class ProgressPrinter: RunObserver {
         // Without these lines, a quiet run would seem to hang, or to have left nothing behind.
         case .note(.paused), .note(.leftBehind):
             self.print(run, evenIfQuiet: true) { $0.lines(for: effect, at: moment) }
+        case .note(.entered) where self.isBrief:
+            self.print(run) { $0.lines(for: effect, at: moment).filter { TimelineMark(startOf: $0.text) == .heading } }
+        case .note(.left(_, .skipped, _)) where self.isBrief, .note(.waiting) where self.isBrief:
+            self.print(run) { $0.lines(for: effect, at: moment).filter { $0.weight == .alarm } }
         default: self.print(run) { $0.lines(for: effect, at: moment) }
         }
     }
 
     func printed(_ output: CommandOutput, in run: RunID) {
-        guard !self.isQuiet else {
+        guard !self.isQuiet, !self.isBrief else {
             return
         }
         let stream = Stream(effect: output.effect, isError: output.isError)

@@ -67,6 +67,7 @@ final class RemoteSession: Sendable {
             isAnyway: holds.overrides
         )
         order.holds = holds
+        order.revision = binding.revision
         order.cluster = binding.inventory.home
         order.isStepwise = binding.isStepwise ?? false
         try await self.submit(order)

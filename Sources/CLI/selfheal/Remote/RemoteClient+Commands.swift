@@ -3,6 +3,8 @@
 
 import ArgumentParser
 import ControlAPI
+import Glibc
+import RunPlan
 import RunReports
 import RunVocabulary
 import RunbookLanguage
@@ -21,7 +23,8 @@ extension RemoteClient {
                 ["runs"],
                 query: [
                     "cluster": query.cluster, "runbook": query.runbook, "search": query.search, "state": query.state,
-                    "node": query.node, "since": query.since, "until": query.until, "before": page.next,
+                    "node": query.node, "since": query.since, "until": query.until,
+                    "scheduled": query.scheduled?.description, "before": page.next,
                     "limit": "\(min(limit - runs.count, Self.maxPage))",
                 ]
             )
@@ -41,7 +44,8 @@ extension RemoteClient {
                 run.clusters.joined(separator: ", "),
             ])
         }
-        runs.isEmpty ? Terminal.printMessage(query.emptyResultText) : Terminal.output(table.text.printableLines)
+        table = table.fitting(Terminal.wrapWidth(of: STDOUT_FILENO), without: TextTable.optionalRunColumns)
+        runs.isEmpty ? Terminal.printMessage(query.emptyResultText) : Terminal.report(table.text)
     }
 
     /// Returns the given id, or that of the newest run.
@@ -78,6 +82,7 @@ extension RemoteClient {
             "run          \(entry.run)", "runbook      \(entry.runbook): \(entry.title)",
             "requested    by \(entry.requestedBy) at \(CalendarText.utc(Instant(milliseconds: entry.createdAt)))",
             run.cause.map { "trigger      \($0)" }, "cluster      \(entry.clusters.joined(separator: ", "))",
+            run.commit.map { "commit       \(ProjectRevision(commit: $0, filesDiffer: run.filesDiffer).text)" },
             parameters.isEmpty ? nil : "parameters   \(parameters.joined(separator: ", "))",
             "outcome      \(entry.outcome ?? "unfinished: \(entry.state)")", "",
         ]
@@ -100,19 +105,21 @@ extension RemoteClient {
             return Terminal.output(try JSONEncoding.encode(plan).prettyText)
         }
         var lines = ["\(plan.runbook), plan \(plan.digest)", ""]
-        lines += plan.description.map { [$0.asParagraphs, ""] } ?? []
-        for step in plan.steps {
-            let indent = String(repeating: "    ", count: step.depth)
-            let region = ["on_failure", "finally"].contains(step.region) ? "\(step.region): " : ""
-            let details = step.lines + (showsExpressions ? step.expressions ?? [] : [])
-            lines += step.phase.map { ["\(indent)── \($0) ──"] } ?? []
-            lines +=
-                ["\(indent)\(region)\(step.heading)"]
-                + details.map { "\(indent)    " + $0.replacing("\n", with: "\n\(indent)            | ") }
-        }
+        lines += plan.lines(listsAllSteps: showsExpressions)
         lines += ["", "best time: \(Milliseconds(plan.bestMilliseconds)), if nothing goes wrong"]
         lines += ["worst time: \(plan.worstMilliseconds.map { Milliseconds($0).description } ?? "no limit")"]
         Terminal.output(lines.joined(separator: "\n").printableLines)
+    }
+
+    func printDryRun(of runbook: String, _ options: RunOptions, isQuiet: Bool, _ format: OutputFormat) async throws {
+        let result: DryRunResult = try await self.waiting(for: Document.timeLimit).post(
+            ["runbooks", Self.name(of: runbook), "dry-run"],
+            options
+        )
+        for line in result.lines where line.progress ? !isQuiet : format == .text {
+            (line.progress ? Terminal.printMessage : Terminal.output)(line.text.printableLines)
+        }
+        Terminal.output((format == .json ? result.json : result.summary.joined(separator: "\n")).printableLines)
     }
 
     /// Starts a run and follows it to its end; the run continues if this command is interrupted.

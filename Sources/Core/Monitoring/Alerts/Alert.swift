@@ -110,6 +110,8 @@ package struct Alert: Hashable, Sendable {
     package func fits(_ trigger: PlanAlert) -> Bool {
         self.kind == trigger.kind && self.name == trigger.name
             && trigger.labels.allSatisfy { self.label($0.name) == $0.value } && !self.meetsRecoveryRule(of: trigger)
+            // Two schedules may differ only in their parameters.
+            && (self.kind != .cron || self.labels.count == trigger.labels.count)
     }
 
     /// The prefix of a delivery identifier that the sender chose.

@@ -40,7 +40,7 @@ extension Plan {
             routes: Routes(succeeded: main.states.isEmpty ? .end : .state(1), otherwise: .state(end))
         )
         let stay = PlanState(
-            step: self.freeName("it_may_not"),
+            step: self.freeName(Self.entryRefusalName),
             place: place,
             action: .finish(
                 outcome: .cancelled,

@@ -259,12 +259,21 @@ package struct Decision: Hashable, Sendable, Codable {
         /// The condition is true, but not yet for long enough.
         case holding = "holding"
         case started = "started"
-        /// The start is deferred and will be reevaluated.
+        /// The start is delayed and will be reevaluated.
         case held = "held"
         /// This firing starts no run.
         case refused = "refused"
         /// The runbook would have started, but has `autonomy: observe`.
         case observed = "observed"
+
+        /// The word that people see; JSON has the raw value.
+        package var word: String {
+            switch self {
+            case .holding: "pending"
+            case .held: "delayed"
+            case .quiet, .unknown, .started, .refused, .observed: self.rawValue
+            }
+        }
 
         /// Whether nothing has fired.
         var isIdle: Bool {

@@ -9,14 +9,18 @@ extension MonitorMachine {
     /// Describes a runbook's next and missed cron occurrences, flapping nodes, alert counts and holds, or returns `nil` if
     /// there are none.
     package func outlook(of runbook: String) -> String? {
+        let parts = self.outlookParts(of: runbook)
+        return parts.isEmpty ? nil : parts.joined(separator: "; ")
+    }
+
+    func outlookParts(of runbook: String) -> [String] {
         let scope = self.runbooks.first { $0.name == runbook }?.scope ?? []
         let flaps = self.flaps.flapping.intersection(scope).sorted { $0.text < $1.text }.prefix(Self.namesShown)
             .compactMap { self.flaps.text($0, self.settings) }
         let nodes = self.runbooks.first { $0.name == runbook }?.nodeStates(at: self.now) ?? []
-        let texts =
-            [self.timetable.outlook(of: runbook, at: self.now)].compactMap { $0 } + flaps
+        return [self.timetable.outlook(of: runbook, at: self.now)].compactMap { $0 } + flaps
             + self.alertCounts(of: runbook) + nodes + self.holdTexts(for: runbook)
-        return texts.isEmpty ? nil : texts.joined(separator: "; ")
+
     }
 
     /// The maximum number of flapping nodes to name.

@@ -12,6 +12,8 @@ package struct NoticeRoutes: Sendable {
     package var title: String
     /// The channels of the daemon's own notices.
     package var channels: [String]
+    /// The channels of the clusters that have their own, by name.
+    package var channelsByCluster: [String: [String]] = [:]
     package var escalation: EscalationRules
     /// The address of the console.
     package var publicURL: String?
@@ -23,6 +25,10 @@ package struct NoticeRoutes: Sendable {
         self.channels = channels
         self.escalation = escalation
         self.publicURL = publicURL
+    }
+
+    func channels(in cluster: String?) -> [String] {
+        cluster.flatMap { self.channelsByCluster[$0] } ?? self.channels
     }
 
     package func message(of notice: MonitorNotice, at moment: Instant) -> OutboxMessage {
@@ -75,7 +81,7 @@ package struct NoticeRoutes: Sendable {
         let pages = self.escalation.pages(
             forProblem: subject,
             besides: escalation.paging,
-            notified: self.channels
+            notified: self.channels(in: notice.cluster)
         )
         var message = self.message(of: notice, at: moment)
         message.footer = "(To stop these pages: selfheal ack \(escalation.problem))"
@@ -101,7 +107,7 @@ package struct NoticeRoutes: Sendable {
             notBefore = moment + OutboxLimits.summaryDelay
         }
         let message = self.message(of: notice, at: time)
-        return self.channels.filter { !notice.avoiding.contains($0) }.map {
+        return self.channels(in: notice.cluster).filter { !notice.avoiding.contains($0) }.map {
             OutboxRow(
                 message,
                 to: $0,

@@ -90,7 +90,7 @@ package struct RunMessages: Sendable {
             case .note(.cleanupStopped(let step, let reason, let own)):
                 // The report of the run's ending has the same reason.
                 let reported = self.binding.plan.reportTo ?? []
-                let channels = (own + self.routes.channels.filter { !own.contains($0) }).filter {
+                let channels = (own + self.clusterChannels.filter { !own.contains($0) }).filter {
                     !reported.contains($0)
                 }
                 let text = "Run \(run) needs an operator: \(reason). For details: selfheal show \(run)"
@@ -116,7 +116,7 @@ package struct RunMessages: Sendable {
         let notice = Notice(
             id: NoticeID("\(run)-paused-\(moment.milliseconds)"),
             step: nil,
-            channels: self.routes.channels.isEmpty ? self.binding.plan.failureChannels : self.routes.channels,
+            channels: self.clusterChannels.isEmpty ? self.binding.plan.failureChannels : self.clusterChannels,
             severity: report.stopped.isEmpty ? .warning : .critical,
             message: "Run \(run) of '\(self.binding.plan.runbook)' \(state): \(report.text). \(report.remedy(for: run))"
         )
@@ -215,5 +215,9 @@ package struct RunMessages: Sendable {
             return reason ?? outcome.rawValue
         }
         return "the request was withdrawn"
+    }
+
+    private var clusterChannels: [String] {
+        self.routes.channels(in: self.binding.inventory.clusterName)
     }
 }

@@ -67,6 +67,9 @@ extension WatchedRunbook {
                         + "\(parameter.kind.example)"
                 )
             }
+            if let problem = parameter.patternProblem(with: fact) {
+                throw MissingLabel(text: "its label '\(pair.value)' is refused: \(problem)")
+            }
             guard parameter.isFixed != true || fact == parameter.defaultValue else {
                 throw MissingLabel(
                     text:

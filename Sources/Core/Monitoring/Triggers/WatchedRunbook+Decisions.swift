@@ -27,7 +27,9 @@ extension WatchedRunbook {
         let alerts = (self.plan.alerts ?? []).map {
             $0.kind == .cron ? "'\($0.text)' is not due" : "no '\($0.text)' is waiting"
         }
-        return self.decision(.quiet, at: moment, (conditions + alerts).joined(separator: ", "))
+        var seen: Set<String> = []
+        let reasons = (conditions + alerts).filter { seen.insert($0).inserted }
+        return self.decision(.quiet, at: moment, reasons.joined(separator: ", "))
     }
 
     /// Describes the nodes for which a trigger with `for_each` is true or unknown, if there are several.

@@ -11,6 +11,10 @@ extension Action {
         package let path: String
         /// `nil` if the step sets none.
         package let mode: String?
+        package let owner: String?
+        package let group: String?
+        /// The shell command that must accept the new content.
+        package let validation: String?
         /// The name under which the host keeps the previous version.
         var copy = ""
         /// Whether the content has a secret, as a parameter or as a value of the configuration.
@@ -22,8 +26,14 @@ extension Action {
                 return nil
             }
             self.operation = operation
-            self.path = variables.first { $0.name == FileOperation.Variable.path }?.value ?? ""
-            self.mode = variables.first { $0.name == FileOperation.Variable.mode }?.value
+            func value(_ name: String) -> String? {
+                variables.first { $0.name == name }?.value
+            }
+            self.path = value(FileOperation.Variable.path) ?? ""
+            self.mode = value(FileOperation.Variable.mode)
+            self.owner = value(FileOperation.Variable.owner)
+            self.group = value(FileOperation.Variable.group)
+            self.validation = value(FileOperation.Variable.validation)
         }
 
         /// A text such as `write /etc/app.conf`.

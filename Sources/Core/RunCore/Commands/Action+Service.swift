@@ -37,6 +37,17 @@ extension Action {
         return !names.isEmpty && !names.contains { name in own.contains { name.contains($0) || $0.contains(name) } }
     }
 
+    /// Whether the node is its target, or part of what it sends.
+    package func names(_ node: NodeName) -> Bool {
+        let texts: [String] =
+            switch self.command {
+            case .arguments(let words): words
+            case .script(_, let environment): environment.map(\.value)
+            case .request(let request): [request.url, request.body?.value ?? ""]
+            }
+        return self.target == node || texts.contains { $0.contains(node.text) }
+    }
+
     package func effectOnNode(in inventory: Inventory) -> EffectClass {
         self.controlsOtherService(in: inventory) ? .changes : self.effectClass
     }

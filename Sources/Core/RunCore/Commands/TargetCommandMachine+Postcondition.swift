@@ -66,7 +66,7 @@ extension TargetCommandMachine {
             return
         }
         guard !context.isDryRun else {
-            context.assume(.verification(order), at: step.key)
+            context.assume(.verification(order), at: step.key, lookup: Lookup(order, of: step, context))
             return self.finish(.succeeded, reason: nil, step, &context)
         }
         let request = context.nextRequest()

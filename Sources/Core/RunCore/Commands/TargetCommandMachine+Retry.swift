@@ -92,6 +92,8 @@ extension TargetCommandMachine {
         self.report = CopyOnWriteBox(CommandReport(earlier.output, successStatus: act.successStatus))
         self.wasDone = true
         context.takeDown(self.target, by: step)
+        context.beginDrain(by: act)
+        context.completeTraffic(of: act)
         context.recordReuse(of: earlier, as: act, of: step)
         self.finish(.succeeded, reason: nil, step, &context)
     }

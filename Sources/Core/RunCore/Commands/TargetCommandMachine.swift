@@ -345,6 +345,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         self.isInquiring = false
         self.lastAct = held
         context.takeDown(self.target, by: step)
+        context.beginDrain(by: act)
         context.ask(for: .act(act))
     }
 
@@ -373,24 +374,27 @@ struct TargetCommandMachine: Hashable, Sendable {
             case .refused(let reason): return .refused(reason)
             case .setting(let known): setting = known.withFile(of: step, command, on: self.target, context)
             }
+            guard let traffic = context.traffic(of: step.planned.state, on: self.target) else {
+                return .refused(context.undetermined("the nodes of 'drains' or 'returns'"))
+            }
             let attempt = self.attempt + 1
-            return .action(
-                Action(
-                    effect: EffectID(run: context.binding.run, step: step.key, target: self.target, attempt: attempt),
-                    step: step.key,
-                    target: self.target,
-                    attempt: attempt,
-                    command: command,
-                    summary: summary,
-                    effectClass: step.planned.effect(on: self.target, context) ?? action.effect,
-                    repeating: action.repeating,
-                    timeout: step.timeout ?? action.timeout,
-                    setting: setting.withTools(of: step.planned.state, on: self.target, context),
-                    outputLimit: self.outputLimit,
-                    expected: action.expected,
-                    requestedAt: context.now
-                )
+            var act = Action(
+                effect: EffectID(run: context.binding.run, step: step.key, target: self.target, attempt: attempt),
+                step: step.key,
+                target: self.target,
+                attempt: attempt,
+                command: command,
+                summary: summary,
+                effectClass: step.planned.effect(on: self.target, context) ?? action.effect,
+                repeating: action.repeating,
+                timeout: step.timeout ?? action.timeout,
+                setting: setting.withTools(of: step.planned.state, on: self.target, context),
+                outputLimit: self.outputLimit,
+                expected: action.expected,
+                requestedAt: context.now
             )
+            act.traffic = traffic
+            return .action(act)
         }
     }
 

@@ -14,7 +14,7 @@ extension RunBinding {
 
     /// The reason that the run cannot start with its parameters, or `nil`.
     package var refusalToStart: String? {
-        self.plan.refusalToOverride(with: self.parameters)
+        self.plan.refusal(of: self.parameters)
             ?? self.plan.problem(withNodesIn: self.parameters, self.inventory) ?? self.lockProblem
     }
 

@@ -7,9 +7,9 @@ package import RunVocabulary
 /// Something that a dry run takes for granted in order to continue.
 package struct Assumption: Hashable, Sendable {
     package indirect enum Kind: Hashable, Sendable {
-        /// A probe is not sent, because it would not show the effect of the earlier commands.
+        /// A probe decides nothing, because it would not show the effect of the earlier commands.
         case probe(ProbeRequest)
-        /// A wait succeeds; `present` says why its condition does not hold now, if that is known.
+        /// A wait succeeds; `present` says what its condition is now, if that is known.
         case wait(ProbeRequest, until: String, present: String?)
         /// The `verify` of a command passes.
         case verification(ProbeRequest)
@@ -29,6 +29,7 @@ package struct Assumption: Hashable, Sendable {
     package let kind: Kind
     /// The conditions of this side, if they are not those of the step.
     package var conditions: [String]?
+    package var lookup: Lookup?
 }
 
 /// The state that only a dry run has.
@@ -72,8 +73,13 @@ extension RunContext {
         self.dryRun != nil
     }
 
-    mutating func assume(_ kind: Assumption.Kind, at step: StepKey, under conditions: [String]? = nil) {
-        let assumption = Assumption(step: step, kind: kind, conditions: conditions)
+    mutating func assume(
+        _ kind: Assumption.Kind,
+        at step: StepKey,
+        under conditions: [String]? = nil,
+        lookup: Lookup? = nil
+    ) {
+        let assumption = Assumption(step: step, kind: kind, conditions: conditions, lookup: lookup)
         let placed = DryRunState.Placed(position: self.effectCount, assumption: assumption)
         self.dryRun?.value.assumptions.append(placed)
     }

@@ -102,10 +102,11 @@ extension RunContext {
         else {
             return nil
         }
+        let lookup = Lookup(order, of: step, self)
         if case .wait(let action) = step.planned.state.action {
-            self.assume(.wait(order, until: Self.words(of: action.until), present: nil), at: step.key)
+            self.assume(.wait(order, until: Self.words(of: action.until), present: nil), at: step.key, lookup: lookup)
         } else {
-            self.assume(.probe(order), at: step.key)
+            self.assume(.probe(order), at: step.key, lookup: lookup)
         }
         return self.undecidedResults(of: probe, order, step)
     }
@@ -115,18 +116,16 @@ extension RunContext {
         guard self.isDryRun, case .wait(let action) = step.planned.state.action else {
             return nil
         }
-        let present: String?
-        switch action.verdict(on: results, self) {
-        case .holds:
+        let verdict = action.verdict(on: results, self)
+        if case .holds = verdict {
             if action.consecutive > 1 {
                 self.assume(.pause(action.every * (action.consecutive - 1)), at: step.key)
             }
             var completion = StepCompletion(.succeeded)
             completion.results = results
             return completion
-        case .fails: present = self.explanation(ofFalse: action.until, on: results)
-        case .unknown(let reason): present = self.isUndecided(because: reason) ? nil : reason
         }
+        let present = Lookup.text(of: verdict) { self.explanation(ofFalse: action.until, on: results) }
         self.assume(.wait(order, until: Self.words(of: action.until), present: present), at: step.key)
         // If the runbook expects a timeout, the cluster may well stay as it is.
         if present != nil, !self.continues(at: step.planned.state.routes.timedOut, after: step) {

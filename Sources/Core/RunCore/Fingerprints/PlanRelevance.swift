@@ -204,6 +204,7 @@ package struct PlanRelevance: Sendable {
         for report in reports {
             digest.mix(report.target?.text ?? "")
             digest.mix(report.facts.count > 1)
+            digest.mix(report.isUnanswered)
             // The reason for an unknown value can become `run.reason`, which expressions can read.
             digest.mix(report.facts, self.readsReason ? FieldList(report.facts.keys) : live.seenFieldList)
         }

@@ -72,7 +72,8 @@ struct StateReads: Equatable {
     /// Collects the reads that happen repeatedly while the step runs.
     init(workOf state: PlanState, _ id: StateID) {
         self.states = [id]
-        for expression in [state.require].compactMap({ $0 }) + state.action.workExpressions {
+        for expression in [state.require, state.drains, state.returns].compactMap({ $0 }) + state.action.workExpressions
+        {
             self.add(expression.cel)
             self.roots.formUnion(expression.reads)
         }

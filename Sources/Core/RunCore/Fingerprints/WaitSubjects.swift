@@ -26,3 +26,10 @@ package struct WaitSubjects: Hashable, Sendable {
         }
     }
 }
+
+extension ProbeReport {
+    /// Whether the target was silent or refused the connection.
+    package var isUnanswered: Bool {
+        self.facts.count <= 1 || self.facts["answered"] == .bool(false)
+    }
+}

@@ -14,16 +14,19 @@ package struct Leftovers: Hashable, Sendable {
     package let notUndone: [StepKey]
     /// The steps whose `cleanup` did not succeed.
     package let cleanup: [StepKey]
+    /// One entry for each drained node.
+    var drained: [DrainedNode] = []
     /// The names of those steps that were in a loop.
     var names: [StepKey: String] = [:]
 
     package var isEmpty: Bool {
-        self.stopped.isEmpty && self.notUndone.isEmpty && self.cleanup.isEmpty
+        self.stopped.isEmpty && self.drained.isEmpty && self.notUndone.isEmpty && self.cleanup.isEmpty
     }
 
     package var lines: [String] {
         let steps = [("not cleaned up", self.cleanup), ("not undone", self.notUndone)].filter { !$0.1.isEmpty }
         return Self.limited(self.stopped.map { $0.text(naming: self.names[$0.step]) })
+            + Self.limited(self.drained.map { $0.text(naming: self.names[$0.step]) })
             + steps.map { "\($0.0): \(Self.limited($0.1.map { self.names[$0] ?? $0.text }).joined(separator: ", "))" }
     }
 
@@ -56,7 +59,10 @@ extension RunContext {
             notUndone: outcome?.isEarly ?? true ? notUndone : [],
             cleanup: self.inheritedCleanups + self.undoneCleanup
         )
-        let keys = leftovers.stopped.map(\.step) + leftovers.notUndone + leftovers.cleanup
+        var listed: Set<NodeName> = []
+        leftovers.drained = self.stopped.drained.filter { listed.insert($0.node).inserted }
+        let keys =
+            leftovers.stopped.map(\.step) + leftovers.drained.map(\.step) + leftovers.notUndone + leftovers.cleanup
         for key in keys where self.iteration(of: key) != nil {
             leftovers.names[key] = self.name(of: key)
         }

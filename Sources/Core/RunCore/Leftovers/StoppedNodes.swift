@@ -57,6 +57,12 @@ package struct StoppedNode: Hashable, Sendable {
 /// Tracks the nodes that a run has out of service, from the effects that its commands declare.
 struct StoppedNodes: Hashable, Sendable {
     fileprivate var entries: [NodeName: [StoppedNode]] = [:]
+    var drained: [DrainedNode] = []
+
+    /// Whether the run has the node down or drained.
+    func holds(_ node: NodeName) -> Bool {
+        self.entries[node] != nil || self.drained.contains { $0.node == node }
+    }
 
     var names: [NodeName] {
         self.entries.keys.sorted()
@@ -68,6 +74,11 @@ struct StoppedNodes: Hashable, Sendable {
 
     /// Adds the parts that decide the run's outcome to a fingerprint.
     func mix(into fingerprint: inout StateFingerprint, canAct: Bool) {
+        for entry in self.drained {
+            fingerprint.mix(entry.node.text)
+            fingerprint.mix(entry.through?.text ?? "")
+            fingerprint.mix(entry.isCertain)
+        }
         guard !self.entries.isEmpty else {
             return
         }
@@ -161,7 +172,7 @@ extension RunContext {
     }
 
     private mutating func add(_ entry: StoppedNode) {
-        if self.stopped.entries[entry.node] == nil {
+        if !self.stopped.holds(entry.node) {
             self.note(.tookDown(entry.node, entry.step))
         }
         self.stopped.entries[entry.node, default: []].append(entry)
@@ -169,6 +180,7 @@ extension RunContext {
 
     /// Records that a step's command has not reached a target, which is therefore no more down than before.
     mutating func leaveAlone(_ target: NodeName?, by step: StepMachine) {
+        self.withdrawDrains(by: step.key, through: target)
         for node in self.nodes(affectedOn: target, by: step) {
             self.change(node) { $0.removeAll { $0.step == step.key } }
         }
@@ -192,6 +204,9 @@ extension RunContext {
 
     /// Records how a lane's command has ended.
     mutating func settle(_ lane: TargetCommandMachine, of step: StepMachine, as outcome: Outcome) {
+        if outcome == .succeeded, let act = lane.lastAct?.value {
+            self.completeTraffic(of: act)
+        }
         guard let effect = step.planned.effect(on: lane.target, self), effect.takesDown || effect == .starts else {
             return
         }
@@ -310,7 +325,7 @@ extension RunContext {
         if self.returns != nil, !entries.contains(where: \.isAwaited) {
             self.returns?.value.forget(node)
         }
-        if entries.isEmpty {
+        if !self.stopped.holds(node) {
             self.note(.returned(node))
         }
     }

@@ -69,6 +69,9 @@ extension Plan {
 extension PlanState {
     /// The title, or for a condition with neither title nor id its paraphrase.
     package var shownTitle: String? {
+        if self.title == nil, let title = self.step.entryGateTitle {
+            return title
+        }
         guard self.title == nil, self.origin == .unnamed, let check = self.check else {
             return self.title
         }
@@ -76,14 +79,15 @@ extension PlanState {
         return "\(check.form == .ensure ? "Ensure that" : "If") \(text)"
     }
 
-    /// The title, or else the id, or else the verb and the line; never a generated key.
+    /// The title, or else the id, or else a description of the verb; never a generated key.
     package var displayName: String {
-        self.shownTitle ?? (self.origin == nil ? self.step.text : "\(self.action.verb) in line \(self.place.line)")
+        self.shownTitle ?? (self.origin == nil ? self.step.text : self.action.caption)
     }
 
     /// The ``displayName`` inside a sentence.
     package var mention: String {
-        self.shownTitle != nil || self.origin == nil ? "'\(self.displayName)'" : "the \(self.displayName)"
+        self.shownTitle != nil || self.origin == nil
+            ? "'\(self.displayName)'" : "'\(self.displayName)' (line \(self.place.line))"
     }
 
     /// The verb and the condition of an `if` or an `ensure`.
@@ -112,6 +116,28 @@ extension PlanState {
         entries += [("require", self.require), ("expect", self.action.acting?.verify?.expect)]
         return entries.compactMap { key, expression in
             expression.map { "\(key): \($0.text.split(whereSeparator: \.isWhitespace).joined(separator: " "))" }
+        }
+    }
+}
+
+extension PlanAction {
+    /// The name of a step that has neither a title nor an id.
+    fileprivate var caption: String {
+        switch self {
+        case .run(let action):
+            if case .service(let name, let verb) = action.command {
+                "\(verb.rawValue.capitalizedFirst) \(name)"
+            } else {
+                action.file == nil ? "Run a command" : "Change a file"
+            }
+        case .request: "Send a request"
+        case .approve: "Ask for approval"
+        case .confirm: "Manual step"
+        case .forEach(let loop): "For each \(loop.name)"
+        case .parallel: "In parallel"
+        case .call(let call): "Call \(call.runbook)"
+        case .set: "Set variables"
+        case .probe, .wait, .notify, .choose, .pause, .finish: self.verb.capitalizedFirst
         }
     }
 }
@@ -172,4 +198,8 @@ extension RunContext {
         let rest = reason.hasPrefix(target) ? String(reason.dropFirst(target.count)) : reason
         return "\(iteration), step '\(self.title(of: key) ?? key.stepName.text)': \(rest)"
     }
+}
+
+extension String {
+    fileprivate var capitalizedFirst: String { self.prefix(1).uppercased() + self.dropFirst() }
 }

@@ -188,6 +188,10 @@ struct CallMachine: Hashable, Sendable {
                     "'\(value.text)' is not a valid value for the parameter '\(parameter.name)'",
                     firstRelease: "'\(value.text)' is no value of the parameter '\(parameter.name)'"
                 )
+            } else if case .string(let text) = value, let problem = parameter.patternProblem(with: .string(text)) {
+                return problem
+            } else if let problem = parameter.kind.fact(of: value).flatMap(parameter.patternProblem) {
+                return problem
             }
         }
         return frame.refusalToOverride(of: action)

@@ -13,6 +13,10 @@ package enum FileOperation: String, Hashable, Sendable, Codable {
         package static let path = "FILE_PATH"
         /// The mode that the step sets, or an empty text if it sets none.
         package static let mode = "FILE_MODE"
+        /// These three are set only if the step has the key.
+        package static let owner = "FILE_OWNER"
+        package static let group = "FILE_GROUP"
+        package static let validation = "FILE_VALIDATION"
         /// The mode of a new file if the step sets none.
         package static let newMode = "FILE_NEW_MODE"
         /// The number of bytes of the content.

@@ -10,10 +10,12 @@ extension PlanParameter {
 }
 
 extension Plan {
-    /// Returns the reason why a run cannot start if one of the values differs from a fixed parameter, or `nil`.
-    package func refusalToOverride(with values: [String: Fact]) -> String? {
+    /// Returns the reason why a run cannot start if a value differs from a fixed parameter or misses its pattern.
+    package func refusal(of values: [String: Fact]) -> String? {
         self.parameters.first { $0.isFixed == true && values[$0.name] != $0.defaultValue }?
             .refusalToOverride(in: self.runbook)
+            ?? self.parameters.lazy.compactMap { parameter in values[parameter.name].flatMap(parameter.patternProblem) }
+            .first
     }
 
     /// Changes the parameters of this runbook and of each one that it calls.

@@ -6,7 +6,8 @@ import CELExpressions
 extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
-        guard self.skipsHeld == nil, self.triggers.allSatisfy({ $0.objection == nil }),
+        guard self.skipsHeld == nil, self.assumptions?.liveWipes == nil,
+            self.parameters.allSatisfy({ $0.pattern == nil }), self.triggers.allSatisfy({ $0.objection == nil }),
             !self.regions.contains(where: { $0.states.contains(where: \.needsThirdFormat) })
         else {
             return 3
@@ -33,6 +34,10 @@ extension Plan {
 }
 
 extension PlanAction {
+    fileprivate var callsWithPattern: Bool {
+        if case .call(let call) = self { call.parameters.contains { $0.pattern != nil } } else { false }
+    }
+
     fileprivate var reloads: Bool {
         if case .run(let action) = self, case .service(_, .reload) = action.command { true } else { false }
     }
@@ -59,6 +64,7 @@ extension PlanProperty {
 extension PlanState {
     fileprivate var needsThirdFormat: Bool {
         self.uses != nil || self.action.spreadsList || self.action.reloads || self.action.affectsMachine
+            || self.action.callsWithPattern || self.drains != nil || self.returns != nil
     }
 
     fileprivate var needsSecondFormat: Bool {

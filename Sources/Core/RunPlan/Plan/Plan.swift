@@ -74,6 +74,9 @@ package struct Plan: Hashable, Sendable, Codable {
     /// The start of the name of the approval that the daemon adds before the first step.
     package static let entryGateName = "may_it_start"
 
+    /// The start of the name of the step that ends the run without that approval.
+    package static let entryRefusalName = "it_may_not"
+
     /// Whether the first step is the approval to start.
     package var hasEntryGate: Bool {
         guard let first = self[Plan.main].states.first, case .approve = first.action else {
@@ -199,5 +202,13 @@ package struct PlanRegion: Hashable, Sendable, Codable {
         case id = "id"
         case role = "role"
         case states = "states"
+    }
+}
+
+extension StepName {
+    /// The title of a step that the daemon adds for the approval to start.
+    package var entryGateTitle: String? {
+        self.text.hasPrefix(Plan.entryGateName)
+            ? "Approve the start" : self.text.hasPrefix(Plan.entryRefusalName) ? "Do not start" : nil
     }
 }

@@ -29,6 +29,8 @@ package struct PlanAssumptions: Hashable, Sendable, Codable {
     package var fullStop: [String]?
     /// The selections whose nodes the runbook may leave stopped.
     package var leftStopped: [String]?
+    /// The selections whose nodes the runbook may wipe while they run.
+    package var liveWipes: [String]?
     /// `true` for a building block, whose caller reports its failures.
     package var callerNotifies: Bool?
 
@@ -47,6 +49,7 @@ package struct PlanAssumptions: Hashable, Sendable, Codable {
         case summarized = "summarized"
         case fullStop = "fullStop"
         case leftStopped = "leftStopped"
+        case liveWipes = "liveWipes"
         case callerNotifies = "callerNotifies"
     }
 }

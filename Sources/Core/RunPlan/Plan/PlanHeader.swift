@@ -44,6 +44,8 @@ package struct PlanParameter: Hashable, Sendable, Codable {
     package var description: String?
     /// `true` if the configuration has fixed it at ``defaultValue``, and otherwise `nil`.
     package var isFixed: Bool?
+    /// The regular expression that a text, or each element of a list, must match as a whole.
+    package var pattern: String?
 
     package init(name: String, kind: Kind, defaultValue: Fact?, description: String?) {
         self.name = name
@@ -58,6 +60,7 @@ package struct PlanParameter: Hashable, Sendable, Codable {
         case defaultValue = "defaultValue"
         case description = "description"
         case isFixed = "isFixed"
+        case pattern = "pattern"
     }
 }
 

@@ -45,6 +45,10 @@ package struct PlanState: Hashable, Sendable, Codable {
     package var maxOutput: Int?
     /// The entries of `uses`, which ``KafkaTools`` interprets, or `nil` if there are none.
     package var uses: [String]?
+    /// The nodes that its action takes out of service without stopping them.
+    package var drains: Expression?
+    /// The nodes that its action puts back into service.
+    package var returns: Expression?
     /// The titles of the groups around it in its own region, outermost first, or `nil` if there are none.
     package var phases: [String]?
     /// `nil` for a step with an `id`.
@@ -78,6 +82,8 @@ package struct PlanState: Hashable, Sendable, Codable {
         case outputs = "outputs"
         case maxOutput = "maxOutput"
         case uses = "uses"
+        case drains = "drains"
+        case returns = "returns"
         case phases = "phases"
         case origin = "origin"
         case severity = "severity"

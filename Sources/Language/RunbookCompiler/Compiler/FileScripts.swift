@@ -54,7 +54,31 @@ enum FileScripts {
 
         """#
 
-    static let write =
+    private static let giveOwner = #"""
+        chown -- "$FILE_OWNER" "$new" || fail "$(id -un) cannot give $FILE_PATH to the user $FILE_OWNER; check the name, or set 'become'"
+
+        """#
+
+    private static let giveGroup = #"""
+        chgrp -- "$FILE_GROUP" "$new" || fail "$(id -un) cannot give $FILE_PATH to the group $FILE_GROUP; check the name, or set 'become'"
+
+        """#
+
+    /// The candidate lies beside the file, so that its relative includes resolve, and is hidden from patterns such as `*.conf`.
+    private static let validate = #"""
+        if [ "$current" != "$wanted" ]; then
+            CANDIDATE=$work-${FILE_PATH##*/}
+            export CANDIDATE
+            trap 'rm -rf "$work" "$CANDIDATE"' EXIT
+            cp -p "$new" "$CANDIDATE"
+            verdict=$(sh -ec "$FILE_VALIDATION" </dev/null 2>&1) ||
+                fail "the validation refused the new $FILE_PATH, so nothing was replaced: $verdict"
+        fi
+
+        """#
+
+    /// Returns the script of a write, which has only the parts that the step uses.
+    static func write(owner: Bool, group: Bool, validation: Bool) -> String {
         Self.common + #"""
             prepare
             mode=${FILE_MODE:-$FILE_NEW_MODE}
@@ -66,9 +90,9 @@ enum FileScripts {
             cat >"$new"
             size=$(wc -c <"$new")
             [ "$size" -eq "$FILE_SIZE" ] || fail "received $size of $FILE_SIZE bytes, so $FILE_PATH was not written"
-            chmod "$mode" "$new"
+            \#(owner ? self.giveOwner : "")\#(group ? self.giveGroup : "")chmod "$mode" "$new"
             wanted=$(state "$new")
-            { mkdir -p "$copies" && chmod 700 "$copies"; } || fail "cannot save the previous file in $copies"
+            \#(validation ? self.validate : ""){ mkdir -p "$copies" && chmod 700 "$copies"; } || fail "cannot save the previous file in $copies"
             find "$copies" -mindepth 1 -maxdepth 1 -mtime +\#(Self.retention - 1) -exec rm -rf {} + 2>/dev/null || :
             # An earlier attempt may have installed the file already, and its copy is then the right one.
             if [ ! -f "$copy/after" ] || [ "$(cat "$copy/after")" != "$current" ]; then
@@ -88,6 +112,7 @@ enum FileScripts {
             printf 'copy=%s\n' "$FILE_COPY"
 
             """#
+    }
 
     static let restore =
         Self.common + #"""

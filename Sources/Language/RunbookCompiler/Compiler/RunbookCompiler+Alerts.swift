@@ -5,6 +5,7 @@ import CELExpressions
 import RunPlan
 import RunbookLanguage
 import RunbookSource
+import RunbookYAML
 
 /// Compiles alert, webhook and cron triggers.
 extension RunbookCompiler {
@@ -26,6 +27,7 @@ extension RunbookCompiler {
             parameters: syntax.parameters.map { PlanAlert.Pair(name: $0.name.value, value: $0.value.value) }
         )
         if syntax.kind == .cron {
+            self.addValues(of: syntax, to: &alert)
             alert.catchUp = syntax.catchUp?.value == .once ? .once : .skip
         }
         alert.times = (syntax.times?.value).map { PlanTimes(count: $0.count, window: $0.window) }
@@ -39,6 +41,31 @@ extension RunbookCompiler {
         let states = syntax.resolvedWhen.map { PlanAlert.Pair(name: $0.name.value, value: $0.value.value) }
         alert.resolvedWhen = states.isEmpty ? nil : states
         return alert
+    }
+
+    /// Turns a schedule's values into labels of its occurrences, from which parameters are set as for any alert.
+    private mutating func addValues(of syntax: AlertSyntax, to alert: inout PlanAlert) {
+        alert.parameters = []
+        for (name, text) in syntax.parameters.map({ ($0.name, $0.value) }) {
+            let label = Selection.name(ofParameter: name.value)
+            alert.labels.append(PlanAlert.Pair(name: label, value: text.value))
+            alert.parameters.append(PlanAlert.Pair(name: name.value, value: label))
+            // The declaration's own errors are reported where it is compiled.
+            var scratch = self
+            guard
+                let parameter = self.syntax.parameters.first(where: { $0.name.value == name.value }).flatMap({
+                    scratch.parameter($0)
+                }),
+                parameter.kind != .secret
+            else {
+                continue
+            }
+            let value = ParameterText.fact(text.value, of: parameter.kind)
+            if value == nil || value.flatMap(parameter.patternProblem) != nil {
+                let help = "expected \(parameter.pattern.map { "a text that matches \($0)" } ?? parameter.kind.example)"
+                self.report(.badValue(name.value, "'\(text.value.prefix(60))'", at: text.span, help: help))
+            }
+        }
     }
 
     mutating func checkThatTriggersMayGive(_ name: Spanned<String>) {

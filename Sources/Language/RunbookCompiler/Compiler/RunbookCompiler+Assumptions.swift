@@ -27,6 +27,7 @@ extension RunbookCompiler {
         assumptions.summarized = syntax.summarized.map { self.calledRunbooks($0) }
         assumptions.fullStop = syntax.fullStop?.filter { self.isSelection($0) }.map(\.value)
         assumptions.leftStopped = syntax.leftStopped?.filter { self.isSelection($0) }.map(\.value)
+        assumptions.liveWipes = syntax.liveWipes?.filter { self.isSelection($0) }.map(\.value)
         assumptions.callerNotifies = syntax.callerNotifies ? true : nil
         return assumptions
     }

@@ -29,7 +29,7 @@ extension RunbookCompiler {
                 arguments.append((argument.name, typed.expression, typed.type))
             }
         }
-        guard let name = syntax.runbook, let called = self.compileCalled(name) else {
+        guard let name = syntax.runbook ?? syntax.hook, let called = self.compileCalled(name, by: syntax) else {
             return nil
         }
         for name in called.plan.clusters ?? [] {
@@ -60,8 +60,13 @@ extension RunbookCompiler {
     /// Compiles a called runbook into this plan's regions.
     ///
     /// Its errors are reported once, however often it is called.
-    private mutating func compileCalled(_ name: Spanned<String>) -> Called? {
-        let path = RunbookLoader.path(of: name.value, from: self.path)
+    private mutating func compileCalled(_ name: Spanned<String>, by call: CallSyntax) -> Called? {
+        guard
+            let path = call.hook == nil ? RunbookLoader.path(of: name.value, from: self.path) : self.hooks[name.value],
+            let hooks = self.hookPaths(of: call)
+        else {
+            return nil
+        }
         if self.callers.contains(path) {
             self.report(.recursiveCall(name.value, at: name.span, path: self.callers + [path]))
             return nil
@@ -70,11 +75,16 @@ extension RunbookCompiler {
             self.report(.tooDeepCall(name.value, at: name.span, limit: Self.callDepthLimit))
             return nil
         }
-        guard let loaded = self.loader.load(path) else {
+        guard let loaded = self.loader.load(path, hooks: hooks) else {
             self.report(.unknownRunbook(name.value, at: name.span, path: path))
             return nil
         }
-        let isFirst = self.reportedFiles.insert(path).inserted
+        if let unknown = call.hooks.first(where: { !loaded.hooks.contains($0.name.value) }) {
+            self.report(.unknownHook(unknown.name, of: name.value, known: loaded.hooks))
+            return nil
+        }
+        // With hooks, it has steps that another call of it lacks.
+        let isFirst = self.reportedFiles.insert(path).inserted || !hooks.isEmpty
         guard let syntax = loaded.syntax else {
             self.diagnostics += isFirst ? loaded.diagnostics : []
             return nil
@@ -83,6 +93,7 @@ extension RunbookCompiler {
         let steps = inner.environment.steps
         defer { steps.releaseScopes() }
         inner.callers = self.callers + [path]
+        inner.hooks = hooks
         inner.callersReportTo = self.callersReportTo.union(self.syntax.reportTo.map(\.value))
         inner.regions = self.regions
         inner.reportedFiles = self.reportedFiles
@@ -94,6 +105,27 @@ extension RunbookCompiler {
             self.diagnostics += (loaded.diagnostics + inner.diagnostics).filter { $0.severity == .error }
         }
         return Called(plan: plan, regions: regions, calledLocks: inner.calledLocks, outputs: inner.returned)
+    }
+
+    /// Returns the path of the runbook for each hook that a call fills, or `nil` after reporting an error.
+    private mutating func hookPaths(of call: CallSyntax) -> [String: String]? {
+        var paths: [String: String] = [:]
+        for (hook, name) in call.hooks.map({ ($0.name, $0.value) }) {
+            let path = RunbookLoader.path(of: name.value, from: self.path)
+            guard let loaded = self.loader.load(path) else {
+                self.report(.unknownRunbook(name.value, at: name.span, path: path))
+                return nil
+            }
+            guard
+                loaded.syntax?.parameters.contains(where: { $0.name.value == "node" && $0.kind?.value == .node })
+                    != false
+            else {
+                self.report(.hookWithoutNode(name))
+                return nil
+            }
+            paths[hook.value] = path
+        }
+        return paths
     }
 
     private mutating func checkArguments(
@@ -185,6 +217,25 @@ extension Diagnostic {
             "there is no runbook '\(name)'",
             at: span,
             help: "expected it at '\(path)'; write a name, or a path relative to this file"
+        )
+    }
+
+    static func unknownHook(_ hook: Spanned<String>, of runbook: String, known: [String]) -> Self {
+        self.error(
+            281,
+            "runbook '\(runbook)' has no hook '\(hook.value)'",
+            at: hook.span,
+            help: known.isEmpty ? "it has no hooks" : "available: \(known.joined(separator: ", "))",
+            typo: DidYouMean.typo(for: hook.value, among: known)
+        )
+    }
+
+    static func hookWithoutNode(_ name: Spanned<String>) -> Self {
+        self.error(
+            281,
+            "'\(name.value)' cannot be a hook, because it has no parameter for the node",
+            at: name.span,
+            help: "declare it there: parameters: { node: { type: node } }"
         )
     }
 

@@ -18,7 +18,21 @@ extension RunbookCompiler {
             let value = Template(text, place: Place(mode.span))
             environment.append(NamedTemplate(name: FileOperation.Variable.mode, value: value))
         }
-        return .script(text: FileScripts.write, environment: environment)
+        if let validation = file.validation, let value = validation.cel?.interpolations.first {
+            self.report(.interpolationInScript(at: validation.span(of: value.range)))
+        }
+        let extras = [
+            (FileOperation.Variable.owner, file.owner), (FileOperation.Variable.group, file.group),
+            (FileOperation.Variable.validation, file.validation),
+        ].compactMap { name, text in
+            text.flatMap { self.template($0, in: types) }.map { NamedTemplate(name: name, value: $0) }
+        }
+        let script = FileScripts.write(
+            owner: file.owner != nil,
+            group: file.group != nil,
+            validation: file.validation != nil
+        )
+        return .script(text: script, environment: environment + extras)
     }
 
     /// Adds the region that restores the previous file, if the state writes one.

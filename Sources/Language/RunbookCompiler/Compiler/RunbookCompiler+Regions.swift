@@ -140,6 +140,7 @@ extension RunbookCompiler {
         state.outputs = self.outputs(of: step)
         state.maxOutput = self.maxOutput(of: step)
         state.uses = action.flatMap { self.uses(of: step, $0) }
+        self.addTraffic(of: step, to: &state, scope)
         state.undo = self.undo(of: step, scope)
         state.cleanup = self.cleanup(of: step, scope)
         state.asks = self.asks(of: step, &state.routes)

@@ -83,7 +83,7 @@ extension RunbookCompiler {
         }
     }
 
-    private mutating func targets(_ syntax: TargetsSyntax, _ scope: RegionScope) -> Targets? {
+    mutating func targets(_ syntax: TargetsSyntax, _ scope: RegionScope) -> Targets? {
         guard let nodes = syntax.nodes else {
             return nil
         }

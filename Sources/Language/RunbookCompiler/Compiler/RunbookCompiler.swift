@@ -6,6 +6,7 @@ package import RunPlan
 import RunVocabulary
 package import RunbookLanguage
 package import RunbookSource
+import RunbookYAML
 
 /// Compiles a syntax tree: resolves names, type-checks expressions, checks the flow and builds the plan.
 ///
@@ -32,6 +33,8 @@ package struct RunbookCompiler {
     let loader: RunbookLoader
     /// The files that are being compiled, this one last.
     var callers: [String]
+    /// The path of the runbook for each hook that the caller fills.
+    var hooks: [String: String] = [:]
     /// The files whose errors have been reported.
     var reportedFiles: Set<String> = []
     /// The channels to which the runbooks that call this one report.
@@ -263,12 +266,33 @@ package struct RunbookCompiler {
                 self.report(.badDefault(syntax.name.value, expected: kind.example, at: text.span))
             }
         }
-        return PlanParameter(
+        var parameter = PlanParameter(
             name: syntax.name.value,
             kind: kind,
             defaultValue: value,
             description: syntax.description
         )
+        parameter.pattern = syntax.pattern.flatMap { self.pattern($0, of: kind) }
+        if let span = syntax.defaultValue?.span, let pattern = parameter.pattern,
+            value.flatMap(parameter.patternProblem) != nil
+        {
+            self.report(.badDefault(syntax.name.value, expected: "a text that matches \(pattern)", at: span))
+        }
+        return parameter
+    }
+
+    private mutating func pattern(_ text: Spanned<String>, of kind: PlanParameter.Kind) -> String? {
+        guard kind == .string || kind == .list else {
+            let help = "write 'type: string' or 'type: list', or remove it"
+            self.report(.badValue("pattern", "used with this type", at: text.span, help: help))
+            return nil
+        }
+        guard PlanParameter.matches("", text.value) != nil else {
+            let help = "write a regular expression in the syntax of RE2, such as '[0-9]+\\.[0-9]+'"
+            self.report(.badValue("pattern", "'\(text.value.prefix(60))'", at: text.span, help: help))
+            return nil
+        }
+        return text.value
     }
 
     private mutating func selection(_ syntax: SelectionSyntax) -> Selection {

@@ -172,7 +172,7 @@ enum CommonMistakeRules {
         return [
             .advice(
                 Code(450),
-                "this 'undo' never runs, because 'on_failure' does not have 'undo: true'",
+                "a failure does not run this 'undo', because 'on_failure' does not have 'undo: true'",
                 at: key,
                 help:
                     "write on_failure: { undo: true, steps: […] }; a runbook that is only called by others "

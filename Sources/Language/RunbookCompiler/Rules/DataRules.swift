@@ -37,7 +37,7 @@ enum DataRules {
             return []
         }
         let wipes = region.acts.filter { act in
-            act.effect == .wipes && !rules.hasWarned(of: act.step) && !Self.keepsData(act.syntax)
+            act.effect == .wipes && !rules.hasWarned(of: act.step) && !Self.keepsData(act.syntax) && !Self.reseeds(act)
         }
         guard !wipes.isEmpty else {
             return []
@@ -85,6 +85,16 @@ enum DataRules {
         }
         return !roles[0].isEmpty && !roles[1].isEmpty && roles[0].isDisjoint(with: roles[1])
             && copy.commands.allSatisfy { ["tar", "cp", "mkdir", "set", "sha256sum", "cmp"].contains($0.program) }
+    }
+
+    /// Whether the command replaces a replica's data with a copy from another server, which is its backup.
+    private static func reseeds(_ act: RuleRegion.Action) -> Bool {
+        act.commands.contains { ["pg_basebackup", "pg_rewind"].contains($0.program) }
+    }
+
+    /// Whether the command stops the writes to a Redis primary.
+    private static func pausesWrites(_ act: RuleRegion.Action) -> Bool {
+        act.commands.contains { $0.known?.name.hasSuffix("-cli client pause") == true }
     }
 
     /// Whether the command only renames the data.
@@ -263,7 +273,7 @@ enum DataRules {
         guard region.loop == nil, region.effects.contains(.promotes) else {
             return []
         }
-        let fences = Set(region.acts.filter { $0.effect == .fences }.map(\.index))
+        let fences = Set(region.acts.filter { $0.effect == .fences || Self.pausesWrites($0) }.map(\.index))
         let unfenced = region.reachable { fences.contains($0) }
         return region.acts.compactMap { act in
             guard act.effect == .promotes, unfenced.contains(act.index),

@@ -62,7 +62,7 @@ struct KnownCommand: Hashable, Sendable {
         "zpool", "zfs", "dd", "find", "kafka-storage", "kafka-topics", "kafka-delete-records", "kafka-leader-election",
         "kafka-consumer-groups", "kafka-reassign-partitions", "kafka-preferred-replica-election", "kafka-configs",
         "zkCli", "zookeeper-shell", "kubectl", "oc", "curl",
-    ])
+    ]).union(DataStoreCommands.programs)
 
     /// Programs that execute another command.
     private static let commandWrappers: Set<String> = ["ssh", "sh", "bash", "dash", "su", "xargs"]
@@ -102,7 +102,7 @@ struct KnownCommand: Hashable, Sendable {
 
     private static func effect(of program: String, _ rest: [String]) -> Found? {
         self.serviceEffect(of: program, rest) ?? self.diskEffect(of: program, rest)
-            ?? self.clusterEffect(of: program, rest)
+            ?? self.clusterEffect(of: program, rest) ?? DataStoreCommands.effect(of: program, rest)
     }
 
     // MARK: Processes and hosts

@@ -83,6 +83,7 @@ struct LintRules {
             for act in region.acts {
                 found += CommandRules.check(act)
                 found += ArgumentListRules.check(act)
+                found += ShellRules.check(act, parameters: self.syntax.parameters)
                 found += order.check(act)
                 found += evidence.check(act)
                 found += TimeRules.check(act)
@@ -93,6 +94,7 @@ struct LintRules {
         found += DataRules.check(regions, self) + evidence.check(regions) + RouteRules.check(regions)
         found += TimeRules.check(regions, self) + (self.asked.map { ProbeFieldRules.check(regions, $0) } ?? [])
         found += EmptyListRules.check(regions) + self.aboutSingleSteps(in: self.undoRegions)
+        found += self.aboutShells(in: regions + self.undoRegions)
         // A wipe without a backup needs no second warning that it wipes all copies.
         let rest = self.after(found)
         let more = QuorumRules.check(regions, rest) + CommonMistakeRules.check(regions, rest)
@@ -126,8 +128,14 @@ struct LintRules {
         let order = OrderRules(self)
         let ofActs = regions.flatMap(\.acts).flatMap {
             CommandRules.check($0) + ArgumentListRules.check($0) + order.severalAtOnce($0)
+                + ShellRules.check($0, parameters: self.syntax.parameters)
         }
         return ofActs + CommandRules.check(regions) + ArgumentListRules.check(regions)
+    }
+
+    private func aboutShells(in regions: [RuleRegion]) -> [Diagnostic] {
+        let ofProbes = ShellRules.check(regions, parameters: self.syntax.parameters)
+        return ofProbes + regions.flatMap { $0.steps.flatMap(\.readings).flatMap { ShellRules.check($0.expression) } }
     }
 
     /// The regions of undos and cleanups.

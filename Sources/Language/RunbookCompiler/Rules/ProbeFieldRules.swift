@@ -92,7 +92,7 @@ enum ProbeFieldRules {
 
 extension StepSyntax {
     /// The deciding expressions, each with the probe that its `result` comes from.
-    fileprivate var readings: [(expression: ExpressionSyntax, probe: ProbeKindSyntax?)] {
+    var readings: [(expression: ExpressionSyntax, probe: ProbeKindSyntax?)] {
         var own: [ExpressionSyntax?] = [self.targets]
         switch self.verb {
         case .wait(let wait): own += [wait.until, wait.abortIf]

@@ -104,6 +104,11 @@ extension KeyTable {
             Key("type", .word(of: ParameterSyntax.Kind.self), required: true, "The type of the value."),
             Key("values", .texts, "The allowed values of an enum."),
             Key("role", .text, "The role that the nodes of a 'node' or 'nodes' parameter must have."),
+            Key(
+                "pattern",
+                .text,
+                "A regular expression that a 'string', or each element of a 'list', must match as a whole."
+            ),
             Key("default", .texts, "The default. A parameter without one is required."),
             Key("description", .text, "The purpose of the parameter."),
         ]

@@ -60,6 +60,8 @@ extension KeyTable {
             Key("do", .word(of: ServiceVerb.self), "The service command to run."),
             Key("command", .command, "The program and its arguments. They are passed exactly, without a shell."),
             Key("script", .text, "A POSIX sh script. It is not interpolated; pass values with 'env'."),
+            Key("script_file", .string, "A file of the project that holds the script, relative to the runbook."),
+            Key("hook", .string, "With 'do: restart', the hook that a caller can have run while the node is stopped."),
             Key(
                 "env",
                 .map(.text, keys: .string(matching: "^[A-Za-z_][A-Za-z0-9_]*$", label: "name")),
@@ -78,6 +80,8 @@ extension KeyTable {
                 .word(of: EffectClass.self),
                 "The effect on the targets, for guard rails, 'verify' and 'simulate'. 'do' implies it."
             ),
+            Key("drains", .expression, "The node or nodes that it takes out of service without stopping them."),
+            Key("returns", .expression, "The node or nodes that it puts back into service."),
             Key(
                 "whole_machine",
                 .bool,
@@ -96,8 +100,9 @@ extension KeyTable {
             ),
         ],
         rules: [
-            .exactlyOne([["service", "do"], ["command"], ["script"]]), .key("do", needs: "service"),
-            .key("command", needs: "effect"), .key("script", needs: "effect"),
+            .exactlyOne([["service", "do"], ["command"], ["script"], ["script_file"]]), .key("do", needs: "service"),
+            .key("command", needs: "effect"), .key("script", needs: "effect"), .key("script_file", needs: "effect"),
+            .key("hook", needs: "do"),
         ]
     )
 
@@ -143,6 +148,8 @@ extension KeyTable {
                 .word(of: RepeatPolicy.self),
                 "Whether the request may be sent again: 'never' (the default) or 'safe'."
             ),
+            Key("drains", .expression, "The node or nodes that it takes out of service without stopping them."),
+            Key("returns", .expression, "The node or nodes that it puts back into service."),
             Key(
                 "idempotency_key",
                 .bool,
@@ -260,11 +267,17 @@ extension KeyTable {
             Key(
                 "runbook",
                 .string,
-                required: true,
                 "The name of a runbook in the same directory, a relative path, or builtin:NAME."
             ),
-            Key("with", .map(.expression), "Expressions for its parameters."),
-        ]
+            Key(
+                "hook",
+                .string,
+                "In place of 'runbook', a hook that a caller can fill. Without that the step is left out."
+            ),
+            Key("with", .map(.expression), "Expressions for its parameters, and for those of its hooks."),
+            Key("hooks", .map(.string), "The runbooks that fill its hooks, by hook. Each has a parameter 'node'."),
+        ],
+        rules: [.exactlyOne(of: ["runbook", "hook"])]
     )
 
     static let finish = KeyTable(

@@ -51,7 +51,12 @@ extension KeyTable {
             Key(
                 "left_stopped",
                 .texts,
-                "The selections whose nodes a run may leave stopped, so that 'verify' does not warn."
+                "The selections whose nodes a run may leave stopped or drained, so that 'verify' does not warn."
+            ),
+            Key(
+                "live_wipes",
+                .texts,
+                "The selections whose nodes may be wiped while they run, so that 'verify' does not warn."
             ),
             Key(
                 "caller_notifies",

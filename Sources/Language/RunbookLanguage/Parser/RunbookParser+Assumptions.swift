@@ -46,6 +46,7 @@ extension RunbookParser {
         syntax.summarized = reader.texts("summarized")
         syntax.fullStop = reader.texts("full_stop")
         syntax.leftStopped = reader.texts("left_stopped")
+        syntax.liveWipes = reader.texts("live_wipes")
         syntax.callerNotifies = reader.flag("caller_notifies")
         reader.finish()
         return syntax

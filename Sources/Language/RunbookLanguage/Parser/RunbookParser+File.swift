@@ -17,12 +17,25 @@ extension RunbookParser {
         let path = reader.require("path", because: "name the file: path: /etc/app.conf")
         run.file = FileSyntax(
             path: path.flatMap { reader.template($0, "path") }.flatMap(self.checkedPath),
-            mode: reader.text("mode").flatMap(self.mode)
+            mode: reader.text("mode").flatMap(self.mode),
+            owner: reader.template("owner"),
+            group: reader.template("group"),
+            validation: reader.template("validate")
         )
-        let content = reader.require(
-            "content",
-            because: "add the whole text of the file; content: \"\" is an empty file"
-        )
+        // ``ProjectTexts`` has replaced the key, unless the document has errors.
+        let source = reader.text("content_file")
+        if let source, reader.pair("content") != nil {
+            self.sink.report(
+                .badValue("content_file", "used together with 'content'", at: source.span, help: "remove one of them")
+            )
+        }
+        let content =
+            source != nil
+            ? reader.take("content")
+            : reader.require(
+                "content",
+                because: "add the whole text of the file; content: \"\" is an empty file"
+            )
         run.input = content.flatMap { reader.template($0, "content") }
         run.effect = Spanned(.changes, at: reader.span)
         run.batch = reader.take("batch").flatMap(self.batch)

@@ -40,9 +40,16 @@ extension RunbookParser {
 
     func call(_ reader: inout MappingReader) -> CallSyntax {
         let help = "give its name or file: 'runbook: restart_brokers' or 'runbook: ./restart_brokers.yaml'"
-        let runbook = reader.requiredText("runbook", because: help)
+        let hook = reader.text("hook")
+        let runbook = hook == nil ? reader.requiredText("runbook", because: help) : reader.text("runbook")
+        if let runbook, hook != nil {
+            self.sink.report(
+                .badValue("runbook", "used together with 'hook'", at: runbook.span, help: "remove one of them")
+            )
+        }
+        let hooks = self.textPairs(reader.named("hooks", "a mapping of hooks to runbooks"), reader)
         let pairs = reader.named("with", "a mapping of the runbook's parameters to expressions") ?? []
-        return CallSyntax(runbook: runbook, arguments: self.arguments(pairs, reader))
+        return CallSyntax(runbook: runbook, arguments: self.arguments(pairs, reader), hook: hook, hooks: hooks)
     }
 
     func arguments(

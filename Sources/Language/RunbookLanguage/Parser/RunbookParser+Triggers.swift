@@ -13,7 +13,7 @@ extension RunbookParser {
     private static let keys: [(name: String, of: Set<String>)] = [
         ("for", ["condition"]), ("title", ["condition"]), ("times", ["condition", "alert", "webhook"]),
         ("labels", ["alert", "webhook"]), ("objection", ["condition"]),
-        ("parameters", ["condition", "alert", "webhook"]),
+
         ("timezone", ["cron"]), ("catch_up", ["cron"]), ("for_each", ["condition"]),
         ("identified_by", ["webhook"]), ("resolved_when", ["webhook"]),
     ]
@@ -169,7 +169,7 @@ extension RunbookParser {
         }
     }
 
-    private func textPairs(
+    func textPairs(
         _ pairs: [(name: Spanned<String>, value: YAMLNode)]?,
         _ reader: MappingReader
     ) -> [TextPairSyntax] {

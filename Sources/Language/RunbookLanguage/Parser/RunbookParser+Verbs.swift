@@ -198,7 +198,11 @@ extension RunbookParser {
             run.command = .command(command)
         } else if reader.text("script") != nil, let script = reader.take("script")?.scalar {
             run.command = .script(ScriptSyntax(scalar: script))
+        } else if let path = reader.text("script_file") {
+            // ``ProjectTexts`` has replaced the key, unless the document has errors.
+            run.command = .script(ScriptSyntax(scalar: YAMLScalar(text: ":", style: .literal, span: path.span)))
         }
+        _ = reader.text("hook")
         let given = reader.choice(of: Self.commands)
         if let given, let second = given.second {
             self.sink.report(.severalCommands(at: second.key.span, first: given.pair.key.span))
@@ -215,6 +219,7 @@ extension RunbookParser {
         run.effect = reader.word("effect")
         run.hasWrongEffect = run.effect == nil && reader.pair("effect") != nil
         run.affectsMachine = reader.flag("whole_machine")
+        run.traffic = self.traffic(&reader)
         run.repeating = reader.word("repeat")
         run.batch = reader.take("batch").flatMap(self.batch)
         run.become = reader.take("become").flatMap { self.become($0, reader) }
@@ -224,7 +229,15 @@ extension RunbookParser {
         return run
     }
 
-    private static let commands = ["service", "command", "script"]
+    private static let commands = ["service", "command", "script", "script_file"]
+
+    func traffic(_ reader: inout MappingReader) -> TrafficSyntax? {
+        func nodes(_ key: String) -> TargetsSyntax? {
+            reader.take(key).map { TargetsSyntax(nodes: reader.expression($0, key), span: $0.span, expected: nil) }
+        }
+        let traffic = TrafficSyntax(drains: nodes("drains"), returns: nodes("returns"))
+        return traffic.drains == nil && traffic.returns == nil ? nil : traffic
+    }
 
     func batch(_ node: YAMLNode) -> BatchSyntax? {
         guard var reader = MappingReader(node, what: "'batch'", keys: .batch, sink: self.sink) else {

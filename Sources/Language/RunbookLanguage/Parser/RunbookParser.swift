@@ -115,15 +115,17 @@ package struct RunbookParser {
 
     private func parameter(name: Spanned<String>, node: YAMLNode) -> ParameterSyntax {
         var role: Spanned<String>?
+        var pattern: Spanned<String>?
         var parameter = self.value(.parameter, name, node, "{ type: string }", ParameterSyntax.Kind.allCases) {
             reader in
             role = reader.plainText("role")
+            pattern = reader.text("pattern")
             return self.parameterDefault(&reader)
         }
         if let role, let kind = parameter.kind?.value, !kind.holdsNodes {
             self.sink.report(.roleWithoutNodes(name.value, at: role.span))
         }
-        parameter.role = role
+        (parameter.role, parameter.pattern) = (role, pattern)
         return parameter
     }
 

@@ -9,4 +9,7 @@ package struct FileSyntax: Sendable {
     package var path: TemplateSyntax?
     /// Four octal digits.
     package var mode: Spanned<String>?
+    package var owner: TemplateSyntax?
+    package var group: TemplateSyntax?
+    package var validation: TemplateSyntax?
 }

@@ -31,6 +31,10 @@ package struct CallSyntax: Sendable {
 
     package var runbook: Spanned<String>?
     package var arguments: [Argument]
+    /// The hook that it calls in place of a runbook.
+    package var hook: Spanned<String>?
+    /// The runbooks that fill the hooks of the called one.
+    package var hooks: [TextPairSyntax] = []
 }
 
 /// The `on_failure` section: a step list, or a mapping that can also enable undo.

@@ -17,6 +17,7 @@ package struct RequestSyntax: Sendable {
     package var expected: [ClosedRange<Int>]
     package var repeating: Spanned<RepeatPolicy>?
     package var idempotencyKey: Spanned<Bool>?
+    package var traffic: TrafficSyntax?
     package var span: SourceSpan
 }
 
@@ -36,6 +37,7 @@ extension RunbookParser {
             expected: (reader.texts("expect_status") ?? []).compactMap(self.status),
             repeating: reader.word("repeat"),
             idempotencyKey: reader.bool("idempotency_key"),
+            traffic: self.traffic(&reader),
             span: reader.span
         )
     }

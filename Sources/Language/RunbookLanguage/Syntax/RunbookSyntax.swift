@@ -71,6 +71,7 @@ package struct ParameterSyntax: Sendable {
     package var defaultValue: Spanned<String>?
     package var description: String?
     package var role: Spanned<String>?
+    package var pattern: Spanned<String>?
 }
 
 package struct SelectionSyntax: Sendable {
@@ -202,6 +203,7 @@ package struct AssumptionsSyntax: Sendable {
     package var summarized: [Spanned<String>]?
     package var fullStop: [Spanned<String>]?
     package var leftStopped: [Spanned<String>]?
+    package var liveWipes: [Spanned<String>]?
     package var callerNotifies = false
 }
 

@@ -72,6 +72,7 @@ package struct RunSyntax: Sendable {
     @OutOfLine package var repeating: Spanned<RepeatPolicy>?
     @OutOfLine package var batch: BatchSyntax?
     package var affectsMachine = false
+    @OutOfLine package var traffic: TrafficSyntax?
     @OutOfLine package var become: Spanned<BecomeSyntax>?
     package var directory: TemplateSyntax?
     package var input: TemplateSyntax?
@@ -79,6 +80,12 @@ package struct RunSyntax: Sendable {
     package var expected: [ClosedRange<Int>] = []
     /// Set for a `file` step, which has no `command`.
     @OutOfLine package var file: FileSyntax?
+}
+
+/// The keys `drains` and `returns` of a command or a request.
+package struct TrafficSyntax: Sendable {
+    package var drains: TargetsSyntax?
+    package var returns: TargetsSyntax?
 }
 
 /// A shell script, with its YAML scalar.

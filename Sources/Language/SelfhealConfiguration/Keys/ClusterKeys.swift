@@ -17,8 +17,20 @@ extension KeyTable {
                 aliases: ["cluster_id"],
                 "The value of /cluster/id in ZooKeeper. Recovery runbooks use it to check that they restored the right data."
             ),
-        ] + nodeKeys
+        ] + nodeKeys + ownValueKeys
     )
+
+    private static let ownValueKeys: [Key] = [
+        Key("watch", .table(.clusterWatch), "The runbooks, approvers and channels of this cluster."),
+        Key("settings", .map(.text), "Settings that override the top-level ones in this cluster."),
+        Key("defaults", .map(.map(.text)), "Defaults of parameters that override the top-level ones in this cluster."),
+        Key(
+            "fixed_parameters",
+            .map(.map(.text)),
+            "Fixed parameters that override the top-level ones in this cluster."
+        ),
+        Key("names", .table(.nameMap), "Names that override the top-level ones in this cluster."),
+    ]
 
     private static let nodeKeys: [Key] =
         [
@@ -83,7 +95,7 @@ extension KeyTable {
             Key("kafka", .table(.kafka), "TLS and SASL for this cluster, in place of the top-level 'kafka'."),
             Key("ssh", .table(.ssh), "The default SSH settings of its nodes, in place of the top-level 'ssh'."),
             Key("services", .services, "Service commands of its nodes. They override the top-level 'services'."),
-        ] + nodeKeys
+        ] + nodeKeys + ownValueKeys
     )
 
     static let service = KeyTable(

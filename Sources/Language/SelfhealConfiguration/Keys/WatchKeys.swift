@@ -11,11 +11,15 @@ extension KeyTable {
     static let watch = KeyTable("watch", otherWatchKeys + MonitorSettings.watchKeys)
 
     private static let otherWatchKeys: [Key] = [
-        Key("runbooks", .oneOrList(.path), "The runbooks whose triggers the daemon evaluates: files, or builtin:NAME."),
+        Key(
+            "runbooks",
+            .oneOrList(.path),
+            "The runbooks whose triggers the daemon evaluates: files, builtin:NAME, or directories, whose runbooks without triggers count as 'manual'."
+        ),
         Key(
             "manual",
             .oneOrList(.path),
-            "Further runbooks that operators may start through the daemon. Their triggers are ignored."
+            "Further runbooks or directories that operators may start through the daemon. Their triggers are ignored."
         ),
         Key(
             "autonomy",
@@ -41,6 +45,44 @@ extension KeyTable {
             "Maintenance windows, during which triggers wait."
         ),
     ]
+
+    static let clusterWatch = KeyTable(
+        "cluster_watch",
+        [
+            Key(
+                "runbooks",
+                .oneOrList(.path),
+                "Runbooks or directories that are watched in this cluster, besides the top-level ones."
+            ),
+            Key("manual", .oneOrList(.path), "Runbooks or directories that operators may start in this cluster."),
+            Key(
+                "channels",
+                .texts,
+                "The channels of this cluster's problems and approval requests, in place of the top-level ones."
+            ),
+            Key("ask", .table(clusterAsk), "The approvers of triggered starts in this cluster."),
+        ]
+    )
+
+    private static let clusterAsk = KeyTable(
+        "cluster_ask",
+        [
+            Key(
+                "from",
+                .texts,
+                required: true,
+                "The approvers, as role:NAME or person:NAME, in place of the top-level ones."
+            )
+        ]
+    )
+
+    static let nameMap = KeyTable(
+        "names",
+        [
+            Key("channels", .map(.texts), "Your channel or channels for each that runbooks name, such as oncall."),
+            Key("roles", .map(.texts), "Your role or roles for each approver role that runbooks name, such as sre."),
+        ]
+    )
 
     static let load = KeyTable(
         "load",

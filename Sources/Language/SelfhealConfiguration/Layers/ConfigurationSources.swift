@@ -38,6 +38,10 @@ package struct ConfigurationSources: Sendable {
     package var requiresDiscovered = false
     /// Whether each source counts as three nodes, because it is not asked.
     package var assumesDiscovered = false
+    /// Whether a variable, file or secret that is not available gets a placeholder, so that a project can be checked anywhere.
+    package var assumesSecrets = false
+    /// Returns the runbooks in and below a directory, or `nil` if the path is none.
+    package var list: @Sendable (_ path: String) throws(Unreadable) -> [FoundRunbook]? = { _ in nil }
     /// Reads a value from Vault or Consul; without it, every such value is missing.
     package var readExternal: ExternalReader?
 
@@ -68,6 +72,8 @@ package struct LoadedConfiguration: Sendable {
     package var discovery: Discovery?
     /// The number of nodes that were assumed in place of discovered ones.
     package var assumedNodes = 0
+    /// The number of values that are not available here, and were replaced for a check.
+    package var assumedSecrets = 0
     /// The channels that were omitted, if that was requested.
     package var incomplete: [IncompleteChannel] = []
     /// The diagnostics of all files, sorted by file and position.

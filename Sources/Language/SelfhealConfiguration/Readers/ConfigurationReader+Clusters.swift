@@ -73,7 +73,9 @@ extension ConfigurationReader {
             datacenter: reader.text("datacenter")?.value ?? ""
         )
         guard Self.listsNodes(node) else {
-            for pair in reader.claim(["zookeeper_chroot", "zookeeper_tls", "kafka", "ssh", "services"]) {
+            for pair in reader.claim(
+                ["zookeeper_chroot", "zookeeper_tls", "kafka", "ssh", "services"] + Self.clusterValueKeys
+            ) {
                 let remedy = "list the cluster's nodes, such as 'kafka_brokers: […]', or remove this key"
                 self.sink.report(
                     .lacking("nodes in \(what)", for: Spanned(pair.key.text, at: pair.key.span), help: remedy)

@@ -65,6 +65,8 @@ extension ConfigurationReader {
         _ access: DefaultAccess
     ) -> Inventory {
         let id = reader.text("id")
+        // These are read once the people and the channels are known.
+        _ = reader.claim(Self.clusterValueKeys)
         let chroot = self.zookeeperChroot(&reader)
         let encryption = self.encryption("zookeeper_tls", &reader)
         var placed: [PlacedNode] = []

@@ -49,19 +49,15 @@ extension ConfigurationReader {
         return (self.monitors(&reader), reader.texts("vantage") ?? [])
     }
 
-    /// Applies the keys of `watch` that are not stored directly, and returns the paths of the runbooks.
+    /// Applies the keys of `watch` that are not stored directly.
     func watch(
         _ reader: inout MappingReader,
         _ reachable: Reachable,
         _ settings: inout MonitorSettings,
         _ load: inout LoadSections
-    ) -> [Spanned<String>] {
-        for channel in reader.texts("channels") ?? [] where !reachable.channels.contains(channel.value) {
-            self.sink.report(.unknownWatchChannel(channel.value, known: reachable.channels, at: channel.span))
-        }
-        reader.section("ask") { ask, _ in
-            settings.entryApprovers = (ask.texts("from") ?? []).compactMap { self.approver($0, reachable.people) }
-        }
+    ) {
+        _ = self.channelNames(reader.texts("channels") ?? [], reachable)
+        settings.entryApprovers = self.entryApprovers(&reader, reachable) ?? settings.entryApprovers
         reader.section("touch") { touch, _ in
             touch.section("together") { together, _ in
                 settings.touch.together = SharedBlastRadiusLimits(
@@ -76,7 +72,21 @@ extension ConfigurationReader {
         }
         self.load(&reader, &load)
         settings.maintenance = self.maintenance(&reader)
-        return self.runbookPaths("runbooks", &reader)
+    }
+
+    func channelNames(_ names: [Spanned<String>], _ reachable: Reachable) -> [String] {
+        for channel in names where !reachable.channels.contains(channel.value) {
+            self.sink.report(.unknownWatchChannel(channel.value, known: reachable.channels, at: channel.span))
+        }
+        return names.map(\.value)
+    }
+
+    func entryApprovers(_ watch: inout MappingReader, _ reachable: Reachable) -> [Approver]? {
+        var approvers: [Approver]?
+        watch.section("ask") { ask, _ in
+            approvers = (ask.texts("from") ?? []).compactMap { self.approver($0, reachable.people) }
+        }
+        return approvers
     }
 
     /// Refuses a fault that no monitor reports, because a misspelled one would never page.
@@ -92,13 +102,36 @@ extension ConfigurationReader {
         }
     }
 
-    func runbookPaths(_ key: String, _ reader: inout MappingReader) -> [Spanned<String>] {
-        (reader.texts(key) ?? []).map { path in
-            BuiltinPath.name(in: path.value) == nil ? Spanned(self.directories.resolve(path), at: path.span) : path
+    /// Reads `runbooks` and `manual`; in a directory, only the runbooks with triggers are watched.
+    func listings(_ reader: inout MappingReader, in cluster: String?) -> [RunbookListing] {
+        var (named, found): ([RunbookListing], [RunbookListing]) = ([], [])
+        for (key, isWatched) in [("runbooks", true), ("manual", false)] {
+            for text in reader.texts(key) ?? [] {
+                let isBuiltIn = BuiltinPath.name(in: text.value) != nil
+                let path = isBuiltIn ? text : Spanned(self.directories.resolve(text), at: text.span)
+                do {
+                    guard !isBuiltIn, let runbooks = try self.sources.list(path.value) else {
+                        named.append(RunbookListing(path: path, isWatched: isWatched, cluster: cluster))
+                        continue
+                    }
+                    found += runbooks.map {
+                        RunbookListing(
+                            path: Spanned($0.path, at: text.span),
+                            isWatched: isWatched && $0.hasTriggers,
+                            cluster: cluster
+                        )
+                    }
+                } catch {
+                    self.sink.report(.unwatchableRunbook(path, error.reason))
+                }
+            }
         }
+        // A file that is named says more than its directory.
+        let paths = Set(named.map(\.path.value))
+        return named + found.filter { !paths.contains($0.path.value) }
     }
 
-    private func approver(_ text: Spanned<String>, _ people: [Person]) -> Approver? {
+    func approver(_ text: Spanned<String>, _ people: [Person]) -> Approver? {
         guard let approver = Approver(text: text.value) else {
             self.sink.report(.badApprover(text.value, at: text.span))
             return nil

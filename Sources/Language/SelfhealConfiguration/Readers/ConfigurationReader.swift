@@ -72,6 +72,7 @@ struct ConfigurationReader {
         var monitoring: (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) = (nil, [])
         reader.section("monitoring") { section, _ in monitoring = self.monitoring(&section, &site.watch, &load) }
         var autonomy: [(name: Spanned<String>, value: YAMLNode)] = []
+        var listings: [RunbookListing] = []
         reader.section("watch") { section, _ in
             autonomy = section.named("autonomy", "a mapping of runbooks to their autonomy") ?? []
             if root["watch"]?["heartbeat_url"] != nil {
@@ -80,9 +81,11 @@ struct ConfigurationReader {
             site.heartbeatURLInterval =
                 self.span("heartbeat_url_interval", &section)?.value ?? site.heartbeatURLInterval
             site.alertmanager = self.alertmanager(&section)
-            site.manualRunbooks = self.runbookPaths("manual", &section)
-            site.watchedRunbooks = self.watch(&section, reachable, &site.watch, &load)
+            listings = self.listings(&section, in: nil)
+            self.watch(&section, reachable, &site.watch, &load)
         }
+        site.add(listings)
+        site.names = self.names(&reader, over: NameMap(), reachable)
         let vantage = self.checked(monitoring.vantage, cluster)
         cluster?.vantage = vantage
         let monitors = self.addingAssessment(
@@ -117,6 +120,7 @@ struct ConfigurationReader {
         for cluster in site.clusters where site.hasSeveralClusters {
             site.loadRules[cluster.clusterName] = self.loadRule(load, cluster.nodes.isEmpty ? all : cluster)
         }
+        self.addClusterValues(root, shared: listings, to: &site, reachable)
         reader.finish()
         return site
     }

@@ -49,7 +49,8 @@ package struct HoldEntry: Hashable, Sendable, Codable {
     package var text: String {
         self.summary
             + (self.state == "lapsed"
-                ? "; an automatic start needs approval until 'selfheal maintenance end NODE'" : "")
+                ? "; an automatic start needs approval until 'selfheal maintenance end \(self.nodes.joined(separator: " "))'"
+                : "")
     }
 
     private enum CodingKeys: String, CodingKey {

@@ -14,6 +14,11 @@ package struct RunEntry: Hashable, Sendable, Codable {
     package var clusters: [String]
     /// The number of journal records, which grows with every event.
     package var records: Int64
+    /// Its parameters and the targets of its commands, if the query asks for details.
+    package var parameters: [String: String]?
+    package var nodes: [String]?
+    /// In a status report, the commands that answer a run that waits, each after its purpose.
+    package var commands: [String]?
 
     package init(
         run: String,
@@ -50,6 +55,9 @@ package struct RunEntry: Hashable, Sendable, Codable {
         case updatedAt = "updated_at"
         case clusters = "clusters"
         case records = "records"
+        case parameters = "parameters"
+        case nodes = "nodes"
+        case commands = "commands"
     }
 }
 
@@ -66,6 +74,10 @@ package struct RunQuery: Hashable, Sendable, Codable {
     /// The first and the last time of creation, each as an age, a date, a UTC time or Unix milliseconds.
     package var since: String?
     package var until: String?
+    /// `false` leaves out the runs that a schedule started, and `true` all others.
+    package var scheduled: Bool?
+    /// Whether each run comes with its parameters and nodes.
+    package var details: Bool?
     /// The `next` of the previous page.
     package var before: String?
     package var limit: Int?
@@ -98,6 +110,8 @@ package struct RunQuery: Hashable, Sendable, Codable {
         case node = "node"
         case since = "since"
         case until = "until"
+        case scheduled = "scheduled"
+        case details = "details"
         case before = "before"
         case limit = "limit"
     }
@@ -136,6 +150,9 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var diagnosis: DiagnosisDetail?
     /// The reason for its outcome.
     package var reason: String?
+    /// The git commit of its runbook, and whether the files differed from it, if that is known.
+    package var commit: String?
+    package var filesDiffer: Bool?
     package var parameters: [String: String]
     /// The latest outcome of each step that was entered, or `running`.
     package var steps: [String: String]
@@ -201,6 +218,8 @@ package struct RunDetail: Hashable, Sendable, Codable {
         case cause = "cause"
         case diagnosis = "diagnosis"
         case reason = "reason"
+        case commit = "commit"
+        case filesDiffer = "files_differ"
         case parameters = "parameters"
         case steps = "steps"
         case gates = "gates"

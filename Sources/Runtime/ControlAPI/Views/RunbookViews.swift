@@ -11,6 +11,13 @@ package struct RunbookEntry: Hashable, Sendable, Codable {
     /// The clusters that a start may name.
     package var clusters: [String]
     package var mayStart: Bool
+    /// The directory of its file below the one that all runbooks share, or `built-in`.
+    package var group: String?
+    /// Its schedules with their time zones, and the next time that one is due, if the daemon watches it.
+    package var schedules: [String]?
+    package var nextRunAt: Int64?
+    /// Its newest run, in a list of runbooks.
+    package var lastRun: RunEntry?
 
     package init(name: String, title: String, severity: String, autonomy: String, clusters: [String], mayStart: Bool) {
         self.name = name
@@ -28,6 +35,10 @@ package struct RunbookEntry: Hashable, Sendable, Codable {
         case autonomy = "autonomy"
         case clusters = "clusters"
         case mayStart = "may_start"
+        case group = "group"
+        case schedules = "schedules"
+        case nextRunAt = "next_run_at"
+        case lastRun = "last_run"
     }
 }
 
@@ -102,6 +113,23 @@ package struct ValueField: Hashable, Sendable, Codable {
     }
 }
 
+/// One command, wait, approval or notification of a job.
+package struct JobEntry: Hashable, Sendable, Codable {
+    package var kind: String
+    package var text: String
+    /// The conditions that are decided only during the run, outermost first.
+    package var conditions: [String]
+    /// The text as a terminal shows it, below the conditions that begin with it.
+    package var shown: String
+    /// The step's name and the command's effect, for a command.
+    package var title: String?
+    package var effect: String?
+
+    package init(kind: String, text: String, conditions: [String], shown: String) {
+        (self.kind, self.text, self.conditions, self.shown) = (kind, text, conditions, shown)
+    }
+}
+
 /// A runbook's steps and commands for one cluster and set of parameters.
 package struct PlanOutline: Hashable, Sendable, Codable {
     package var runbook: String
@@ -116,6 +144,10 @@ package struct PlanOutline: Hashable, Sendable, Codable {
     package var hosts: [String]?
     /// The digest of the runbook, parameters and nodes, with which the same caller can start exactly this plan.
     package var confirmation: String?
+    /// What the run would do if everything succeeds, as a dry run that contacts no host shows it.
+    package var job: [JobEntry]?
+    /// The way in which that job ends.
+    package var ending: String?
 
     package init(
         runbook: String,
@@ -231,5 +263,38 @@ package struct RunOptions: Hashable, Sendable, Codable {
         case exclude = "exclude"
         case confirmation = "confirmation"
         case step = "step"
+    }
+}
+
+/// The filters of a list of runbooks.
+package struct CatalogueQuery: Hashable, Sendable, Codable {
+    /// Words that must all be in a runbook's name, title or group, in any case.
+    package var search: String?
+    package var cluster: String?
+
+    package init(search: String? = nil, cluster: String? = nil) {
+        (self.search, self.cluster) = (search, cluster)
+    }
+}
+
+/// The output of a dry run that the daemon has made.
+package struct DryRunResult: Hashable, Sendable, Codable {
+    package struct Line: Hashable, Sendable, Codable {
+        package var text: String
+        /// Whether it is an observation or a decision, and no part of the job.
+        package var progress: Bool
+
+        package init(text: String, progress: Bool) {
+            (self.text, self.progress) = (text, progress)
+        }
+    }
+
+    package var lines: [Line]
+    package var summary: [String]
+    /// The text of the document that `selfheal run --dry-run --format json` prints.
+    package var json: String
+
+    package init(lines: [Line], summary: [String], json: String) {
+        (self.lines, self.summary, self.json) = (lines, summary, json)
     }
 }

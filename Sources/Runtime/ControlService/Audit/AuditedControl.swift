@@ -187,6 +187,7 @@ extension ReadRequest: AuditedRequest {
     var operation: String {
         switch self {
         case .runList: "runs"
+        case .catalogue: "library"
         case .timeline: "show"
         case .runReport, .runTest, .periodReport: "report"
         case .diagnosis: "diagnose"
@@ -197,7 +198,7 @@ extension ReadRequest: AuditedRequest {
     var auditedRun: String? {
         switch self {
         case .timeline(let run, _, _, _, _, _), .runReport(let run, _), .runTest(let run, _): run
-        case .runList, .periodReport, .diagnosis, .storeCounts: nil
+        case .runList, .catalogue, .periodReport, .diagnosis, .storeCounts: nil
         }
     }
 

@@ -44,9 +44,9 @@ extension ControlService {
 extension ReadRequest {
     fileprivate var isSlow: Bool {
         switch self {
-        case .runList(let query, _): query.node != nil
+        case .runList(let query, _, _): query.node != nil
         case .runTest, .periodReport, .diagnosis: true
-        case .timeline, .runReport, .storeCounts: false
+        case .timeline, .runReport, .catalogue, .storeCounts: false
         }
     }
 }

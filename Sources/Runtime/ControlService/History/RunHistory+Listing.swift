@@ -16,7 +16,7 @@ extension RunHistory {
     /// The terminal widths for which a timeline is laid out.
     private static let widths = 0...10_000
 
-    func list(_ query: RunQuery, isJSON: Bool) async throws -> Document {
+    func list(_ query: RunQuery, width: Int?, isJSON: Bool) async throws -> Document {
         let limit = min(max(query.limit ?? 1, 1), JournalLimits.runsPerListing)
         let matches = try await self.search(query, limit: limit)
         let (runs, notes) = (matches.runs, matches.note.map { [RunPage.advice(after: $0)] } ?? [])
@@ -36,8 +36,10 @@ extension RunHistory {
             let started = CalendarText.utc(Instant(milliseconds: run.createdAt))
             let (status, took) = (run.status(isDriven: self.isDriven), run.took(isDriven: self.isDriven))
             let names = showsClusters ? [clusters.names(in: self.configuration).joined(separator: ", ")] : []
-            table.add([run.id, run.runbook, status, run.requestedBy, started, took] + names)
+            let state = width == nil ? status : status.replacing("_", with: " ")
+            table.add([run.id, run.runbook, state, run.requestedBy, started, took] + names)
         }
+        table = table.fitting(width, without: TextTable.optionalRunColumns)
         // A damaged freeze must not hide the runs.
         return Document(table.text, notes: ((try? await self.store.freezeNotices()) ?? []) + notes)
     }
@@ -57,6 +59,10 @@ extension RunHistory {
         guard !isJSON else {
             var members = (summary.json.members ?? []) + RunClusters(of: binding).json(in: self.configuration)
             members += trigger.map { [JSONMember("cause", .string($0))] } ?? []
+            if let revision = binding.revision {
+                members.append(JSONMember("commit", .string(revision.commit)))
+                members.append(JSONMember("files_differ", revision.filesDiffer.map { .bool($0) } ?? .null))
+            }
             members += [JSONMember("plan_digest", .string(summary.planDigest)), JSONMember("records", story.records)]
             return Document(JSON.object(members).prettyText, problem: problem)
         }

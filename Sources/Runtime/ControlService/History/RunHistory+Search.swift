@@ -75,6 +75,11 @@ extension RunHistory {
                 else {
                     continue
                 }
+                if let isWanted = query.scheduled {
+                    let isScheduled =
+                        try await self.store.trigger(ofRun: summary.id)?.hasPrefix(Alert.cronTextPrefix) == true
+                    guard isScheduled == isWanted else { continue }
+                }
                 if let node = query.node {
                     journals += 1
                     let isAbout = try await self.isAbout(NodeName(node), RunID(summary.id))

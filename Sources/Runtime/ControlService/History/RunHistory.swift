@@ -30,7 +30,9 @@ package struct RunHistory: Sendable {
         try self.reader?.require(.read, on: nil)
         return try await ControlFailure.describing {
             switch request {
-            case .runList(let query, let isJSON): try await self.list(query, isJSON: isJSON)
+            case .runList(let query, let width, let isJSON): try await self.list(query, width: width, isJSON: isJSON)
+            case .catalogue(let entries, let query, let isJSON):
+                Document(try await self.catalogue(of: entries, query).text(isJSON: isJSON))
             case .timeline(let run, let isBrief, let isAbsolute, let showsExpressions, let width, let isJSON):
                 try await self.timeline(
                     of: self.run(run),

@@ -92,7 +92,13 @@ extension ControlService: ControlAPI {
             {
                 scope = .cluster(selected.inventory.clusterName)
             }
-            try principal.require(.read, on: runbook ?? Permission.everything, in: scope)
+            // The answer about a node names every runbook that watches it.
+            let isNode = runbook.map(self.configuration.hasNode) ?? false
+            try principal.require(
+                .read,
+                on: isNode ? Permission.everything : runbook ?? Permission.everything,
+                in: scope
+            )
             return .explanation(try await self.engine.explain(runbook, inCluster: cluster))
         }
         try principal.requireFreezePermission(for: request, in: self.configuration)

@@ -104,6 +104,9 @@ extension ControlService {
         }
         // `earlierWork` compares the plan of a retry with the stored one.
         let isOwnAdHoc = order.plan.isAdHoc && (isOwn || order.retry != nil)
+        if isOwn || !principal.isPrivileged || !order.isAnyway {
+            try self.requireListed(order.plan.runbook, in: configuration)
+        }
         // An arbitrary runbook can do anything that the engine's user can, so socket access is not enough.
         guard principal.isPrivileged || isOwnAdHoc || monitor?.watches(settled.plan) == true else {
             throw ControlFailure(
@@ -114,11 +117,22 @@ extension ControlService {
                     "the watched runbooks are listed under 'watch: { runbooks: […], manual: […] }' in the configuration"
             )
         }
+        if let commit = order.revision?.commit, !order.isAnyway, !isOwn, monitor?.watches(settled.plan) == false,
+            let served = self.loadedRunbooks.first(where: { $0.plan.runbook == order.plan.runbook })?.revision,
+            served.commit != commit
+        {
+            throw ControlFailure(
+                .conflict,
+                "the daemon serves '\(order.plan.runbook)' from commit \(served.commit.prefix(12)), and has not loaded this one",
+                help:
+                    "'selfheal status' says if it has rejected the commit; use --force to run your version with its configuration"
+            )
+        }
         // The engine would read any file or variable that the caller names.
         guard principal.isPrivileged || (order.secrets ?? [:]).isEmpty else {
             throw ControlFailure(.forbidden, "only the engine's user may start a runbook that has secret parameters")
         }
-        if let mismatch = order.mismatch ?? settled.plan.refusalToOverride(with: order.parameters) {
+        if let mismatch = order.mismatch ?? settled.plan.refusal(of: order.parameters) {
             throw ControlFailure(.invalid, mismatch)
         }
         var binding = RunBinding(
@@ -142,6 +156,10 @@ extension ControlService {
             try principal.requireExec(inEach: configuration.clusterNames(of: binding))
         }
         binding.isStepwise = order.isStepwise ? true : nil
+        // Any other caller has sent the daemon's own version.
+        binding.revision =
+            isOwn || principal.isPrivileged
+            ? order.revision : self.loadedRunbooks.first { $0.plan.runbook == order.plan.runbook }?.revision
         binding.retry = try await self.earlierWork(for: order, as: principal)
         binding = try await ControlFailure.describing { [binding] in
             try await self.engine.binding(binding, under: order.holds)

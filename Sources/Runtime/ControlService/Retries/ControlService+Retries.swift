@@ -94,9 +94,10 @@ extension ControlService {
         )
         try await self.requireRetryable(plan, options)
 
-        let own = RunbookVersion(plan: binding.plan.withoutEntryGate, source: try await self.store.run(run.text).source)
-        let loaded = self.loadedRunbooks.first { $0.plan.runbook == name }.map {
-            RunbookVersion(plan: $0.plan, source: $0.source)
+        let source = try await self.store.run(run.text).source
+        let own = RunbookVersion(plan: binding.plan.withoutEntryGate, source: source, revision: binding.revision)
+        let loaded = self.loadedRunbooks.filter { $0.plan.runbook == name }.copy(in: binding.inventory.home).map {
+            RunbookVersion(plan: $0.plan, source: $0.source, revision: $0.revision)
         }
         let current = runbook ?? loaded ?? own
         guard !binding.plan.isAdHoc || current.plan == own.plan && current.source == own.source else {
@@ -189,6 +190,7 @@ extension RunBinding {
             isAnyway: false
         )
         order.cluster = self.inventory.home
+        order.revision = runbook.revision
         order.holds.excluded = (self.leftOut ?? []).map(\.text)
         order.retry = RetryOrder(run: self.run.text, options: options)
         return order

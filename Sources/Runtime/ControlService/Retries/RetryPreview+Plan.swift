@@ -60,7 +60,9 @@ extension RunbookVersion {
         let steps = Set(self.plan.states.map { StepContent($0.state) }).symmetricDifference(
             old.plan.states.map { StepContent($0.state) }
         )
-        return RetryPreview.limited(Set(steps.map(\.step)).sorted().map { "~ step '\($0)' of a called runbook" })
+        return RetryPreview.limited(
+            Set(steps.map(\.step)).sorted().map { "~ step '\($0)', in its file or in a called runbook" }
+        )
     }
 }
 

@@ -28,6 +28,10 @@ extension ControlService {
                 runs: matches.runs.map { self.entry(of: $0.summary, in: $0.clusters) },
                 next: matches.next
             )
+            for index in page.runs.indices where query.details == true {
+                let subjects = await self.runSubjects.subjects(of: matches.runs[index].summary, in: self.store)
+                (page.runs[index].parameters, page.runs[index].nodes) = (subjects?.parameters, subjects?.nodes)
+            }
             page.note = matches.note
             return page
         }
@@ -87,7 +91,13 @@ extension ControlService {
     }
 
     private func entry(of summary: RunSummary, in clusters: RunClusters) -> RunEntry {
-        RunEntry(
+        RunEntry(summary, clusters: clusters.names(in: self.configuration))
+    }
+}
+
+extension RunEntry {
+    init(_ summary: RunSummary, clusters: [String]) {
+        self.init(
             run: summary.id,
             runbook: summary.runbook,
             title: summary.title,
@@ -96,7 +106,7 @@ extension ControlService {
             requestedBy: summary.requestedBy,
             createdAt: summary.createdAt,
             updatedAt: summary.updatedAt,
-            clusters: clusters.names(in: self.configuration),
+            clusters: clusters,
             records: summary.recordCount
         )
     }

@@ -21,12 +21,29 @@ extension ControlService {
         self.engine.daemon?.loadedRunbooks ?? []
     }
 
-    package func runbooks(as principal: Principal) async throws(ControlFailure) -> [RunbookEntry] {
+    package func runbooks(
+        _ query: CatalogueQuery,
+        as principal: Principal
+    ) async throws(ControlFailure) -> [RunbookEntry] {
         try principal.require(.read, on: nil)
-        return Dictionary(grouping: self.loadedRunbooks, by: \.plan.runbook).filter {
+        let byName = Dictionary(grouping: self.loadedRunbooks, by: \.plan.runbook).filter {
             principal.may(.read, on: $0.key, in: .anyCluster)
         }
-        .map { self.entry(of: $0.value, for: principal) }.sorted { $0.name < $1.name }
+        let groups = RunbookEntry.groups(ofFiles: self.loadedRunbooks.map(\.plan.source))
+        let entries = byName.values.map { copies in
+            let here = copies.filter { copy in query.cluster.map(self.clusters(servedBy: [copy]).contains) ?? true }
+            var entry = self.entry(of: here.isEmpty ? copies : here, for: principal)
+            entry.group = groups[copies[0].plan.source]
+            return entry
+        }
+        return try await ControlFailure.describing {
+            try await self.history(for: principal).catalogue(of: entries, query)
+        }
+    }
+
+    package func clusters(as principal: Principal) async -> [String] {
+        let names = self.configuration.clusters.filter { !$0.nodes.isEmpty }.map(\.clusterName)
+        return names.filter { principal.may(.read, on: nil, in: .cluster($0)) }
     }
 
     package func runbook(_ name: String, as principal: Principal) async throws(ControlFailure) -> RunbookDetail {
@@ -48,20 +65,7 @@ extension ControlService {
         _ options: RunOptions,
         as principal: Principal
     ) async throws(ControlFailure) -> PlanOutline {
-        let binding = try self.binding(toRead: runbook, options, as: principal)
-        let preview = PlanPreview(showing: binding)
-        var outline = PlanOutline(
-            runbook: runbook,
-            digest: binding.plan.digest,
-            bestMilliseconds: preview.shortest.count,
-            worstMilliseconds: preview.worstMilliseconds,
-            steps: preview.outline.map { StepOutline($0.step, in: binding.plan, phase: $0.phase) }
-        )
-        outline.description = binding.plan.description
-        let changing = preview.steps.filter { $0.state.action.acting?.effect.isMutating ?? false }
-        outline.hosts = Set(changing.flatMap { $0.targets?.candidates ?? [] }).sorted().map(\.text)
-        outline.confirmation = binding.digest
-        return outline
+        await PlanOutline(of: try self.binding(toRead: runbook, options, as: principal))
     }
 
     package func outline(of runbook: String, as principal: Principal) async throws(ControlFailure) -> [OutlineItem] {
@@ -161,12 +165,12 @@ extension ControlService {
         return copies
     }
 
-    private func entry(of copies: [LoadedRunbook], for principal: Principal) -> RunbookEntry {
+    func entry(of copies: [LoadedRunbook], for principal: Principal) -> RunbookEntry {
         let plan = copies[0].plan
         let clusters = self.clusters(servedBy: copies).filter {
             plan.spansClusters || principal.may(.read, on: plan.runbook, in: .cluster($0))
         }
-        return RunbookEntry(
+        var entry = RunbookEntry(
             name: plan.runbook,
             title: plan.title,
             severity: plan.severity.rawValue,
@@ -175,14 +179,16 @@ extension ControlService {
             mayStart: principal.may(.start, on: plan.runbook, in: .anyCluster)
                 && !plan.parameters.contains { $0.kind == .secret }
         )
+        entry.addSchedules(of: plan, isWatched: copies.contains { $0.scope != nil }, at: self.engine.clock.now)
+        return entry
     }
 
     /// Returns the autonomy of a watched runbook, with the cluster's name if it differs between these clusters.
     private func autonomy(of copies: [LoadedRunbook], in clusters: [String]) -> String {
         let values = copies.map { copy in
             (
-                cluster: self.configuration.seen(by: copy.scope ?? .main).inventory.clusterName,
-                word: copy.plan.autonomy.rawValue
+                cluster: self.configuration.seen(by: copy.scope ?? copy.manualScope ?? .main).inventory.clusterName,
+                word: copy.scope == nil ? "manual" : copy.plan.autonomy.rawValue
             )
         }.filter { clusters.contains($0.cluster) }
         guard Set(values.map(\.word)).count > 1 else {
@@ -198,7 +204,8 @@ extension ControlService {
         }
         return all.filter { cluster in
             copies.contains {
-                $0.scope.map { $0 == .cluster(cluster.home) } ?? (all.count == 1 || !cluster.nodes.isEmpty)
+                ($0.scope ?? $0.manualScope).map { $0 == .cluster(cluster.home) }
+                    ?? (all.count == 1 || !cluster.nodes.isEmpty)
             }
         }.map(\.clusterName)
     }
@@ -206,10 +213,10 @@ extension ControlService {
     /// Resolves a remote request to the daemon's own plan and typed parameters.
     func order(_ name: String, _ options: RunOptions) throws(ControlFailure) -> ManualRunOrder {
         let copies = try self.copies(of: name)
-        // The copies differ in their autonomy, which a simulation applies.
-        let home = (try? self.configuration.selecting(options.cluster))?.inventory.home
-        let plan = (copies.first { $0.scope == .cluster(home) } ?? copies[0]).plan
+        // The copies differ in their clusters' values, and in their autonomy, which a simulation applies.
         let clusters = self.clusters(servedBy: copies)
+        let home = (try? self.configuration.selecting(options.cluster ?? clusters.first))?.inventory.home
+        let plan = copies.copy(in: home)?.plan ?? copies[0].plan
         guard options.cluster != nil || clusters.count == 1 else {
             throw ControlFailure(.invalid, "name the cluster: one of \(clusters.joined(separator: ", "))")
         }
@@ -237,7 +244,7 @@ extension ControlService {
             }
             values[parameter.name] = value
         }
-        if let refusal = plan.refusalToOverride(with: values) {
+        if let refusal = plan.refusal(of: values) {
             throw ControlFailure(.invalid, refusal)
         }
         var order = ManualRunOrder(
@@ -255,6 +262,7 @@ extension ControlService {
             excluded: options.exclude ?? []
         )
         order.confirmation = options.confirmation
+        order.revision = copies[0].revision
         return order
     }
 }
@@ -269,5 +277,12 @@ extension ManualRunOrder {
             inventory: configuration.inventory(for: self.plan),
             requestedBy: principal.name
         )
+    }
+}
+
+extension [LoadedRunbook] {
+    /// Returns the copy that has the values of a cluster.
+    func copy(in home: String?) -> LoadedRunbook? {
+        self.first { ($0.scope ?? $0.manualScope) == .cluster(home) } ?? self.first
     }
 }

@@ -15,7 +15,7 @@ import SystemIO
 /// Lists the open problems, and closes them for operators.
 extension ControlService {
     private static let problemLimit = 500
-    /// The number of problems whose pending pages are looked up.
+    /// The number of problems whose pending pages are looked up, and of runs whose questions are.
     private static let pagingLimit = 20
     private static let reasonLimit = 1_000
     private static let waitingStates = [
@@ -43,6 +43,13 @@ extension ControlService {
         for state in ["unfinished", RunState.endedInDoubt.rawValue] {
             runs += try await self.runs(RunQuery(state: state, cluster: name, limit: Self.problemLimit), as: principal)
                 .runs
+        }
+        let waiting = runs.indices.filter { Self.waitingStates.contains(runs[$0].state) || runs[$0].state == "stopped" }
+        for (place, index) in waiting.enumerated() {
+            let detail =
+                place < Self.pagingLimit ? try? await self.run(runs[index].run, from: .max, as: principal) : nil
+            let answers = detail?.answeringCommands ?? []
+            runs[index].commands = answers.isEmpty ? ["For the details: selfheal show \(runs[index].run)"] : answers
         }
         let freezes = try await self.freezes(as: principal).filter { isSelected($0.cluster) }
         let mayReadNodes = principal.may(.read, on: Self.nodesResource, in: .anyCluster)

@@ -3,15 +3,16 @@
 
 import ControlAPI
 import RunCore
-import RunPlan
+package import RunPlan
 import RunReports
 import RunVocabulary
+import SelfhealEngine
 
 extension StepOutline {
     /// The line width for remote callers, who wrap lines themselves.
     static let width = 400
 
-    init(_ step: PlanPreview.Step, in plan: Plan, phase: String? = nil) {
+    init(_ step: PlanPreview.Step, in plan: Plan, phase: String? = nil, room: Int = Self.width) {
         let effect = step.state.action.acting?.effect
         self.init(
             step: step.state.step.text,
@@ -22,10 +23,41 @@ extension StepOutline {
             region: plan[step.region].role.rawValue,
             depth: step.depth,
             heading: step.heading,
-            lines: (step.details(room: Self.width) + step.routes(in: plan, room: Self.width)).map(\.printableLines)
+            lines: (step.details(room: room) + step.routes(in: plan, room: room)).map(\.printableLines)
         )
         let expressions = step.state.expressionLines
         (self.phase, self.expressions) = (phase, expressions.isEmpty ? nil : expressions.map(\.printable))
+    }
+}
+
+extension PlanOutline {
+    /// Describes a run without contacting a host; conditions are shortened to `room` characters.
+    package init(of binding: RunBinding, room: Int? = nil) async {
+        let (preview, room) = (PlanPreview(showing: binding), room ?? StepOutline.width)
+        self.init(
+            runbook: binding.plan.runbook,
+            digest: binding.plan.digest,
+            bestMilliseconds: preview.shortest.count,
+            worstMilliseconds: preview.worstMilliseconds,
+            steps: preview.outline.map { StepOutline($0.step, in: binding.plan, phase: $0.phase, room: room) }
+        )
+        self.description = binding.plan.description
+        let changing = preview.steps.filter { $0.state.action.acting?.effect.isMutating ?? false }
+        self.hosts = Set(changing.flatMap { $0.targets?.candidates ?? [] }).inNaturalOrder.map(\.text)
+        self.confirmation = binding.digest
+        let report = await DryRun.offline(binding, width: room)
+        self.ending = report.ending
+        self.job = report.entries.map { entry in
+            var view = JobEntry(
+                kind: entry.kind.rawValue,
+                text: entry.text,
+                conditions: entry.conditions,
+                shown: entry.shown
+            )
+            view.title = entry.action.map { report.name(of: $0.step).printable }
+            view.effect = entry.action?.effectClass.rawValue
+            return view
+        }
     }
 }
 
@@ -54,7 +86,7 @@ extension ValueField {
             name: parameter.name,
             type: type,
             values: values,
-            expectation: parameter.kind.example,
+            expectation: parameter.kind.example + (parameter.pattern.map { " that matches \($0)" } ?? ""),
             defaultText: parameter.defaultValue.map(ParameterText.text),
             description: parameter.description
         )

@@ -154,6 +154,9 @@ struct RunView: Sendable {
             timelineLength: lines.count,
             problem: self.problem
         )
+        (detail.commit, detail.filesDiffer) = (
+            self.machine.binding.revision?.commit, self.machine.binding.revision?.filesDiffer
+        )
         detail.reason = self.reason
         detail.description = self.machine.binding.plan.description
         detail.iterations = self.iterations.isEmpty ? nil : self.iterations

@@ -101,6 +101,11 @@ package struct Daemon: Sendable {
         package var scope = MonitorScope.main
         /// Whether only operators start it, so that no monitor watches it.
         package var isManual = false
+        /// Whether a manual runbook has the values of the cluster in ``scope``, and starts only there.
+        package var isForOneCluster = false
+        /// The only clusters in which it may be started, or `nil` for all.
+        package var clusters: [String]?
+        package var revision: ProjectRevision?
 
         package init(plan: Plan, parameters: [String: Fact], source: String, objection: String? = nil) {
             self.plan = plan

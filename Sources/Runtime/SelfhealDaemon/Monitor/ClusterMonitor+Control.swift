@@ -67,7 +67,9 @@ extension ClusterMonitor: AttachedMonitor {
         var chosen = plan
         chosen.autonomy = self.current.watched.first { $0.plan.runbook == plan.runbook }?.plan.autonomy ?? plan.autonomy
         return self.current.watched.contains { $0.plan.digest == chosen.digest }
-            || self.current.loaded.contains { $0.scope == nil && $0.plan.digest == plan.digest }
+            || self.current.loaded.contains {
+                $0.scope == nil && ($0.manualScope ?? self.scope) == self.scope && $0.plan.digest == plan.digest
+            }
     }
 
     func submit(_ run: ManualRun) -> Bool {

@@ -56,7 +56,7 @@ extension ClusterMonitor {
             self.log(
                 level,
                 "decision",
-                "\(decision.runbook): \(decision.kind.rawValue): \(decision.reason)",
+                "\(decision.runbook): \(decision.kind.word): \(decision.reason)",
                 [JSONMember("runbook", .string(decision.runbook)), JSONMember("kind", .string(decision.kind.rawValue))]
             )
         }

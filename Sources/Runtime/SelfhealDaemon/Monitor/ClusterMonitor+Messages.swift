@@ -6,62 +6,8 @@ import Monitoring
 import RunPlan
 import RunVocabulary
 
-/// Formats the monitor's state for `why` and for the log.
+/// Formats the monitor's events for the log.
 extension ClusterMonitor {
-    func explain(_ machine: MonitorMachine, _ runbook: String?) -> String? {
-        guard let runbook else {
-            let names = machine.watchedRunbooks
-            return names.isEmpty
-                ? nil
-                : (names.map { self.explain(machine, named: $0) } + self.line(of: machine)).joined(separator: "\n")
-        }
-        guard machine.watchedRunbooks.contains(runbook) else {
-            return nil
-        }
-        return ([self.explain(machine, named: runbook)] + self.earlier(machine, runbook)).joined(separator: "\n")
-    }
-
-    /// Returns a runbook's earlier decisions, newest first.
-    private func earlier(_ machine: MonitorMachine, _ runbook: String) -> [String] {
-        let current = machine.decision(on: runbook)
-        return (machine.history.decisions[runbook] ?? []).reversed().filter { $0.reason != current?.reason }.map {
-            "previously, \(self.now.elapsed(since: $0.at).rounded) ago: \($0.kind.rawValue): \($0.reason)"
-        }
-    }
-
-    private func unended(_ machine: MonitorMachine, _ runbook: String) -> String? {
-        let runs = machine.unended(of: runbook).map { run in
-            "\(run.run)\(run.isWaiting ? " (waiting for an operator or a lock)" : "")"
-        }
-        return runs.isEmpty ? nil : "in progress: run \(runs.joined(separator: ", "))"
-    }
-
-    /// Returns the deferred starts in start order, if there is an order to show.
-    private func line(of machine: MonitorMachine) -> [String] {
-        let queue = machine.queue
-        guard queue.count > 1 else {
-            return []
-        }
-        let places = queue.enumerated().map { place, waiting in
-            let span = self.now.elapsed(since: waiting.since).rounded
-            return "\(place + 1). \(waiting.runbook) (\(waiting.severity.rawValue), for \(span))"
-        }
-        return ["waiting runbooks start in this order: \(places.joined(separator: ", "))"]
-    }
-
-    private func explain(_ machine: MonitorMachine, named runbook: String) -> String {
-        let runs = self.unended(machine, runbook)
-        guard let decision = machine.decision(on: runbook) else {
-            let rest = [runs, machine.outlook(of: runbook)].compactMap { $0.map { "; \($0)" } }.joined()
-            return "\(runbook): no probe results yet\(rest)"
-        }
-        let age = self.now.elapsed(since: decision.at).rounded
-        // A deferred decision already mentions the freeze.
-        let freeze = decision.kind == .held ? nil : machine.freeze.map { "no run can start now: \($0.text)" }
-        let outlook = [runs, machine.outlook(of: runbook), freeze].compactMap { $0.map { "; \($0)" } }.joined()
-        return "\(runbook): \(decision.kind.rawValue), decided \(age) ago: \(decision.reason)\(outlook)"
-    }
-
     func log(_ note: MonitorLogEvent) {
         switch note {
         case .health(let node, let health, let problem):

@@ -31,6 +31,7 @@ extension ClusterMonitor {
         )
         draft.incident = launch.incident
         draft.headline = launch.headline
+        draft.revision = self.current.all.first { $0.plan.runbook == name }?.revision
         draft.isScheduled = launch.alert?.alert.kind == .cron ? true : nil
         draft.onEvidence = launch.onEvidence
         let choices = HoldChoices(skipsHeld: launch.onEvidence != nil && launch.plan.isForMassFailure)

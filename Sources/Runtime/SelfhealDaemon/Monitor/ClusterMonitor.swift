@@ -189,7 +189,8 @@ struct ClusterMonitor: Reporter {
                 case .diagnose(let binding): work.addTask(priority: .utility) { await self.diagnose(binding) }
                 case .admit(let run, let asker): asker.resume(returning: machine.admit(run))
                 case .triggers(let asker): asker.resume(returning: machine.triggerStatuses)
-                case .why(let runbook, let asker): asker.resume(returning: self.explain(machine, runbook))
+                case .why(let runbook, let asker):
+                    asker.resume(returning: machine.explanation(of: runbook, at: self.now))
                 }
             }
             alarm.silence()

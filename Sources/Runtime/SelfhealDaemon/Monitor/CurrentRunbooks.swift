@@ -23,8 +23,15 @@ final class CurrentRunbooks: Sendable {
         init(_ all: [Daemon.Runbook], _ configuration: SelfhealConfiguration, _ scope: MonitorScope) {
             let (inventory, settings) = (configuration.inventory, configuration.watch)
             let runbooks = all.filter { $0.scope == scope && !$0.isManual }
-            self.loaded = all.map {
-                LoadedRunbook(plan: $0.plan, source: $0.source, scope: $0.isManual ? nil : $0.scope)
+            self.loaded = all.map { runbook in
+                var loaded = LoadedRunbook(
+                    plan: runbook.plan,
+                    source: runbook.source,
+                    scope: runbook.isManual ? nil : runbook.scope
+                )
+                loaded.manualScope = runbook.isForOneCluster ? runbook.scope : nil
+                (loaded.clusters, loaded.revision) = (runbook.clusters, runbook.revision)
+                return loaded
             }
             self.all = all
             self.homes = [scope.home]

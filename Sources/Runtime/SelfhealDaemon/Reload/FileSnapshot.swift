@@ -14,10 +14,13 @@ package struct FileSnapshot: Sendable, Codable {
         var files: [String: String] = [:]
         /// The values from Vault and Consul, by ``ExternalKey/name``.
         var values: [String: String] = [:]
+        /// The runbooks in each directory under `watch`, with whether they have triggers.
+        var directories: [String: [String: Bool]]?
 
         private enum CodingKeys: String, CodingKey {
             case files = "files"
             case values = "values"
+            case directories = "directories"
         }
     }
 
@@ -28,6 +31,7 @@ package struct FileSnapshot: Sendable, Codable {
         let isManual: Bool
         let inputs: Inputs
         let placements: [Placement]
+        var revision: ProjectRevision?
 
         private enum CodingKeys: String, CodingKey {
             case path = "path"
@@ -35,6 +39,7 @@ package struct FileSnapshot: Sendable, Codable {
             case isManual = "is_manual"
             case inputs = "inputs"
             case placements = "placements"
+            case revision = "revision"
         }
     }
 

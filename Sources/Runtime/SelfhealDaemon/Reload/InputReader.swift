@@ -52,6 +52,22 @@ final class InputReader: Sendable {
     func configuration(from loader: ConfigurationLoader) -> LoadedConfiguration? {
         var loader = loader
         loader.sources.read = { self.read($0).mapError { .init(reason: $0.reason, isMissing: $0.isMissing) } }
+        loader.sources.list = { [list = loader.sources.list] (path) throws(ConfigurationSources.Unreadable) in
+            if let replayed = self.replayed {
+                return replayed.directories?[path]?.sorted { $0.key < $1.key }.map {
+                    FoundRunbook(path: $0.key, hasTriggers: $0.value)
+                }
+            }
+            if FileTree.exists(path) {
+                self.willRead(ChangeMark.directory(path))
+            }
+            let found = try list(path)
+            if let found {
+                let entries = Dictionary(uniqueKeysWithValues: found.map { ($0.path, $0.hasTriggers) })
+                self.recorded.withLock { $0.directories = ($0.directories ?? [:]).merging([path: entries]) { $1 } }
+            }
+            return found
+        }
         loader.sources.readExternal = { [external = loader.sources.readExternal] key, servers in
             if let value = self.replayed?.values[key.name] {
                 return .success(value)

@@ -21,7 +21,7 @@ struct ServedRunbooks {
 
     private struct Entry {
         let version: FileSnapshot.Runbook
-        /// The plan with the configuration's settings.
+        /// The plan as it is written, without any cluster's settings.
         let plan: Plan
         let source: String
     }
@@ -30,6 +30,7 @@ struct ServedRunbooks {
     private let report: (String) -> Void
     private let knownTrials: Trials
     private var entries: [Entry] = []
+    var revisions: Revisions?
     /// The trials that this load has used.
     private(set) var trials: Trials = [:]
     /// One description for each runbook that keeps its previous version or is left out.
@@ -45,29 +46,54 @@ struct ServedRunbooks {
         self.entries.map(\.version)
     }
 
-    /// Each runbook, once for each monitor that watches it.
+    /// Each runbook, once for each monitor that watches it, and for each cluster with its own values that only starts it.
     var runbooks: [Daemon.Runbook] {
         self.entries.flatMap { entry -> [Daemon.Runbook] in
-            var runbook = Daemon.Runbook(plan: entry.plan, parameters: [:], source: entry.source)
-            runbook.isManual = entry.version.isManual
-            guard !runbook.isManual else {
-                return [runbook]
-            }
-            for parameter in entry.plan.parameters {
-                runbook.parameters[parameter.name] = parameter.defaultValue
-            }
-            let isSpanning = self.configuration.hasSeveralClusters && entry.plan.spansClusters
-            return entry.version.placements.map { placement in
-                runbook.plan = WatchRules.effective(entry.plan, in: self.cluster(of: placement))
-                // The site may have chosen `automatic` while a previous version stays in use.
-                let isUntried =
-                    runbook.plan.autonomy == .automatic && (placement.autonomy ?? entry.plan.autonomy) != .automatic
-                runbook.objection =
-                    isUntried ? "its file has errors, so it could not be simulated" : placement.objection
-                runbook.scope = isSpanning ? .spanning : .cluster(placement.clusterKey)
-                return runbook
+            let clusters = self.configuration.clusters(listing: entry.version.path)
+            return (self.watchedCopies(of: entry) + self.manualCopies(of: entry)).map { copy in
+                var copy = copy
+                (copy.revision, copy.clusters) = (entry.version.revision, entry.plan.spansClusters ? nil : clusters)
+                return copy
             }
         }
+    }
+
+    private func watchedCopies(of entry: Entry) -> [Daemon.Runbook] {
+        let isSpanning = self.configuration.hasSeveralClusters && entry.plan.spansClusters
+        return entry.version.placements.map { placement in
+            let plan = WatchRules.effective(entry.plan, in: self.cluster(of: placement))
+            var runbook = Daemon.Runbook(plan: plan, parameters: [:], source: entry.source)
+            for parameter in plan.parameters {
+                runbook.parameters[parameter.name] = parameter.defaultValue
+            }
+            // The site may have chosen `automatic` while a previous version stays in use.
+            let isUntried = plan.autonomy == .automatic && (placement.autonomy ?? entry.plan.autonomy) != .automatic
+            runbook.objection = isUntried ? "its file has errors, so it could not be simulated" : placement.objection
+            runbook.scope = isSpanning ? .spanning : .cluster(placement.clusterKey)
+            return runbook
+        }
+    }
+
+    private func manualCopies(of entry: Entry) -> [Daemon.Runbook] {
+        func copy(in cluster: SelfhealConfiguration, isOwn: Bool) -> Daemon.Runbook {
+            var runbook = Daemon.Runbook(
+                plan: ResolvedPlan(entry.plan, by: cluster).plan,
+                parameters: [:],
+                source: entry.source
+            )
+            (runbook.isManual, runbook.isForOneCluster, runbook.scope) = (true, isOwn, .cluster(cluster.inventory.home))
+            return runbook
+        }
+        guard self.configuration.differsByCluster, !entry.plan.spansClusters else {
+            return entry.version.isManual ? [copy(in: self.configuration, isOwn: false)] : []
+        }
+        let names = self.configuration.clusters(listing: entry.version.path, isWatched: false)
+        return self.configuration.perCluster.filter { cluster in
+            let isListed =
+                names?.contains(cluster.inventory.clusterName)
+                ?? (!self.configuration.hasSeveralClusters || !cluster.inventory.nodes.isEmpty)
+            return isListed && !entry.version.placements.contains { $0.clusterKey == cluster.inventory.home }
+        }.map { copy(in: $0, isOwn: true) }
     }
 
     private func cluster(of placement: FileSnapshot.Placement) -> SelfhealConfiguration {
@@ -77,13 +103,14 @@ struct ServedRunbooks {
     /// Loads the configured runbooks and those in `more` from their files, and reports their errors.
     ///
     /// Without `previous` versions, every error is fatal. With them, a runbook that has an error keeps its previous
-    /// version or is left out, unless the configuration cannot be used with that version either.
+    /// version or is left out, unless the configuration cannot be used with that version either. The files of a git
+    /// checkout change together, so an error in one of those is fatal too.
     mutating func load(
         adding more: [String],
         previous: [FileSnapshot.Runbook]?,
         willRead: @escaping @Sendable (String) -> Void
     ) throws(LoadFailure) {
-        let watched = self.configuration.watchedRunbooks.map(\.value) + more
+        let watched = Set(self.configuration.watchedRunbooks.map(\.value) + more)
         let paths = (self.configuration.watchedRunbooks + self.configuration.manualRunbooks).map(\.value) + more
         var results: [(path: String, result: Result<Entry, Rejection>)] = []
         for path in paths {
@@ -94,9 +121,9 @@ struct ServedRunbooks {
             }
         }
         // A runbook that is in effect keeps its name, so a copy or an edit that takes the name is the one to reject.
-        let owners = (previous ?? []).filter { old in
-            results.contains { $0.path == old.path && ((try? $0.result.get().version.name) ?? old.name) == old.name }
-        }
+        let names = Dictionary(results.map { ($0.path, try? $0.result.get().version.name) }) { first, _ in first }
+        let kept = (previous ?? []).filter { old in names[old.path].map { ($0 ?? old.name) == old.name } ?? false }
+        let owners = Dictionary(kept.map { ($0.name, $0) }) { first, _ in first }
         var errors: [String] = []
         var isComplete = true
         for (path, result) in results {
@@ -104,11 +131,16 @@ struct ServedRunbooks {
             switch result {
             case .failure(let rejection): reason = rejection.reason
             case .success(let entry):
-                guard let owner = owners.first(where: { $0.name == entry.version.name && $0.path != path }) else {
+                guard let owner = owners[entry.version.name], owner.path != path else {
                     self.entries.append(entry)
                     continue
                 }
                 reason = self.rejection(of: path, "the runbook in \(owner.path) is also called '\(owner.name)'").reason
+            }
+            guard self.revisions?.checkout(ofRunbook: path) == nil else {
+                errors.append(reason)
+                isComplete = false
+                continue
             }
             guard let old = previous?.first(where: { $0.path == path && $0.isManual != watched.contains(path) }) else {
                 errors += previous == nil ? [reason] : []
@@ -134,18 +166,18 @@ struct ServedRunbooks {
     /// It is not compared with the nodes and approvers again.
     mutating func restore(_ version: FileSnapshot.Runbook) -> Bool {
         let file = InputReader(replaying: version.inputs).runbook(at: version.path).variant(for: self.configuration)
-        guard let settled = file.plan.map({ ResolvedPlan($0, by: self.configuration) }), !settled.diagnostics.hasErrors,
-            WatchRules.obstacle(toWatching: settled.plan, in: version.placements.map(self.cluster)) == nil
+        guard let plan = file.plan, !WatchRules.valueProblems(of: plan, at: version.path, self.configuration).hasErrors,
+            WatchRules.obstacle(toWatching: plan, in: version.placements.map(self.cluster)) == nil
         else {
             return false
         }
-        self.entries.append(Entry(version: version, plan: settled.plan, source: file.file.text))
+        self.entries.append(Entry(version: version, plan: plan, source: file.file.text))
         return true
     }
 
     private func conflicts(checkingNames: Bool) -> [String] {
         let names = self.entries.map(\.version.name)
-        let repeated = Set(names).filter { name in names.count { $0 == name } > 1 }.sorted()
+        let repeated = Dictionary(grouping: names) { $0 }.filter { $0.value.count > 1 }.keys.sorted()
         let duplicates = repeated.map { "two of the watched runbooks are called '\($0)'" }
         guard checkingNames else {
             return duplicates
@@ -164,25 +196,27 @@ struct ServedRunbooks {
     ) throws(Rejection) -> Entry {
         // A runbook's tests determine whether it may start without approval.
         TestFiles.beside(path).map(willRead)
+        (self.revisions?.directory(ofRunbook: path)).map { willRead(ChangeMark.checkout(containing: $0)) }
         let reader = InputReader(willRead: willRead)
         let file = reader.runbook(at: path).variant(for: self.configuration)
         guard let written = file.plan else {
             try self.requireNoErrors(file.diagnostics, in: file.files, of: path)
             throw self.rejection(of: path, "it is not a runbook")
         }
-        let settled = ResolvedPlan(written, by: self.configuration)
-        let sources = Set(settled.diagnostics.map(\.span.path)).map {
+        let problems = WatchRules.valueProblems(of: written, at: path, self.configuration)
+        let sources = Set(problems.map(\.span.path)).map {
             SourceFile(path: $0, text: TextFile.text(of: $0))
         }
-        try self.requireNoErrors(settled.diagnostics, in: sources, of: path)
+        try self.requireNoErrors(problems, in: sources, of: path)
         let version = FileSnapshot.Runbook(
             path: path,
-            name: settled.plan.runbook,
+            name: written.runbook,
             isManual: isManual,
             inputs: reader.inputs,
-            placements: isManual ? [] : try self.placements(of: settled.plan, in: file, at: path)
+            placements: isManual ? [] : try self.placements(of: written, in: file, at: path),
+            revision: self.revisions?.revision(ofRunbook: path, texts: reader.inputs.files)
         )
-        return Entry(version: version, plan: settled.plan, source: file.file.text)
+        return Entry(version: version, plan: written, source: file.file.text)
     }
 
     private mutating func placements(

@@ -25,12 +25,18 @@ package final class ServiceFiles: ReloadSource {
         var loaded: (configuration: SelfhealConfiguration, sources: [String])?
         var discovery: Discovery?
         var trials: ServedRunbooks.Trials = [:]
+        /// The time since which git has been changing a checkout, or `nil`.
+        var busySince: ContinuousClock.Instant?
 
         var counts: [Int] { [self.requests, ExternalSources.generation] }
     }
 
     /// The loads that fill the cache: for the layers in Consul, the values that they refer to, and the other secrets.
     private static let externalRounds = 4
+    /// The time for which a reload waits for git, before it reports that it cannot apply a change.
+    private static let gitPatience = Duration.seconds(60)
+    /// The seconds for which a starting daemon waits for git.
+    private static let startingPatience = 10
 
     private let loader: ConfigurationLoader
     private let runbooks: [String]
@@ -53,7 +59,7 @@ package final class ServiceFiles: ReloadSource {
     package var pendingChange: String? {
         let (marks, counts, loadedCounts) = self.state.withLock { ($0.marks, $0.counts, $0.loadedCounts) }
         let changed = marks.compactMap { path, old -> String? in
-            let new = TextFile.changeMark(of: path)
+            let new = ChangeMark.of(path)
             return new == old ? nil : "\(path) \(new)"
         }
         return changed.isEmpty && counts == loadedCounts ? nil : "\(changed.sorted()) \(counts)"
@@ -100,6 +106,10 @@ package final class ServiceFiles: ReloadSource {
     ///
     /// - Throws: ``LoadFailure``, after the errors have been reported.
     package func loadFirst() async throws -> LoadedFiles {
+        let checkout = Checkout(containing: TextFile.directory(of: self.loader.path))
+        for _ in 0..<Self.startingPatience where checkout?.busyMark != nil {
+            try await Task.sleep(for: .seconds(1), clock: .continuous)
+        }
         var status = stat()
         // A pipe can be read only once.
         let isRegular = stat(self.loader.path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
@@ -116,20 +126,72 @@ package final class ServiceFiles: ReloadSource {
         return try self.load(after: nil)
     }
 
+    /// Loads everything, and postpones a reload that may have seen half of a change.
     package func load(after previous: LoadedFiles?) throws -> LoadedFiles {
-        // Whatever fails, the files that were watched stay watched, and a change during the load causes another one.
-        let read = Mutex<Set<String>>([])
+        guard previous != nil else {
+            return try self.read(after: nil)
+        }
+        try self.waitForGit()
+        let result = Result { try self.read(after: previous) }
+        let marks = self.state.withLock { $0.marks }
+        guard marks.allSatisfy({ ChangeMark.of($0.key) == $0.value }) else {
+            throw ExternalLoad.Postponed()
+        }
+        if self.busyMark != nil {
+            self.requestReload()
+            throw ExternalLoad.Postponed()
+        }
+        return try result.get()
+    }
+
+    private var busyMark: String? {
+        self.state.withLock { $0.marks }.keys.lazy.compactMap { ChangeMark.checkout(of: $0)?.busyMark }.first
+    }
+
+    /// Postpones a reload while git changes a checkout, and refuses it if that takes too long.
+    private func waitForGit() throws {
+        let mark = self.busyMark
+        let since = self.state.withLock { state in
+            state.busySince = mark == nil ? nil : state.busySince ?? .now
+            return state.busySince
+        }
+        guard let mark, let since else {
+            return
+        }
+        guard ContinuousClock.now - since >= Self.gitPatience else {
+            throw ExternalLoad.Postponed()
+        }
+        self.renewMarks()
+        var failure = LoadFailure(
+            .unusable,
+            "git has not finished a change of the checkout; finish it, or remove \(mark)"
+        )
+        // A person who was removed must lose access all the same.
+        let reader = InputReader { _ in }
+        failure.access = reader.configuration(from: self.loader)?.access
+        failure.inputs = reader.inputs
+        throw failure
+    }
+
+    private func renewMarks() {
         self.state.withLock { state in
             state.loadedCounts = state.counts
             for path in state.marks.keys {
-                state.marks[path] = TextFile.changeMark(of: path)
+                state.marks[path] = ChangeMark.of(path)
             }
         }
+    }
+
+    private func read(after previous: LoadedFiles?) throws -> LoadedFiles {
+        // Whatever fails, the files that were watched stay watched, and a change during the load causes another one.
+        let read = Mutex<Set<String>>([])
+        self.renewMarks()
         let watch: @Sendable (String) -> Void = { path in
             if read.withLock({ $0.insert(path).inserted }) {
-                self.state.withLock { $0.marks[path] = TextFile.changeMark(of: path) }
+                self.state.withLock { $0.marks[path] = ChangeMark.of(path) }
             }
         }
+        watch(ChangeMark.checkout(containing: TextFile.directory(of: self.loader.path)))
         let reader = InputReader(willRead: watch)
         var loader = self.loader
         // A running daemon never waits for Vault or Consul.
@@ -177,6 +239,7 @@ package final class ServiceFiles: ReloadSource {
             trials: self.state.withLock { $0.trials },
             report: self.loader.report
         )
+        served.revisions = Revisions(configuration: loaded.files, at: self.loader.path)
         do {
             try served.load(adding: self.runbooks, previous: previous?.snapshot.runbooks, willRead: willRead)
         } catch {

@@ -62,6 +62,11 @@ package struct LoadedRunbook: Sendable {
     package let source: String
     /// The monitor that watches it, or `nil` if only operators start it.
     package let scope: MonitorScope?
+    /// The cluster whose values a manual runbook has, or `nil` if they are the same in all.
+    package var manualScope: MonitorScope?
+    /// The only clusters in which it may be started, or `nil` for all.
+    package var clusters: [String]?
+    package var revision: ProjectRevision?
 
     package init(plan: Plan, source: String, scope: MonitorScope?) {
         self.plan = plan

@@ -54,7 +54,14 @@ extension Engine {
                 continue
             }
             let prefix = configuration.label(of: scope).map { "[\($0)] " } ?? ""
-            lines += text.split(separator: "\n", omittingEmptySubsequences: false).map { prefix + $0 }
+            var own = text.split(separator: "\n", omittingEmptySubsequences: false)[...]
+            // The node's own cluster has described it.
+            if scope == .spanning, runbook.map(configuration.hasNode) == true {
+                own = own.dropFirst().drop { $0.hasPrefix(" ") }
+            }
+            lines += own.map {
+                $0.hasPrefix(" ") ? String($0) : prefix + $0
+            }
         }
         // An unmatched event belongs to no cluster, so a caller who may read only one cluster does not see it.
         let showsUnmatched = name == nil || !configuration.hasSeveralClusters
@@ -66,7 +73,10 @@ extension Engine {
         guard let runbook else {
             return (["no runbook is watched\(place)"] + unmatched).joined(separator: "\n")
         }
-        let fix = "add it to 'watch: { runbooks: […] }' in the configuration"
+        guard !configuration.hasNode(named: runbook) else {
+            return "\(runbook) is not monitored\(place); give its role a monitor or a health probe"
+        }
+        let fix = "if it is a runbook, add it to 'watch: { runbooks: […] }' in the configuration"
         let fit = name == nil ? "" : ", and check with 'selfheal plan --cluster' that it fits"
         throw ControlFailure(.notFound, "'\(runbook)' is not watched\(place); \(fix)\(fit)")
     }

@@ -10,6 +10,7 @@ import Probes
 import RunExecutor
 package import RunPlan
 package import RunReports
+package import RunStorage
 import RunTracing
 import RunVocabulary
 import SSHClient
@@ -23,12 +24,25 @@ package struct DryRun {
     private let binding: RunBinding
     private let configuration: SelfhealConfiguration
     private let runsReads: Bool
+    private let store: StoreState
 
     /// Creates a dry run; with `runsReads`, it executes the commands and requests that only read.
-    package init(binding: RunBinding, configuration: SelfhealConfiguration, runsReads: Bool) {
+    package init(binding: RunBinding, configuration: SelfhealConfiguration, runsReads: Bool, store: (any Store)? = nil)
+    {
+        self.store = StoreState(configuration: configuration, store: store)
         self.binding = binding
         self.configuration = configuration
         self.runsReads = runsReads
+    }
+
+    /// Returns the job as a dry run shows it, without contacting a host: whatever a probe would find is undecided.
+    package static func offline(_ binding: RunBinding, width: Int) async -> DryRunReport {
+        var binding = binding
+        // The report replaces this id with its expression, so no command may contain it by chance.
+        binding.run = RunID("00000000-000000-plan")
+        let report = DryRunReport(of: binding, width: width, showsExpressions: false)
+        var driver = DryRunDriver(binding, report: report, probes: nil, clock: SystemWallClock()) { _ in }
+        return await driver.run()
     }
 
     /// Completes the report, and passes each of its lines to `show` as it is added.
@@ -46,14 +60,15 @@ package struct DryRun {
             secrets: configured
         )
         probeRunner.hiddenVariables = self.configuration.variables.union(TraceSettings.secretVariables)
-        let read = StoreState(configuration: self.configuration).settingReader
+        let read = self.store.settingReader
         probeRunner.failover = FailoverContext(of: self.binding, self.configuration, reading: read)
         let clock = SystemWallClock()
         let secrets = RunSecrets(of: self.binding, parameters: [:], configured: configured)
         let checks = AdmissionProbes(probeRunner, in: inventory, timeout: self.configuration.watch.timeout)
         var driver = DryRunDriver(self.binding, report: report, probes: probeRunner, clock: clock, show: show)
         driver.secrets = secrets
-        driver.guardRails = await DryRunGuardRails(self.binding, self.configuration, probes: checks, now: clock.now)
+        driver.lookups = DryRunLookups(probes: probeRunner, clock: clock, inventory: inventory, secrets: secrets)
+        driver.guardRails = await DryRunGuardRails(self.binding, self.store, probes: checks, now: clock.now)
         driver.files = FilePreview(probes: probeRunner, inventory: inventory, secrets: secrets)
         let actions = EngineActions(registered: ["kafka": KafkaCommands(inventory: inventory)])
         driver.reader = DryRunReader(

@@ -15,7 +15,8 @@ struct DryRunDriver {
 
     private var machine: RunMachine
     private var report: DryRunReport
-    private let probes: any ProbeRunner
+    /// `nil` if no host is contacted.
+    private let probes: (any ProbeRunner)?
     private let clock: any WallClock
     private let show: (DryRunReport.Line) -> Void
     /// The pauses and other delays that were not waited for.
@@ -28,11 +29,12 @@ struct DryRunDriver {
     var guardRails: DryRunGuardRails?
     var files: FilePreview?
     var reader: DryRunReader?
+    var lookups: DryRunLookups?
 
     init(
         _ binding: RunBinding,
         report: DryRunReport,
-        probes: any ProbeRunner,
+        probes: (any ProbeRunner)?,
         clock: any WallClock,
         show: @escaping (DryRunReport.Line) -> Void
     ) {
@@ -41,6 +43,10 @@ struct DryRunDriver {
         self.probes = probes
         self.clock = clock
         self.show = show
+        if probes == nil {
+            self.report.isOffline = true
+            self.machine.assumeChange()
+        }
     }
 
     private var now: Instant {
@@ -84,16 +90,21 @@ struct DryRunDriver {
         switch effect {
         case .assumption(let assumption):
             let conditions = self.machine.conditions(of: assumption.step, replacingOwn: assumption.conditions)
-            self.report.add(assumption, under: conditions)
+            var answer: [ProbeReport]?
+            if let order = assumption.lookup?.order {
+                answer = await self.lookups?.answer(to: order)
+                self.report.hasSkippedLookups = self.lookups?.hasSkipped == true
+            }
+            self.report.add(assumption, under: conditions, answer: answer)
             self.guardRails?.assumeRecovery()
         case .effect(.probe(let request, let order)):
-            let reports = self.secrets.mask(await self.probes.probe(order, in: inventory))
+            let reports = self.secrets.mask(await self.probes?.probe(order, in: inventory) ?? [])
             self.report.probed(order, reports, under: self.conditions(of: self.lastEntered))
             return [.probed(request, reports: reports, at: self.now)]
         case .effect(.observe(let request, let nodes)) where self.machine.hasAssumedChange:
             return [.observed(request, reports: nodes.map(ProbeReport.undecided), at: self.now)]
         case .effect(.observe(let request, let nodes)):
-            let reports = self.secrets.mask(await self.probes.observe(nodes, in: inventory))
+            let reports = self.secrets.mask(await self.probes?.observe(nodes, in: inventory) ?? [])
             return [.observed(request, reports: reports, at: self.now)]
         case .effect(.act(let act)):
             let began = RunEvent.began(act.effect, at: self.now)
@@ -142,9 +153,21 @@ struct DryRunDriver {
         if forecast != nil, isStale {
             details.append("this describes the file as it is now, without the earlier commands on \(place)")
         }
+        if self.probes == nil, act.setting.file != nil, let content = act.setting.input?.value {
+            details = content.split(separator: "\n", omittingEmptySubsequences: false).dropLast(
+                content.hasSuffix("\n") ? 1 : 0
+            ).map { "  | \($0)" }
+        }
+        if let problem = await self.lookups?.loginProblem(for: act), let target = act.target {
+            details.append("  now: the login fails: \(problem)")
+            self.report.failedLogins.append(target)
+        }
+        self.report.hasSkippedLookups = self.lookups?.hasSkipped == true
         self.report.add(act, .assumed(isChecked: verdict == .admitted), under: conditions, details: details)
         var output: String?
         switch isStale ? nil : forecast?.result {
+        // The forecast does not compare the owner and the group.
+        case .writes(false) where (act.setting.file?.owner ?? act.setting.file?.group) != nil: break
         case .writes(let isChanged): output = "changed=\(isChanged)\n"
         case .fails where conditions.isEmpty:
             self.report.stop(at: act.step, because: "it would fail on \(place)")

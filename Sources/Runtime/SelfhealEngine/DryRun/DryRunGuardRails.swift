@@ -32,8 +32,8 @@ struct DryRunGuardRails {
     /// Whether the probes could now show fewer nodes than the real run would find.
     private var hasStarted = false
 
-    init(_ binding: RunBinding, _ configuration: SelfhealConfiguration, probes: AdmissionProbes, now: Instant) async {
-        let (watch, store) = (configuration.watch, StoreState(configuration: configuration))
+    init(_ binding: RunBinding, _ store: StoreState, probes: AdmissionProbes, now: Instant) async {
+        let (configuration, watch) = (store.configuration, store.configuration.watch)
         self.admission = Admission(binding, isUnattended: false, panicThreshold: watch.panicThreshold)
         self.limits = watch.touch
         self.admission.nodesElsewhere = Set(configuration.nodes(outside: binding.inventory).map(\.name))

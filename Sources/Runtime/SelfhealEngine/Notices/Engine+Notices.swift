@@ -89,11 +89,13 @@ extension OutboxStore {
 
 extension SelfhealConfiguration {
     package var noticeRoutes: NoticeRoutes {
-        NoticeRoutes(
+        var routes = NoticeRoutes(
             title: "Selfheal daemon for \(self.clusters.map(\.clusterName).joined(separator: ", "))",
             channels: self.watch.channels,
             escalation: self.escalation,
             publicURL: self.http?.publicURL
         )
+        routes.channelsByCluster = self.channelsByCluster
+        return routes
     }
 }

@@ -55,6 +55,7 @@ package struct ResolvedPlan: Sendable {
             }
         }
         Self.applyDefaultChannels(configuration.watch.channels, to: &settled)
+        configuration.names.apply(to: &settled)
         self.plan = settled
         self.diagnostics = diagnostics.inSourceOrder()
     }

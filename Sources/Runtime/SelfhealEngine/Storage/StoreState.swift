@@ -14,9 +14,12 @@ package import SelfhealConfiguration
 /// Several commands print this.
 package struct StoreState {
     let configuration: SelfhealConfiguration
+    /// The store, if this process has it open already.
+    private let store: (any Store)?
 
-    package init(configuration: SelfhealConfiguration) {
+    package init(configuration: SelfhealConfiguration, store: (any Store)? = nil) {
         self.configuration = configuration
+        self.store = store
     }
 
     /// The process ID of the engine that owns the store, if any.
@@ -91,7 +94,10 @@ package struct StoreState {
     }
 
     package func read<Value: Sendable>(_ body: (any Store) async throws -> Value) async -> Value? {
-        try? await StoreAccess.using(self.configuration, for: .reading, body)
+        if let store = self.store {
+            return try? await body(store)
+        }
+        return try? await StoreAccess.using(self.configuration, for: .reading, body)
     }
 }
 

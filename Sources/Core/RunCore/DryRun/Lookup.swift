@@ -1,0 +1,61 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+
+/// A probe whose result a dry run assumes, and can still send once to show what is true now.
+///
+/// The answer decides nothing, because it lacks the effect of the earlier commands.
+package struct Lookup: Hashable, Sendable {
+    package let order: ProbeRequest
+    private let step: PlannedStep
+    /// The values that the step's condition sees.
+    private let context: CopyOnWriteBox<RunContext>
+
+    /// Returns `nil` if the probe depends on a value that the dry run lacks, or may write.
+    init?(_ order: ProbeRequest, of step: StepMachine, _ context: RunContext) {
+        let names: NamedValues = order.targets.first.map { ["target": NodeValue.value(of: $0, in: context)] } ?? [:]
+        guard let probe = step.planned.state.action.probe, ![.kafkaCanary, .plugin].contains(probe.descriptor),
+            !order.targets.contains(where: \.isPlaceholder),
+            !probe.templates.contains(where: { context.isUndecided($0, with: names) })
+        else {
+            return nil
+        }
+        var values = context
+        values.dryRun = nil
+        (self.order, self.step, self.context) = (order, step.planned, CopyOnWriteBox(values))
+    }
+
+    /// Says what the condition is with this answer, as in `false: the status is 503`; `nil` if there is no condition.
+    package func verdict(on reports: [ProbeReport]) -> String? {
+        guard let probe = self.step.state.action.probe else {
+            return nil
+        }
+        let context = self.context.value
+        let results = probe.results(from: reports, for: self.order.targets, context)
+        if case .wait(let action) = self.step.state.action {
+            let results = self.step.addingOutputs(to: results)
+            return Self.text(of: action.verdict(on: results, context)) {
+                context.explanation(ofFalse: action.until, on: results)
+            }
+        }
+        let target = self.order.targets.first.map { NodeValue.value(of: $0, in: context) } ?? .null
+        let names: NamedValues = ["result": results.first ?? .null, "results": .list(results), "target": target]
+        return self.step.acting?.verify.flatMap { verify in
+            Self.text(of: context.verdict(on: verify.expect, with: names)) {
+                context.explanation(ofFalse: verify.expect, with: names)
+            }
+        }
+    }
+
+    /// Returns `nil` if the condition also reads something that the dry run has not executed.
+    static func text(of verdict: Verdict, ifFalse explanation: () -> String) -> String? {
+        switch verdict {
+        case .holds: "true"
+        case .fails: "false: \(explanation())"
+        case .unknown(let reason): reason.contains(CommandReport.assumedReason) ? nil : "unknown: \(reason)"
+        }
+    }
+}

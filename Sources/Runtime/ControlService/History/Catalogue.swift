@@ -1,0 +1,79 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ControlAPI
+import CronCalendar
+import Monitoring
+package import RunPlan
+import RunReports
+import RunStorage
+package import RunVocabulary
+import RunbookLanguage
+import SelfhealConfiguration
+import SelfhealEngine
+
+extension RunHistory {
+    /// Returns the runbooks that match the query, by group and name, each with its newest run.
+    func catalogue(of entries: [RunbookEntry], _ query: CatalogueQuery) async throws -> [RunbookEntry] {
+        let cluster = try query.cluster.map { try self.configuration.cluster(named: $0).inventory.clusterName }
+        var listed: [RunbookEntry] = []
+        for var entry in entries.matching(query.search, in: cluster)
+        where self.reader?.may(.read, on: entry.name, in: .anyCluster) ?? true {
+            let newest = try await self.search(RunQuery(runbook: entry.name, cluster: cluster), limit: 1).runs.first
+            entry.lastRun = newest.map { RunEntry($0.summary, clusters: $0.clusters.names(in: self.configuration)) }
+            listed.append(entry)
+        }
+        return listed
+    }
+}
+
+extension RunbookEntry {
+    package mutating func addSchedules(of plan: Plan, isWatched: Bool, at now: Instant) {
+        let schedules = (plan.alerts ?? []).filter { $0.kind == .cron }
+        guard isWatched, !schedules.isEmpty else {
+            return
+        }
+        let zones = SystemZones.book(for: [plan], MonitorSettings())
+        self.schedules = schedules.map { "\($0.name) (\($0.timezone))" }
+        self.nextRunAt = schedules.compactMap { trigger in
+            zones[trigger.timezone].flatMap { (try? CronSchedule(trigger.name))?.next(after: now, in: $0) }?
+                .milliseconds
+        }.min()
+    }
+
+    /// Returns the group of each file, which is `nil` for those in the directory that all share.
+    package static func groups(ofFiles paths: [String]) -> [String: String] {
+        let stored = Set(paths).filter { BuiltinPath.name(in: $0) == nil }
+        let directories = stored.map { RunbookLoader.normal($0).split(separator: "/").dropLast() }
+        let shared = directories.reduce(directories.first ?? []) { common, other in
+            common.prefix(zip(common, other).prefix { $0 == $1 }.count)
+        }
+        let named = zip(stored, directories).map { ($0, $1.dropFirst(shared.count).joined(separator: "/")) }
+        return Dictionary(
+            named.filter { !$0.1.isEmpty } + paths.filter { !stored.contains($0) }.map { ($0, "built-in") }
+        ) { $1 }
+    }
+}
+
+extension [RunbookEntry] {
+    package func matching(_ search: String?, in cluster: String?) -> [RunbookEntry] {
+        let words = (search ?? "").lowercased().split(whereSeparator: \.isWhitespace)
+        return self.filter { entry in
+            let text = [entry.name, entry.title, entry.group ?? ""].joined(separator: " ").lowercased()
+            return words.allSatisfy { text.contains($0) } && cluster.map(entry.clusters.contains) ?? true
+        }.sorted { ($0.group ?? "", $0.name) < ($1.group ?? "", $1.name) }
+    }
+
+    package func text(isJSON: Bool) throws -> String {
+        guard !isJSON else {
+            return try JSONEncoding.encode(self).prettyText
+        }
+        var table = TextTable(["RUNBOOK", "GROUP", "LAST RESULT", "NEXT RUN"])
+        for entry in self {
+            let next = entry.nextRunAt.map { CalendarText.utc(Instant(milliseconds: $0)) }
+            let last = entry.lastRun.map { ($0.outcome ?? $0.state).replacing("_", with: " ") }
+            table.add([entry.name, entry.group?.printable ?? "-", last ?? "-", next ?? "-"])
+        }
+        return self.isEmpty ? "no runbook matches" : table.text
+    }
+}

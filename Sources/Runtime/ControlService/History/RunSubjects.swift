@@ -1,0 +1,57 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunStorage
+import RunVocabulary
+import SelfhealEngine
+import Synchronization
+
+/// Reads the parameters of runs and the targets of their commands for a list, and remembers them.
+final class RunSubjects: Sendable {
+    struct Subjects: Sendable {
+        let records: Int64
+        let parameters: [String: String]
+        /// `nil` if the journal is too long to be read for a list.
+        let nodes: [String]?
+    }
+
+    private static let recordLimit = 2_000
+    private static let cacheLimit = 2_000
+
+    private let known = Mutex<[String: Subjects]>([:])
+
+    /// Returns `nil` if the run cannot be read.
+    func subjects(of run: RunSummary, in store: any Store) async -> Subjects? {
+        if let known = self.known.withLock({ $0[run.id] }), known.records == run.recordCount || known.nodes == nil {
+            return known
+        }
+        guard let binding = try? await store.binding(of: RunID(run.id)) else {
+            return nil
+        }
+        let events = run.recordCount > Self.recordLimit ? nil : try? await store.events(of: binding.run)
+        let subjects = Subjects(
+            records: run.recordCount,
+            parameters: Dictionary(binding.shownParameters.map { ($0.name, $0.text) }) { $1 },
+            nodes: events.flatMap { try? Self.targets(of: binding, after: $0) }?.inNaturalOrder.map(\.text)
+        )
+        self.known.withLock { known in
+            if known.count >= Self.cacheLimit {
+                known.removeAll()
+            }
+            known[run.id] = subjects
+        }
+        return subjects
+    }
+
+    private static func targets(of binding: RunBinding, after events: [RunEvent]) throws -> Set<NodeName> {
+        var (machine, targets) = (RunMachine(binding: binding), Set<NodeName>())
+        for event in events {
+            for case .act(let action) in try machine.handle(event) {
+                targets.formUnion(action.target.map { [$0] } ?? [])
+            }
+        }
+        return targets
+    }
+}

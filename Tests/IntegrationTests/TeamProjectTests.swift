@@ -1,0 +1,135 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import ServerFixtures
+import TestSupport
+import Testing
+
+/// Tries the parts of a project in git that the tutorial does not show, on a real sshd.
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+struct TeamProjectTests {
+    private static let head = "targets: { web: { role: web } }\nreport_to: [oncall]\n"
+
+    private static func withHost(
+        _ files: [String: String],
+        _ configuration: String = "",
+        _ body: (ServiceHost) async throws -> Void
+    ) async throws {
+        let host = try await ServiceHost()
+        defer { host.stop() }
+        try await host.add("web1", role: "web", port: 1, command: ["true"])
+        try host.configure(configuration)
+        for (name, text) in files {
+            _ = try Selfheal.write(text.replacing("HERE", with: host.directory) + "\n", name, in: host.directory)
+        }
+        try await body(host)
+    }
+
+    @Test(arguments: ["../outside.sh", "/etc/passwd", "link.sh", "missing.sh", "large.sh"])
+    func `a script must be a small file inside the project`(path: String) async throws {
+        let project = try Project([
+            "job.yaml":
+                "runbook: job\n\(Self.head)steps: [{ run: { targets: web, script_file: \(path), effect: reads } }]",
+            "large.sh": String(repeating: "#", count: 1 << 20),
+        ])
+        try FileManager.default.createSymbolicLink(
+            atPath: "\(project.directory)/link.sh",
+            withDestinationPath: "/etc/passwd"
+        )
+        let check = try await project.run("check", "job.yaml")
+        #expect(check.status == 1 && "\(check)".contains("RB0280") && !"\(check)".contains("root:"), "\(check)")
+    }
+
+    @Test func `a file is replaced only by a candidate that is valid`() async throws {
+        let job = """
+            runbook: job
+            \(Self.head)steps:
+              - file: { targets: web, path: HERE/app.conf, content_file: new.conf, validate: 'grep -q workers "$CANDIDATE"' }
+            """
+        try await Self.withHost(["job.yaml": job, "app.conf": "old", "new.conf": "typo"]) { host in
+            let refused = try await host.project.run("run", "job.yaml")
+            #expect(refused.status == 1 && host.text(of: "app.conf") == "old\n", "\(refused)")
+            _ = try Selfheal.write("workers = 4\n", "new.conf", in: host.directory)
+            let accepted = try await host.project.run("run", "job.yaml")
+            #expect(accepted.status == 0 && host.text(of: "app.conf") == "workers = 4\n", "\(accepted)")
+        }
+    }
+
+    @Test func `a value must match its pattern as a whole`() async throws {
+        let job = """
+            runbook: job
+            parameters: { version: { type: string, pattern: '[0-9]+' } }
+            \(Self.head)steps: [{ run: { targets: web, command: [touch, "HERE/v${{ parameters.version }}"], effect: changes } }]
+            """
+        try await Self.withHost(["job.yaml": job]) { host in
+            #expect(try await host.project.run("run", "job.yaml", "--param", "version=1x").status == 2)
+            let caller = "runbook: caller\nsteps: [{ call: { runbook: job.yaml, with: { version: \"'2x'\" } } }]"
+            _ = try Selfheal.write(caller, "caller.yaml", in: host.directory)
+            #expect(try await host.project.run("run", "caller.yaml").status == 1)
+            #expect(try await host.project.run("run", "job.yaml", "--param", "version=12").status == 0)
+            let names = try FileManager.default.contentsOfDirectory(atPath: host.directory).filter { $0.hasPrefix("v") }
+            #expect(names == ["v12"])
+        }
+    }
+
+    @Test func `hooks run before the stop, while the node is stopped, and afterwards`() async throws {
+        let hook = { (name: String) in
+            """
+            runbook: \(name)
+            parameters: { node: { type: node } }
+            report_to: [oncall]
+            steps: [{ run: { targets: parameters.node, script: echo \(name) >>HERE/ledger, effect: changes } }]
+            """
+        }
+        let roll = """
+            runbook: roll
+            \(Self.head)steps:
+              - { id: before, call: { hook: before_stop, with: { node: "web[0]" } } }
+              - { id: restart, run: { targets: "web[0]", service: web, do: restart, hook: while_stopped } }
+              - { id: after, call: { hook: after_recovery, with: { node: "web[0]" } } }
+            """
+        let site = """
+            runbook: site
+            report_to: [oncall]
+            steps: [{ call: { runbook: roll.yaml, hooks: { before_stop: a.yaml, while_stopped: b.yaml, after_recovery: c.yaml } } }]
+            """
+        let files = [
+            "roll.yaml": roll, "site.yaml": site, "a.yaml": hook("a"), "b.yaml": hook("b"), "c.yaml": hook("c"),
+        ]
+        try await Self.withHost(files) { host in
+            let plain = try await host.project.run("run", "roll.yaml")
+            #expect(host.ledger == ["restart web1"], "\(plain)")
+            let hooked = try await host.project.run("run", "site.yaml")
+            #expect(host.ledger.dropFirst() == ["a", "stop web1", "b", "start web1", "c"], "\(hooked)")
+        }
+    }
+
+    @Test func `a reload waits until git has finished`() async throws {
+        let job = { (word: String) in
+            "runbook: job\n\(Self.head)steps: [{ run: { targets: web, script: echo \(word) >>HERE/ledger, effect: changes } }]"
+        }
+        try await Self.withHost(["job.yaml": job("old")], "watch: { manual: [job.yaml], channels: [oncall] }") {
+            host in
+            let git =
+                "cd \(host.directory) && git init -q && git add job.yaml selfheal.yaml && git -c user.name=a -c user.email=a@b commit -qm a"
+            try #require(try await Running(["-c", git], program: "/bin/sh").end().status == 0)
+            let daemon = try Running(host.project.arguments(["serve"]))
+            try await waitUntil("the daemon") { try await host.project.run("why").status == 0 }
+            let lock = try Selfheal.write("", ".git/index.lock", in: host.directory)
+            _ = try Selfheal.write("runbook: [half", "job.yaml", in: host.directory)
+            _ = try Selfheal.write(
+                job("new").replacing("HERE", with: host.directory),
+                "job.yaml",
+                in: host.directory
+            )
+            try FileManager.default.removeItem(atPath: lock)
+            try await daemon.writes("reloaded")
+            #expect(try await host.project.run("run", "job").status == 0 && host.ledger == ["new"])
+            let shown = try await host.project.run("show", "--format", "json")
+            #expect(shown.output.contains("\"files_differ\": true") && !host.notices.contains("half"), "\(shown)")
+            daemon.signal(SIGTERM)
+            _ = try await daemon.end()
+        }
+    }
+}
