@@ -7,7 +7,7 @@
 # make test-failover KAFKA_HOME=DIR   fails over and back with real MirrorMaker and clients; select with CASES= (docs/tested.md)
 # make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/tested.md)
 # make test            runs every test, including those with real servers
-# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers and hosts, then a night of faults; needs root; select with MODES=, CASES= and FAULTS= (docs/kafka/night.md)
+# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers and hosts, then a night of faults; needs root; select with MODES=, CASES= and FAULTS= (docs/night.md)
 # make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/get-started/install.md)
 # make package         builds the Debian package, the rpm and the tarball in dist/; BINARY=FILE packages an existing release build
 # make test-release    runs the tests of the operators' commands against the release build

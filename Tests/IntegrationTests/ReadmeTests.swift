@@ -17,10 +17,12 @@ import Testing
         var testDescription: String { "\(self.page): \(self.words.joined(separator: " "))" }
     }
 
-    private static let pages = ["README.md", "docs/write-runbooks/writing.md", "docs/language/expressions.md"]
+    private static let pages = [
+        "README.md", "docs/write-runbooks/writing.md", "docs/write-runbooks/verify.md", "docs/language/expressions.md",
+    ]
 
     /// The commands that only read files.
-    private static let harmless: Set<String> = ["check", "eval", "explain", "graph", "simulate", "test"]
+    private static let harmless: Set<String> = ["check", "eval", "explain", "graph", "simulate", "test", "verify"]
 
     static let shown: [Shown] = pages.flatMap { page in
         let text = try? String(contentsOfFile: "\(Selfheal.repository)/\(page)", encoding: .utf8)

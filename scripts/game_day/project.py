@@ -9,7 +9,7 @@ from host_lab.cluster import TOPIC, Cluster
 from host_lab.support import run
 
 # Only cooldowns, the windows of rate limits, the hour, and waits of five minutes or more are shortened, for all faults
-# alike. docs/kafka/night.md repeats these values.
+# alike. docs/night.md repeats these values.
 HOUR_SECONDS = 180
 HOUR = f"{HOUR_SECONDS}s"
 COOLDOWN = "30s"
