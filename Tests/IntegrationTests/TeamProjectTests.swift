@@ -41,6 +41,15 @@ struct TeamProjectTests {
         #expect(check.status == 1 && "\(check)".contains("RB0280") && !"\(check)".contains("root:"), "\(check)")
     }
 
+    @Test func `a script that was saved on Windows runs`() async throws {
+        let job = "runbook: job\n\(Self.head)steps: [{ run: { targets: web, script_file: job.sh, effect: changes } }]"
+        try await Self.withHost(["job.yaml": job, "job.sh": "\u{FEFF}#!/bin/sh\r\nset -eu\r\necho ran >>HERE/ledger\r"])
+        { host in
+            let run = try await host.project.run("run", "job.yaml")
+            #expect(host.ledger == ["ran"], "\(run)")
+        }
+    }
+
     @Test func `a file is replaced only by a candidate that is valid`() async throws {
         let job = """
             runbook: job

@@ -28,11 +28,21 @@ struct ProjectTexts {
             else {
                 continue
             }
-            let text = YAMLScalar(text: self.text(of: name) ?? ":", style: .literal, span: name.span)
+            let content = self.text(of: name) ?? ":"
+            let text = YAMLScalar(
+                text: key == "script" ? Self.forUnix(content) : content,
+                style: .literal,
+                span: name.span
+            )
             let pair = YAMLPair(key, YAMLNode(kind: .scalar(text), span: name.span), at: source.key.span)
             return step.setting(verb, to: body.without([source.key.text]).adding([pair]))
         }
         return nil
+    }
+
+    /// Removes the byte order mark and the carriage returns of a script that was saved on Windows, as YAML does.
+    private static func forUnix(_ script: String) -> String {
+        String(String.UnicodeScalarView(script.unicodeScalars.drop { $0 == "\u{FEFF}" })).replacing("\r\n", with: "\n")
     }
 
     private func path(of name: String) -> String {
