@@ -15,7 +15,7 @@ import Testing
     private static let node = Node(name: "a", host: "a.example", roles: ["web"])
 
     private static func page() throws -> String {
-        try String(contentsOfFile: "\(Selfheal.repository)/docs/on-call/problems.md", encoding: .utf8)
+        try String(contentsOfFile: "\(Selfheal.repository)/docs/reference/diagnosis.md", encoding: .utf8)
     }
 
     private static func example(_ name: String) throws -> String {
