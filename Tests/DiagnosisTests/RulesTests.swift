@@ -14,12 +14,14 @@ import Testing
 @Suite struct RulesTests {
     private static let node = Node(name: "a", host: "a.example", roles: ["web"])
 
-    private static func page() throws -> String {
-        try String(contentsOfFile: "\(Selfheal.repository)/docs/reference/diagnosis.md", encoding: .utf8)
+    private static func page(_ name: String) throws -> String {
+        try String(contentsOfFile: "\(Selfheal.repository)/docs/\(name).md", encoding: .utf8)
     }
 
     private static func example(_ name: String) throws -> String {
-        let rest = try #require(try self.page().components(separatedBy: "```yaml\n# \(name)\n").dropFirst().first)
+        let rest = try #require(
+            try self.page("on-call/problems").components(separatedBy: "```yaml\n# \(name)\n").dropFirst().first
+        )
         return rest.components(separatedBy: "```")[0]
     }
 
@@ -50,7 +52,9 @@ import Testing
 
     @Test(arguments: DiagnosisFacts.names) func `every fact is documented`(name: String) throws {
         let parts = name.split(separator: ".").map { "`\($0)`" }
-        let rows = try Self.page().split(separator: "\n").map { $0.split(separator: "|") }.filter { $0.count > 2 }
+        let rows = try Self.page("reference/diagnosis").split(separator: "\n").map { $0.split(separator: "|") }.filter {
+            $0.count > 2
+        }
         #expect(rows.contains { $0[0].contains(parts[0]) && $0[1].contains(parts[1]) })
     }
 
