@@ -126,7 +126,7 @@ extension PlanAction {
         switch self {
         case .run(let action):
             if case .service(let name, let verb) = action.command {
-                "\(verb.rawValue.capitalizedFirst) \(name)"
+                "\(verb.rawValue.capitalizingFirstLetter) \(name)"
             } else {
                 action.file == nil ? "Run a command" : "Change a file"
             }
@@ -137,7 +137,7 @@ extension PlanAction {
         case .parallel: "In parallel"
         case .call(let call): "Call \(call.runbook)"
         case .set: "Set variables"
-        case .probe, .wait, .notify, .choose, .pause, .finish: self.verb.capitalizedFirst
+        case .probe, .wait, .notify, .choose, .pause, .finish: self.verb.capitalizingFirstLetter
         }
     }
 }
@@ -198,8 +198,4 @@ extension RunContext {
         let rest = reason.hasPrefix(target) ? String(reason.dropFirst(target.count)) : reason
         return "\(iteration), step '\(self.title(of: key) ?? key.stepName.text)': \(rest)"
     }
-}
-
-extension String {
-    fileprivate var capitalizedFirst: String { self.prefix(1).uppercased() + self.dropFirst() }
 }

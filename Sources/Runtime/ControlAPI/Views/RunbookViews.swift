@@ -144,7 +144,7 @@ package struct PlanOutline: Hashable, Sendable, Codable {
     package var hosts: [String]?
     /// The digest of the runbook, parameters and nodes, with which the same caller can start exactly this plan.
     package var confirmation: String?
-    /// What the run would do if everything succeeds, as a dry run that contacts no host shows it.
+    /// The steps of a successful run, from a dry run that contacts no host.
     package var job: [JobEntry]?
     /// The way in which that job ends.
     package var ending: String?
