@@ -17,16 +17,37 @@ final class DaemonSignals: Sendable {
     private static let stopSeconds = 5
     private static let stopSignals = [SIGINT, SIGTERM]
 
+    /// Carries each signal's number from the handler, which may do little else, to a queue.
+    private static let pipe: (reading: Int32, writing: Int32) = {
+        var ends: [Int32] = [-1, -1]
+        let type = SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue
+        let status = socketpair(AF_UNIX, Int32(type), 0, &ends)
+        precondition(status == 0, "a starting daemon has two free descriptors")
+        return (ends[0], ends[1])
+    }()
+
     private let manager: SystemdNotifier
     private let log: LogBuffer
     private let control = Mutex<ControlService?>(nil)
-    private let sources = Mutex<[any DispatchSourceSignal]>([])
+    private let source = Mutex(DispatchSource.makeReadSource(fileDescriptor: DaemonSignals.pipe.reading))
 
     init(manager: SystemdNotifier, log: LogBuffer, reload: @escaping @Sendable () -> Void) {
         (self.manager, self.log) = (manager, log)
-        self.handle(SIGHUP, reload)
-        for number in Self.stopSignals {
-            self.handle(number) { self.stop() }
+        self.source.withLock { source in
+            source.setEventHandler {
+                var number: Int32 = 0
+                while read(Self.pipe.reading, &number, MemoryLayout<Int32>.size) > 0 {
+                    number == SIGHUP ? reload() : self.stop()
+                }
+            }
+            source.resume()
+        }
+        // Dispatch's signal sources start listening later, and report too late to prevent a restart.
+        var action = sigaction()
+        action.__sigaction_handler.sa_handler = { DaemonSignals.receive($0) }
+        action.sa_flags = SA_RESTART
+        for number in Self.stopSignals + [SIGHUP] {
+            sigaction(number, &action, nil)
         }
     }
 
@@ -42,18 +63,18 @@ final class DaemonSignals: Sendable {
         signal(SIGHUP, SIG_IGN)
     }
 
-    private func handle(_ number: Int32, _ handler: @escaping @Sendable () -> Void) {
-        signal(number, SIG_IGN)
-        self.sources.withLock { sources in
-            let source = DispatchSource.makeSignalSource(signal: number)
-            source.setEventHandler(handler: handler)
-            source.resume()
-            sources.append(source)
+    /// Runs in a signal handler.
+    private static func receive(_ number: Int32) {
+        let interrupted = errno
+        var number = number
+        if number != SIGHUP {
+            Reexecution.prevent()
         }
+        _ = write(self.pipe.writing, &number, MemoryLayout<Int32>.size)
+        errno = interrupted
     }
 
     private func stop() {
-        Reexecution.prevent()
         self.manager.send("STOPPING=1")
         guard let control = self.control.withLock({ $0 }) else {
             return self.exit(checkpointFailure: nil)
