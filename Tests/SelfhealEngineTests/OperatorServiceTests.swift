@@ -49,7 +49,14 @@ import Testing
     }
 
     private func approved(by person: PersonName, _ count: Int) -> Result<ControlResult, ControlFailure> {
-        .success(.approved(by: person, step: StepKey("allow"), approvals: count, needed: 2))
+        .success(.approved(by: person, gate: "allow", approvals: count, needed: 2))
+    }
+
+    @Test func `the answer names a gate by its title`() async throws {
+        let titled = Fixture.gate.replacing("- id: allow", with: "- id: allow\n    title: Restart now?")
+        let run = try RunInMemory(titled, startedAt: self.clock.now, clock: self.clock)
+        let answer = try await self.perform(self.vote(), as: "ada-user", on: run).get()
+        #expect(answer.text == "ada approved 'Restart now?': 1 of 2")
     }
 
     @Test func `two approvers open the gate, and each has one vote`() async throws {
@@ -67,7 +74,7 @@ import Testing
         let question = OperatorRequest.question(run: "run-1", step: nil)
         #expect(
             try await self.perform(question, as: "ada-user", on: run)
-                == .success(.question(run: run.id, step: gate.step, message: gate.message, digest: gate.digest))
+                == .success(.question(run: run.id, gate: "allow", message: gate.message, digest: gate.digest))
         )
         #expect(try await self.perform(question, as: "mallory", on: run).failure?.kind == .forbidden)
         for wrong in ["", String(gate.shortDigest.dropLast()), "0123456789ab", "sha256:other"] {
@@ -87,7 +94,7 @@ import Testing
         let run = try self.atGate()
         #expect(
             try await self.perform(self.vote("allow", .denied), as: "ada-user", on: run)
-                == .success(.denied(by: "ada", step: StepKey("allow")))
+                == .success(.denied(by: "ada", gate: "allow"))
         )
         #expect(try await run.machine().openGates.isEmpty)
     }

@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunPlan
 package import RunVocabulary
 
 /// The result of a request that succeeded.
@@ -9,16 +8,16 @@ package enum ControlResult: Hashable, Sendable {
     /// The question of an open gate, with the digest that a vote quotes.
     case question(
         run: RunID,
-        step: StepKey,
+        gate: String,
         message: String,
         digest: String,
         inputs: [QuestionInput] = [],
         awaited: String = "approval"
     )
-    case approved(by: PersonName, step: StepKey, approvals: Int, needed: Int)
-    case denied(by: PersonName, step: StepKey)
+    case approved(by: PersonName, gate: String, approvals: Int, needed: Int)
+    case denied(by: PersonName, gate: String)
     /// The answer at a manual step or after a failure, such as `ada chose to retry`.
-    case answered(step: StepKey, text: String)
+    case answered(gate: String, text: String)
     /// The run is being cancelled, and these commands are being stopped.
     case cancelling(RunID, commands: [String])
     case acknowledged(RunID, wasPaging: Bool)
@@ -61,12 +60,12 @@ package enum ControlResult: Hashable, Sendable {
     /// The result as a message for the operator.
     package var text: String {
         switch self {
-        case .question(let run, let step, let message, _, _, let awaited):
-            "Run \(run) is waiting for \(awaited) at '\(step.shown)':\n\(message)"
-        case .approved(let person, let step, let approvals, let needed):
-            "\(person) approved '\(step.shown)': \(approvals) of \(needed)"
-        case .denied(let person, let step): "\(person) denied '\(step.shown)'"
-        case .answered(let step, let text): "'\(step)': \(text)"
+        case .question(let run, let gate, let message, _, _, let awaited):
+            "Run \(run) is waiting for \(awaited) at '\(gate)':\n\(message)"
+        case .approved(let person, let gate, let approvals, let needed):
+            "\(person) approved '\(gate)': \(approvals) of \(needed)"
+        case .denied(let person, let gate): "\(person) denied '\(gate)'"
+        case .answered(let gate, let text): "'\(gate)': \(text)"
         case .cancelling(let run, []): "run \(run) is being cancelled; no command is running"
         case .cancelling(let run, let commands):
             "run \(run) is being cancelled; stopping: \(commands.joined(separator: ", "))"
@@ -104,12 +103,6 @@ package enum ControlResult: Hashable, Sendable {
         case .tokens(let tokens): tokens.count.counted("token")
         case .revoked(let id): "revoked \(id)"
         }
-    }
-}
-
-extension StepKey {
-    fileprivate var shown: String {
-        self.stepName.entryGateTitle ?? self.text
     }
 }
 

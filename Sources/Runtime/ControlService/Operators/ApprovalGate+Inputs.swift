@@ -22,7 +22,7 @@ extension ApprovalGate {
         let earlier = self.agreed.isEmpty ? "" : "\nApproved by \(self.earlierApprovals)"
         return .question(
             run: run,
-            step: self.gate.step,
+            gate: self.gate.shownName,
             message: self.gate.message + earlier,
             digest: self.gate.digest,
             inputs: inputs,
@@ -36,7 +36,7 @@ extension ApprovalGate {
         if !self.agreed.isEmpty, parsed != .success(self.agreed) {
             throw ControlFailure(
                 .conflict,
-                "all approvers must give the same inputs, and '\(self.gate.step)' was approved by \(self.earlierApprovals). "
+                "all approvers must give the same inputs, and '\(self.gate.shownName)' was approved by \(self.earlierApprovals). "
                     + "Approve with those options, or deny"
             )
         }
@@ -49,5 +49,13 @@ extension ApprovalGate {
     private var earlierApprovals: String {
         let options = self.agreed.map { "--input \(ShellWords.quote("\($0.name)=\($0.value.text)"))" }
         return "\(self.grantedBy.map(\.text).joined(separator: " and ")) with \(options.joined(separator: " "))"
+    }
+}
+
+extension Gate {
+    /// The title, or else the key by which an approver selects the gate.
+    var shownName: String {
+        let name = self.step.stepName
+        return name.entryGateTitle ?? (self.title == name.text ? self.step.text : self.title)
     }
 }

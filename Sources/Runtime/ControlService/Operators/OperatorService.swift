@@ -162,7 +162,7 @@ package struct OperatorService: Sendable {
         guard let decision = gate.answers.first(where: { $0.rawValue == cast.decision.rawValue }) else {
             throw ControlFailure(
                 .conflict,
-                "'\(gate.step)' of run \(run.id) is waiting for \(gate.awaited). "
+                "'\(gate.shownName)' of run \(run.id) is waiting for \(gate.awaited). "
                     + gate.commands(in: run.id).joined(separator: ". ")
             )
         }
@@ -198,15 +198,15 @@ package struct OperatorService: Sendable {
             case .ignored(.vote(_, let person, let refusal)):
                 throw ControlFailure(.conflict, "the vote of \(person) does not count: \(refusal.rawValue)")
             case .voteCounted where !decision.isAboutApproval:
-                return .answered(step: step, text: decision.text(by: cast.name.text))
+                return .answered(gate: gate.shownName, text: decision.text(by: cast.name.text))
             case .voteCounted(_, let vote, let have, let needed):
-                return .approved(by: vote.person, step: step, approvals: have, needed: needed)
+                return .approved(by: vote.person, gate: gate.shownName, approvals: have, needed: needed)
             case .left(step, _, let reason) where decision != .denied:
                 throw ControlFailure(.conflict, "too late: \(reason ?? "the approval request is closed")")
             default: continue
             }
         }
-        return .denied(by: cast.name, step: step)
+        return .denied(by: cast.name, gate: gate.shownName)
     }
 
     private func cancel(
