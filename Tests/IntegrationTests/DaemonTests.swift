@@ -69,6 +69,9 @@ extension IntegrationTests {
             try await second.writes("run \(run) of 'start_brokers' resumed")
             try await second.writes("is down")
             #expect(self.lab.ledger.count == ledger, "nobody has agreed yet")
+            try await waitUntil("'why' to print the command that answers the run") {
+                try await Selfheal.run("why", "--config", configuration).output.contains("selfheal approve \(run)")
+            }
             let approval = try await Selfheal.run(
                 "approve",
                 run,

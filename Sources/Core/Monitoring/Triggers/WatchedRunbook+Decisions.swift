@@ -25,7 +25,7 @@ extension WatchedRunbook {
             return texts.isEmpty ? [self.conditions.evaluators[index].explanation] : Array(texts)
         }
         let alerts = (self.plan.alerts ?? []).map {
-            $0.kind == .cron ? "'\($0.text)' is not due" : "no '\($0.text)' is waiting"
+            $0.kind == .cron ? "no schedule is due" : "no '\($0.text)' is waiting"
         }
         var seen: Set<String> = []
         let reasons = (conditions + alerts).filter { seen.insert($0).inserted }

@@ -99,7 +99,7 @@ extension ControlService: ControlAPI {
                 on: isNode ? Permission.everything : runbook ?? Permission.everything,
                 in: scope
             )
-            return .explanation(try await self.engine.explain(runbook, inCluster: cluster))
+            return .explanation(try await self.explanation(of: runbook, in: cluster, as: principal))
         }
         try principal.requireFreezePermission(for: request, in: self.configuration)
         return try await ControlFailure.describing { try await self.engine.changeFreezes(request, by: principal.name) }

@@ -39,18 +39,7 @@ extension ControlService {
         for index in found.indices.filter({ mayPage && found[$0].status.isEscalated }).prefix(Self.pagingLimit) {
             problems[index].isPaging = try? await self.engine.pendingPages.exist(under: found[index].status.incident)
         }
-        var runs: [RunEntry] = []
-        for state in ["unfinished", RunState.endedInDoubt.rawValue] {
-            runs += try await self.runs(RunQuery(state: state, cluster: name, limit: Self.problemLimit), as: principal)
-                .runs
-        }
-        let waiting = runs.indices.filter { Self.waitingStates.contains(runs[$0].state) || runs[$0].state == "stopped" }
-        for (place, index) in waiting.enumerated() {
-            let detail =
-                place < Self.pagingLimit ? try? await self.run(runs[index].run, from: .max, as: principal) : nil
-            let answers = detail?.answeringCommands ?? []
-            runs[index].commands = answers.isEmpty ? ["For the details: selfheal show \(runs[index].run)"] : answers
-        }
+        let runs = try await self.openRuns(in: name, as: principal)
         let freezes = try await self.freezes(as: principal).filter { isSelected($0.cluster) }
         let mayReadNodes = principal.may(.read, on: Self.nodesResource, in: .anyCluster)
         let nodes = mayReadNodes ? try await self.nodes(as: principal).filter { isSelected($0.cluster) } : []
@@ -68,6 +57,40 @@ extension ControlService {
             holds: try await ControlFailure.describing { try await self.maintenance.entries(in: name, for: principal) },
             instances: principal.may(.read, on: Permission.everything) ? self.instanceEntries : []
         )
+    }
+
+    /// Returns the monitors' explanation, in which each waiting run has the commands that answer it.
+    func explanation(
+        of name: String?,
+        in cluster: String?,
+        as principal: Principal
+    ) async throws(ControlFailure) -> String {
+        let text = try await self.engine.explain(name, inCluster: cluster)
+        var lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+        // The explanation is most needed when the store fails.
+        for run in (try? await self.openRuns(in: cluster, as: principal)) ?? [] {
+            if let commands = run.commands, let place = lines.firstIndex(where: { $0.contains(run.run) }) {
+                lines.insert(contentsOf: commands.map { "    \($0)" }, at: place + 1)
+            }
+        }
+        return lines.joined(separator: "\n")
+    }
+
+    /// Returns the runs that are unfinished or in doubt, with the commands that answer those that wait.
+    private func openRuns(in name: String?, as principal: Principal) async throws(ControlFailure) -> [RunEntry] {
+        var runs: [RunEntry] = []
+        for state in ["unfinished", RunState.endedInDoubt.rawValue] {
+            runs += try await self.runs(RunQuery(state: state, cluster: name, limit: Self.problemLimit), as: principal)
+                .runs
+        }
+        let waiting = runs.indices.filter { Self.waitingStates.contains(runs[$0].state) || runs[$0].state == "stopped" }
+        for (place, index) in waiting.enumerated() {
+            let detail =
+                place < Self.pagingLimit ? try? await self.run(runs[index].run, from: .max, as: principal) : nil
+            let answers = detail?.answeringCommands ?? []
+            runs[index].commands = answers.isEmpty ? ["For the details: selfheal show \(runs[index].run)"] : answers
+        }
+        return runs
     }
 
     func close(
