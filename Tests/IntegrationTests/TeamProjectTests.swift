@@ -114,7 +114,7 @@ struct TeamProjectTests {
         }
     }
 
-    @Test func `a reload waits until git has finished`() async throws {
+    @Test func `a run records that the files differ from the commit`() async throws {
         let job = { (word: String) in
             "runbook: job\n\(Self.head)steps: [{ run: { targets: web, script: echo \(word) >>HERE/ledger, effect: changes } }]"
         }
@@ -125,20 +125,55 @@ struct TeamProjectTests {
             try #require(try await Running(["-c", git], program: "/bin/sh").end().status == 0)
             let daemon = try Running(host.project.arguments(["serve"]))
             try await waitUntil("the daemon") { try await host.project.run("why").status == 0 }
-            let lock = try Selfheal.write("", ".git/index.lock", in: host.directory)
-            _ = try Selfheal.write("runbook: [half", "job.yaml", in: host.directory)
             _ = try Selfheal.write(
                 job("new").replacing("HERE", with: host.directory),
                 "job.yaml",
                 in: host.directory
             )
-            try FileManager.default.removeItem(atPath: lock)
             try await daemon.writes("reloaded")
             #expect(try await host.project.run("run", "job").status == 0 && host.ledger == ["new"])
             let shown = try await host.project.run("show", "--format", "json")
-            #expect(shown.output.contains("\"files_differ\": true") && !host.notices.contains("half"), "\(shown)")
+            #expect(shown.output.contains("\"files_differ\": true"), "\(shown)")
             daemon.signal(SIGTERM)
             _ = try await daemon.end()
         }
+    }
+
+    @Test func `a runbook of staging runs in production only by force`() async throws {
+        let job =
+            "runbook: job\n\(Self.head)steps: [{ run: { local: true, script: echo ran >>HERE, effect: changes } }]"
+        let project = try Project([
+            "selfheal.yaml": """
+            clusters:
+              production: { nodes: [{ name: p1, host: 127.0.0.1, roles: [web] }] }
+              staging: { nodes: [{ name: s1, host: 127.0.0.1, roles: [web] }], watch: { manual: [job.yaml] } }
+            notifications: { channels: { oncall: { kind: file, path: notices } } }
+            """
+        ])
+        let ledger = "\(project.directory)/ledger"
+        _ = try Selfheal.write(job.replacing("HERE", with: ledger), "job.yaml", in: project.directory)
+        let daemon = try Running(project.arguments(["serve"]))
+        defer { daemon.signal(SIGKILL) }
+        try await waitUntil("the daemon") { try await project.run("why").status == 0 }
+        let refused = try await project.run("run", "job.yaml", "--cluster", "production")
+        #expect(refused.complaint.contains("only for staging") && access(ledger, F_OK) != 0, "\(refused)")
+        let forced = try await project.run("run", "job.yaml", "--cluster", "production", "--force")
+        #expect(try String(contentsOfFile: ledger, encoding: .utf8) == "ran\n", "\(forced)")
+    }
+
+    @Test func `ShellCheck's findings are shown at the runbook's lines`() async throws {
+        let job = """
+            runbook: job
+            steps:
+              - run:
+                  local: true
+                  effect: reads
+                  script: |
+                    set -eu
+                    ls $HOME
+            """
+        let project = try Project(["job.yaml": job])
+        let check = try await project.run("check", "job.yaml", "--shellcheck")
+        #expect("\(check)".contains("job.yaml:8:") && "\(check)".contains("SC2086"), "\(check)")
     }
 }

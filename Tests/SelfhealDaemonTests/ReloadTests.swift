@@ -107,6 +107,18 @@ import Testing
         }
     }
 
+    @Test func `nothing is loaded until git has finished`() async throws {
+        let git = "\(self.directory)/.git"
+        try FileManager.default.createDirectory(atPath: git, withIntermediateDirectories: false)
+        let reloader = try await self.start()
+        try self.write(".git/index.lock", "")
+        try self.configure(people: ["ada", "lin", "max"])
+        #expect((0..<5).allSatisfy { _ in reloader.check() == nil })
+        #expect(Self.people(reloader.current) == ["ada", "lin"])
+        try FileManager.default.removeItem(atPath: "\(git)/index.lock")
+        #expect(Self.people(self.reloaded(reloader)) == ["ada", "lin", "max"])
+    }
+
     @Test func `the site's autonomy applies in each cluster, and automatic needs a simulation`() async throws {
         // Its own autonomy would need approvers, which the site does not have.
         let web = """
