@@ -114,6 +114,25 @@ struct TeamProjectTests {
         }
     }
 
+    @Test(arguments: [
+        ("when: 'web[0].serving',", "web[0]", "used together with 'hook'"),
+        ("if_failed: continue,", "web[0]", "used together with 'hook'"),
+        ("", "web.filter(n, n.serving)[0]", "chosen by its health"),
+    ])
+    func `a hook cannot part a stop from its start`(keys: String, node: String, error: String) async throws {
+        let restart = "{ \(keys) run: { targets: '\(node)', service: web, do: restart, hook: while_stopped } }"
+        let files = [
+            "roll.yaml": "runbook: roll\n\(Self.head)steps: [\(restart)]",
+            "hook.yaml": "runbook: hook\nparameters: { node: { type: node } }\nsteps: [{ pause: 1ms }]",
+            "site.yaml":
+                "runbook: site\nsteps: [{ call: { runbook: roll.yaml, hooks: { while_stopped: hook.yaml } } }]",
+        ]
+        try await Self.withHost(files) { host in
+            let run = try await host.project.run("run", "site.yaml")
+            #expect(run.complaint.contains(error) && host.ledger.isEmpty, "\(run)")
+        }
+    }
+
     @Test func `a run records that the files differ from the commit`() async throws {
         let job = { (word: String) in
             "runbook: job\n\(Self.head)steps: [{ run: { targets: web, script: echo \(word) >>HERE/ledger, effect: changes } }]"

@@ -6,6 +6,7 @@ import RunPlan
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
+import RunbookYAML
 
 /// Compiles `call` steps.
 ///
@@ -28,6 +29,13 @@ extension RunbookCompiler {
             if let value = argument.value, let typed = self.typedExpression(value, in: scope.types) {
                 arguments.append((argument.name, typed.expression, typed.type))
             }
+        }
+        // The steps around a hook evaluate the same expression, and must get the same node.
+        if let hook = syntax.hook,
+            arguments.contains(where: { $0.name.value == "node" && !$0.expression.reads.isEmpty })
+        {
+            let help = "choose the node in an earlier 'set' step"
+            self.report(.badValue("hook", "used for a node that is chosen by its health", at: hook.span, help: help))
         }
         guard let name = syntax.runbook ?? syntax.hook, let called = self.compileCalled(name, by: syntax) else {
             return nil

@@ -12,6 +12,10 @@ import RunbookYAML
 struct HookPoints {
     /// The parameter in which a hook gets its node.
     static let nodeParameter = "node"
+    /// The keys that a restart with a hook can have.
+    ///
+    /// A condition or a route could part the stop from its start.
+    private static let restartKeys = ["id", "title", "run", "require", "timeout", "verify", "retry"]
 
     /// The declared parameters of the runbook in each filled hook.
     let filled: [String: [YAMLPair]]
@@ -37,6 +41,12 @@ struct HookPoints {
             self.diagnostics.append(.badValue("hook", "used here", at: name.span, help: help))
             return nil
         }
+        if let other = step.mapping?.first(where: { !Self.restartKeys.contains($0.key.text) })?.key {
+            let help =
+                "the hook splits this step, so it takes only \(Self.restartKeys.joined(separator: ", ")); "
+                + "for a condition, put it inside an 'if'"
+            self.diagnostics.append(.badValue(other.text, "used together with 'hook'", at: other.span, help: help))
+        }
         self.offered.append(hook)
         guard self.filled[hook] != nil else {
             return nil
@@ -54,7 +64,7 @@ struct HookPoints {
         }
         let with = YAMLNode([YAMLPair(Self.nodeParameter, node, at: span)], at: span)
         let call = YAMLNode([YAMLPair("hook", name, at: span), YAMLPair("with", with, at: span)], at: span)
-        let kept = (step.mapping ?? []).filter { ["timeout", "verify", "retry", "when"].contains($0.key.text) }
+        let kept = (step.mapping ?? []).filter { ["timeout", "verify", "retry"].contains($0.key.text) }
         return [
             step.without(["verify"]).setting("run", to: service("stop")).setting(
                 "title",
@@ -64,7 +74,6 @@ struct HookPoints {
                 hook,
                 "Run the hook \(hook)",
                 [YAMLPair("call", self.passingParameters(call, to: hook), at: span)]
-                    + kept.filter { $0.key.text == "when" }
             ),
             part("start", "Start the node", [YAMLPair("run", service("start"), at: span)] + kept),
         ]
