@@ -119,7 +119,7 @@ struct OversightMonitor: Sendable {
         }
         let replica = act.target?.text ?? "a replica"
         let text =
-            "'\(act.step.stepName)' promotes \(replica)without a check of it that has passed since the run's last change"
+            "'\(act.step.stepName)' promotes \(replica) without a check of it that has passed since the run's last change"
         let help = "directly before this step, wait until the replica has caught up"
         return [rules.finding(.blindPromotion, at: act.step, text, help: help)]
     }

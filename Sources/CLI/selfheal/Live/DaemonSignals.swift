@@ -65,13 +65,13 @@ final class DaemonSignals: Sendable {
 
     /// Runs in a signal handler.
     private static func receive(_ number: Int32) {
-        let interrupted = errno
+        let savedErrno = errno
         var number = number
         if number != SIGHUP {
             Reexecution.prevent()
         }
         _ = write(self.pipe.writing, &number, MemoryLayout<Int32>.size)
-        errno = interrupted
+        errno = savedErrno
     }
 
     private func stop() {

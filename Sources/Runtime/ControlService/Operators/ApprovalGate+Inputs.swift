@@ -56,6 +56,6 @@ extension Gate {
     /// The title, or else the key by which an approver selects the gate.
     var shownName: String {
         let name = self.step.stepName
-        return name.entryGateTitle ?? (self.title == name.text ? self.step.text : self.title)
+        return self.title == name.text ? name.entryGateTitle ?? self.step.text : self.title
     }
 }
