@@ -45,8 +45,6 @@ struct ClusterMonitor: Reporter {
 
     /// The inbox size, which is far above what the probe and run limits allow in flight.
     private static let inboxLimit = 100_000
-    /// The minimum time between two listings of unchanged problems.
-    private static let listingPause = Milliseconds(400)
 
     let scope: MonitorScope
     /// The cluster in its log entries, notifications and metrics; `nil` if there is only one.
@@ -138,13 +136,17 @@ struct ClusterMonitor: Reporter {
             work.addTask { await self.problemWriter.run(for: self) }
             var alarm = Alarm(inbox: self.inbox, clock: self.engine.clock)
             var probeSources = self.probeSources
-            var listedAt = self.now
+            var pace = ListingPace(at: self.now)
+            func listProblems() {
+                let start = self.now
+                let problems = machine.openProblems
+                self.health.update { $0.problems = problems }
+                pace.record(problems: problems.count, from: start, to: self.now)
+            }
             func perform(_ effects: [MonitorEffect], _ work: inout DiscardingTaskGroup, isTick: Bool = false) {
                 let hasUpdate = effects.contains { if case .record = $0 { true } else { false } }
-                if hasUpdate || isTick && listedAt + Self.listingPause <= self.now {
-                    listedAt = self.now
-                    let problems = machine.openProblems
-                    self.health.update { $0.problems = problems }
+                if pace.isDue(hasUpdate: hasUpdate, isTick: isTick, at: self.now) {
+                    listProblems()
                 }
                 for effect in effects {
                     self.perform(effect, probeSources, &work)
@@ -182,6 +184,7 @@ struct ClusterMonitor: Reporter {
                 case .close(let problem, let person, let reason, let asker):
                     let result = machine.close(problem: problem, by: person, because: reason, at: self.now)
                     perform(result.effects, &work)
+                    listProblems()
                     asker.resume(returning: result.refusal)
                 case .barrier(let asker): asker.resume(returning: nil)
                 case .lockConflicts(let conflicts): machine.lockConflicts = conflicts
