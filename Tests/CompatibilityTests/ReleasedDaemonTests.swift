@@ -16,7 +16,7 @@ import Testing
         case backup
     }
 
-    @Test(arguments: Origin.allCases, [ReleasedStore.Release.second, .third])
+    @Test(arguments: Origin.allCases, [ReleasedStore.Release.second, .third, .fourth])
     func `the daemon continues where the release stopped`(origin: Origin, release: ReleasedStore.Release) async throws {
         let fixture = try await ReleasedStore(
             origin == .postgres ? "postgres_daemon" : "sqlite_daemon",
@@ -71,13 +71,15 @@ import Testing
         )
         defer { daemon.signal(SIGKILL) }
         try await daemon.writes("run_resumed")
-        if release == .third {
+        if release != .second {
             let holds = try JSON(parsing: await selfheal("maintenance", "list", "--format", "json"))
             #expect(try fixture.reported("holds.json").differences(in: holds, at: "holds") == [])
             let status = try await fixture.start(["status", "--format", "json"] + options).end()
-            // These are the failed run and the two nodes. The first problem is about a channel that works again.
-            for index in 1...3 {
-                let problem = try #require(fixture.reported("status.json")["problems"]?[index]?["id"]?.stringValue)
+            // The daemon's own problems are about channels that work again.
+            let problems = try fixture.reported("status.json")["problems"]?.arrayValue ?? []
+            let lasting = problems.filter { $0["source"]?.stringValue != "daemon" }.compactMap { $0["id"]?.stringValue }
+            #expect(lasting.count >= 3)
+            for problem in lasting {
                 #expect(status.output.contains(problem), "\(status)")
             }
         }
@@ -113,7 +115,7 @@ import Testing
         let url = "http://\(fixture.listen)/api/v1/openapi.json"
         let words = ["-fsS", "--noproxy", "*", "--retry", "100", "--retry-delay", "1", "--retry-all-errors", url]
         let current = try JSON(parsing: try await Running(words, program: "/usr/bin/curl").end().output)
-        for release in [ReleasedStore.Release.second, .third] {
+        for release in [ReleasedStore.Release.second, .third, .fourth] {
             let old = try JSON(parsing: String(contentsOfFile: "\(release.fixtures)/openapi.json", encoding: .utf8))
             for part in ["paths", "components"] {
                 #expect(try #require(old[part]).differences(in: current[part], at: part, allowsNewElements: true) == [])

@@ -21,20 +21,32 @@ import Testing
         #expect(missing == [], "These were released. Keep them working, and add the new name as an alias.")
     }
 
-    @Test func `a released Kafka project works with the current built-in runbooks`() async throws {
-        let fixture = try await ReleasedStore("frozen", of: .third)
+    @Test(arguments: [ReleasedStore.Release.third, .fourth])
+    func `a released Kafka project works with the current built-in runbooks`(
+        release: ReleasedStore.Release
+    ) async throws {
+        let fixture = try await ReleasedStore("frozen", of: release)
         let project = "\(fixture.directory)/project"
         try FileManager.default.copyItem(atPath: "\(fixture.fixtures)/kafka-project", toPath: project)
         let check = try await fixture.selfheal("config", "check", "--config", "\(project)/selfheal.yaml")
         #expect((check.output + check.complaint).contains("6 nodes, no errors"), "\(check)")
     }
 
-    /// The tests of the newest release are left out for speed, because the current runbooks have nearly the same ones.
-    @Test(arguments: [(ReleasedStore.Release.second, "test"), (.third, "check")])
+    @Test func `the released team project still passes its checks and tests`() async throws {
+        let fixture = try await ReleasedStore("frozen", of: .fourth)
+        try await fixture.unpack("team-project")
+        let project = "\(fixture.directory)/examples/team"
+        let configuration = "--config=\(project)/selfheal.yaml"
+        try await fixture.selfheal("config", "check", configuration)
+        try await fixture.selfheal("check", "\(project)/runbooks")
+        try await fixture.selfheal("test", "\(project)/runbooks", configuration)
+    }
+
+    /// The tests of the later releases are left out for speed, because the current runbooks have nearly the same ones.
+    @Test(arguments: [(ReleasedStore.Release.second, "test"), (.third, "check"), (.fourth, "check")])
     func `the released runbooks still pass`(release: ReleasedStore.Release, command: String) async throws {
         let fixture = try await ReleasedStore("frozen", of: release)
-        let words = ["tar", "-xzf", "\(fixture.fixtures)/builtin-runbooks.tar.gz", "-C", fixture.directory]
-        try #require(try await Running(words, program: "/usr/bin/env").end().status == 0)
+        try await fixture.unpack("builtin-runbooks")
         let outcome = try await Selfheal.run(command, "\(fixture.directory)/runbooks")
         #expect(outcome.status == 0, "\(outcome.output.suffix(3_000))\(outcome.complaint.suffix(3_000))")
     }

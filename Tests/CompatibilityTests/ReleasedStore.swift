@@ -20,31 +20,19 @@ final class ReleasedStore: Sendable {
         case first = "16be4cd"
         case second = "0e9e6711"
         case third = "5a0b4fb5"
+        case fourth = "9406f5c0"
 
         var fixtures: String { "\(Selfheal.repository)/Tests/CompatibilityTests/Fixtures/\(self.rawValue)" }
     }
 
-    private static let shippedRunbooks = [
-        "broker_disk_full", "cascade_failure", "consumer_lag", "kraft_quorum_loss", "multi_dc_failback",
-        "multi_dc_failover", "restart_service", "rolling_restart_kafka", "rolling_restart_zookeeper",
-        "under_replicated_partitions", "zookeeper_member_lost", "zookeeper_quorum_loss",
-    ]
-
-    /// The stores that contain a run.
-    static let withRuns: [(String, Release)] =
-        (shippedRunbooks + ofBoth + ["stale_vote", "stale_vote_cancelled"]).map { ($0, .first) }
-        + (ofBoth + [
-            "corrected", "cascade_failure", "restart_service", "rolling_restart_kafka", "rolling_restart_zookeeper",
-            "zookeeper_member_lost", "zookeeper_quorum_loss",
-        ]).map { ($0, .second) }
-        + [
-            "gates", "triggered", "paused", "failed", "retried", "retry_question", "rolled_back", "mid_rollback",
-            "rolling_restart_zookeeper",
-        ].map { ($0, .third) }
-
-    private static let ofBoth = [
-        "finished", "gates", "half_approved", "mid_command", "in_doubt", "alerts_and_locks", "triggered",
-    ]
+    /// The stores that contain a run, except those of ``ReleasedDaemonTests``.
+    static func withRuns() throws -> [(String, Release)] {
+        try Release.allCases.flatMap { release in
+            let files = try FileManager.default.contentsOfDirectory(atPath: "\(release.fixtures)/stores")
+            let names: [String] = files.sorted().map { $0.replacing(".tar.gz", with: "") }
+            return names.filter { $0 != "frozen" && !$0.hasSuffix("_daemon") }.map { ($0, release) }
+        }
+    }
 
     let fixtures: String
     let directory = "/tmp/selfheal-released-\(UUID().uuidString.prefix(8))"
@@ -77,6 +65,13 @@ final class ReleasedStore: Sendable {
 
     deinit {
         try? FileManager.default.removeItem(atPath: self.directory)
+    }
+
+    /// Extracts another archive of the release beside the store.
+    func unpack(_ name: String) async throws {
+        let words = ["tar", "-xzf", "\(self.fixtures)/\(name).tar.gz", "-C", self.directory, "--no-same-owner"]
+        let tar = try await Running(words, program: "/usr/bin/env").end()
+        try #require(tar.status == 0, "\(tar)")
     }
 
     /// The id of the store's newest run.

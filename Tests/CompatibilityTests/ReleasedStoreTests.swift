@@ -14,7 +14,7 @@ import Testing
 
 /// Stores of the released commits open, replay and continue in the current build.
 @Suite(.serialized) struct ReleasedStoreTests {
-    @Test(arguments: ReleasedStore.withRuns)
+    @Test(arguments: try ReleasedStore.withRuns())
     func `the commands report a run as the release did`(name: String, release: ReleasedStore.Release) async throws {
         let store = try await ReleasedStore(name, of: release)
         let run = try store.run
@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ReleasedStore.withRuns)
+    @Test(arguments: try ReleasedStore.withRuns())
     func `a run encodes to the bytes that the release stored`(name: String, release: ReleasedStore.Release) async throws
     {
         let fixture = try await ReleasedStore(name, of: release)
@@ -63,7 +63,7 @@ import Testing
 
     @Test(arguments: [
         ("half_approved", ReleasedStore.Release.first), ("stale_vote", .first), ("half_approved", .second),
-        ("half_approved", .third),
+        ("half_approved", .third), ("half_approved", .fourth),
     ])
     func `a half-approved run finishes with the second vote only`(
         name: String,
@@ -131,19 +131,48 @@ import Testing
         #expect(newest.output.contains("by selfheal serve"))
     }
 
-    /// The rollback keeps the order of its release, in which all cleanups precede the undos.
-    @Test(arguments: [
-        ("paused", ["resume"], 0, "announce"), ("mid_rollback", ["resume"], 1, "unsilence, start"),
-        ("failed", ["retry", "--yes"], 0, "install, announce"),
-        ("retry_question", ["resume"], 0, "fetch 2, install, announce"),
-        ("retry_question", ["resume", "--skip"], 0, "install, announce"),
-    ])
-    func `an operator continues a run`(name: String, words: [String], status: Int, sent: String) async throws {
-        let store = try await ReleasedStore(name, of: .third)
+    private static let restOfRoll =
+        "link kafka1, undrain kafka1, drain kafka2, install kafka2, link kafka2, undrain kafka2"
+
+    /// A rollback keeps the order of its release; in the third, all cleanups precede the undos.
+    private static let continuations: [(ReleasedStore.Release, String, [String], Int, String)] = [
+        (.third, "paused", ["resume"], 0, "announce"),
+        (.third, "mid_rollback", ["resume"], 1, "unsilence, start"),
+        (.third, "failed", ["retry", "--yes"], 0, "install, announce"),
+        (.third, "retry_question", ["resume"], 0, "fetch 2, install, announce"),
+        (.third, "retry_question", ["resume", "--skip"], 0, "install, announce"),
+        (.fourth, "paused", ["resume"], 0, "announce"),
+        (.fourth, "mid_rollback", ["resume"], 1, "unsilence"),
+        (.fourth, "failed", ["retry", "--yes"], 0, "install, announce"),
+        (.fourth, "retry_question", ["resume"], 0, "fetch 2, install, announce"),
+        (.fourth, "retry_question", ["resume", "--skip"], 0, "install, announce"),
+        (.fourth, "paused_in_hook", ["resume"], 0, restOfRoll),
+        (.fourth, "failed_in_hook", ["retry", "--yes"], 0, "install kafka1, \(restOfRoll)"),
+    ]
+
+    @Test(arguments: continuations)
+    func `an operator continues a run`(
+        release: ReleasedStore.Release,
+        name: String,
+        words: [String],
+        status: Int,
+        sent: String
+    ) async throws {
+        let store = try await ReleasedStore(name, of: release)
         let outcome = try await store.start(words + [store.run]).end()
         #expect(outcome.status == status, "\(outcome)")
         #expect(store.ledger.split(separator: "\n").joined(separator: ", ") == sent)
         try await store.selfheal("replay", store.run)
+    }
+
+    @Test func `a continued run keeps its rule version, and a new run gets the newest`() async throws {
+        let fixture = try await ReleasedStore("paused", of: .fourth)
+        try await fixture.selfheal("resume", fixture.run)
+        #expect(try await fixture.journal().binding.ruleVersion == .third)
+        let outcome = try await fixture.selfheal("run", "\(fixture.fixtures)/runbooks/alerted.yaml")
+        let run = RunID(String(outcome.output.prefix { $0 != " " }))
+        let binding = try await fixture.withStore { try await $0.binding(of: run) }
+        #expect(binding.ruleVersion == .fourth)
     }
 
     @Test func `settings keep the keys that the release used`() async throws {

@@ -75,7 +75,9 @@ import Testing
         #expect(run.acts.map(\.setting.become?.user) == [isEarlier ? nil : "root"])
     }
 
-    @Test(arguments: [(RunBinding.RuleVersion.third, "Access denied"), (.second, "See the logs.")])
+    @Test(arguments: [
+        (RunBinding.RuleVersion.fourth, "Access denied"), (.third, "Access denied"), (.second, "See the logs."),
+    ])
     func `a failure quotes its cause, and an earlier run its last line`(
         version: RunBinding.RuleVersion,
         quote: String

@@ -22,6 +22,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case second = 2
         /// A retry skips one unbroken prefix, and a rollback runs cleanups and undos in one order.
         case third = 3
+        /// The rules of version 0.4.0, which may change until its release.
+        case fourth = 4
     }
 
     /// The choice of the site that lets a run start on the evidence of its trigger.
@@ -83,7 +85,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         self.requestedBy = requestedBy
         self.requesterMayApprove = requesterMayApprove
         self.digestVersion = .structured
-        self.ruleVersion = .third
+        self.ruleVersion = .fourth
     }
 
     /// Whether version 0.1.0 started the run, which then keeps the decisions of that version.
