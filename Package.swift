@@ -128,8 +128,8 @@ let package = Package(
         module(
             "Language/SelfhealConfiguration",
             [
-                "CELExpressions", "CronCalendar", "Escalations", "KeyTables", "Monitoring", "RunPlan", "RunVocabulary",
-                "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML",
+                "CELExpressions", "CronCalendar", "Escalations", "KeyTables", "RunPlan", "RunVocabulary",
+                "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML", "WatchSettings",
             ]
         ),
         module(
@@ -148,13 +148,15 @@ let package = Package(
         module("Core/KafkaAssessment", ["RunPlan", "RunVocabulary"]),
         module("Core/Outbox", ["RunVocabulary"]),
         module("Core/RunPlan", ["CELExpressions", "RunVocabulary"]),
-        module("Core/Escalations", ["RunCore", "RunPlan", "RunVocabulary"]),
-        module("Core/RunCore", ["CELExpressions", "RunPlan", "RunVocabulary"]),
+        module("Core/Escalations", ["RunPlan", "RunVocabulary"]),
+        module("Core/RunActions", ["CELExpressions", "RunPlan", "RunVocabulary"]),
+        module("Core/WatchSettings", ["CronCalendar", "KeyTables", "RunPlan", "RunVocabulary"]),
+        module("Core/RunCore", ["CELExpressions", "RunActions", "RunPlan", "RunVocabulary"]),
         module(
             "Core/Monitoring",
             [
-                "CELExpressions", "CronCalendar", "Escalations", "KeyTables", "Outbox", "RunCore", "RunPlan",
-                "RunVocabulary",
+                "CELExpressions", "CronCalendar", "Escalations", "Outbox", "RunActions", "RunCore", "RunPlan",
+                "RunVocabulary", "WatchSettings",
             ]
         ),
 
@@ -162,24 +164,22 @@ let package = Package(
         module(
             "Analysis/RunSimulator",
             [
-                "CELExpressions", "Escalations", "KafkaAssessment", "KeyTables", "Monitoring", "RunCore", "RunPlan",
-                "RunVocabulary",
-                "RunbookCompiler", "RunbookSource", "RunbookYAML",
+                "CELExpressions", "Escalations", "KafkaAssessment", "KeyTables", "Monitoring", "RunActions", "RunCore",
+                "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookSource", "RunbookYAML", "WatchSettings",
             ]
         ),
         module(
             "Analysis/RunVerifier",
-            ["CELExpressions", "KafkaAssessment", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary"]
+            ["CELExpressions", "KafkaAssessment", "RunActions", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary"]
         ),
         module(
             "Analysis/RunbookTesting",
             [
-                "CELExpressions", "Escalations", "KeyTables", "RunCore", "RunPlan", "RunSimulator", "RunVerifier",
-                "RunVocabulary",
-                "RunbookSource", "RunbookYAML",
+                "CELExpressions", "Escalations", "KeyTables", "RunActions", "RunPlan", "RunSimulator", "RunVerifier",
+                "RunVocabulary", "RunbookSource", "RunbookYAML",
             ]
         ),
-        module("Analysis/RunReports", ["Monitoring", "RunCore", "RunPlan", "RunVocabulary", "RunbookSource"]),
+        module("Analysis/RunReports", ["RunActions", "RunCore", "RunPlan", "RunVocabulary", "RunbookSource"]),
         module(
             "Analysis/RootCauses",
             [
@@ -190,11 +190,11 @@ let package = Package(
         module(
             "Analysis/IncidentReports",
             [
-                "RootCauses", "RunCore", "RunPlan", "RunReports", "RunSimulator", "RunVocabulary", "RunbookLanguage",
-                "RunbookSource", "RunbookTesting", "RunbookYAML",
+                "RootCauses", "RunActions", "RunCore", "RunPlan", "RunReports", "RunSimulator", "RunVocabulary",
+                "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML",
             ]
         ),
-        module("Analysis/RunReplay", ["RunCore", "RunPlan", "RunVocabulary"]),
+        module("Analysis/RunReplay", ["RunActions", "RunCore", "RunPlan", "RunVocabulary"]),
 
         // Runtime: journals events and starts effects.
         module("Runtime/ControlAPI", ["RunPlan", "RunVocabulary"]),
@@ -202,10 +202,9 @@ let package = Package(
             "Runtime/ProjectFiles",
             [
                 "CELExpressions", "CLinux", "CPages", "Crypto", "Doctor", "Escalations", "ExternalSources",
-                "InventoryImport",
-                "Monitoring", "NodeDiscovery", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler",
-                "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SecretSources",
-                "SelfhealConfiguration", "SelfhealEngine",
+                "InventoryImport", "Monitoring", "NodeDiscovery", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary",
+                "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML",
+                "SecretSources", "SelfhealConfiguration", "SelfhealEngine", "WatchSettings",
             ]
         ),
         module(
@@ -226,9 +225,9 @@ let package = Package(
         module(
             "Runtime/NodeDiagnosis",
             [
-                "CurlTransfer", "Doctor", "HostCommands", "KafkaAssessment", "LiveProbes", "Monitoring", "Probes",
-                "RootCauses", "RunCore",
-                "RunPlan", "RunVocabulary", "SSHClient", "SelfhealConfiguration", "SystemIO",
+                "CurlTransfer", "Doctor", "HostCommands", "KafkaAssessment", "LiveProbes", "MonitorProbes",
+                "Monitoring", "Probes", "RootCauses", "RunActions", "RunCore", "RunPlan", "RunVocabulary", "SSHClient",
+                "SelfhealConfiguration", "SystemIO", "WatchSettings",
             ]
         ),
         module(
@@ -258,46 +257,55 @@ let package = Package(
             "Runtime/Peers",
             [
                 "CLinux", "ControlAPI", "ControlSocket", "Crypto", "CurlTransfer", "HTTPService", "LiveProbes",
-                "Monitoring", "Probes", "RunCore", "RunPlan", "RunPorts", "RunVocabulary", "SSHClient",
-                "SelfhealConfiguration", "SocketAPI",
+                "MonitorProbes", "Monitoring", "Probes", "RunActions", "RunCore", "RunPlan", "RunPorts",
+                "RunVocabulary", "SSHClient", "SelfhealConfiguration", "SocketAPI", "WatchSettings",
             ]
         ),
         module(
             "Runtime/RunTracing",
-            ["CurlTransfer", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SystemIO"]
+            [
+                "CurlTransfer", "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary",
+                "SystemIO",
+            ]
         ),
         module("Runtime/RunStorage", ["Outbox", "RunVocabulary"]),
-        module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
-        module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
+        module(
+            "Runtime/MonitorProbes",
+            ["LiveProbes", "RunActions", "RunCore", "RunPlan", "RunPorts", "RunVocabulary"]
+        ),
+        module("Runtime/RunPorts", ["RunActions", "RunPlan", "RunVocabulary"]),
+        module(
+            "Runtime/RunExecutor",
+            ["RunActions", "RunCore", "RunPlan", "RunPorts", "RunVocabulary", "SecretMasking"]
+        ),
         module("Runtime/PostgresStorage", ["Outbox", "PostgresClient", "RunStorage", "RunVocabulary"]),
         module("Runtime/SQLiteStorage", ["GRDB", "GRDBSQLite", "Outbox", "RunStorage", "RunVocabulary", "SystemIO"]),
         module(
             "Runtime/SelfhealEngine",
             [
-                "AuditLog", "CLinux", "ControlAPI", "CronCalendar", "Crypto", "CurlTransfer", "Escalations",
-                "Failover", "HTTPRequests",
-                "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "Monitoring", "Notifications", "Outbox",
-                "PostgresStorage", "Probes", "RootCauses", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
-                "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "RunbookSource", "SQLiteStorage",
-                "SSHClient", "SecretSources", "SelfhealConfiguration", "SystemIO",
+                "AuditLog", "CLinux", "ControlAPI", "CronCalendar", "Crypto", "CurlTransfer", "Escalations", "Failover",
+                "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "MonitorProbes",
+                "Monitoring", "Notifications", "Outbox", "PostgresStorage", "Probes", "RootCauses", "RunActions",
+                "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing",
+                "RunVocabulary", "RunbookSource", "SQLiteStorage", "SSHClient", "SecretMasking", "SecretSources",
+                "SelfhealConfiguration", "SystemIO", "WatchSettings",
             ]
         ),
         module(
             "Runtime/ControlService",
             [
                 "AuditLog", "CELExpressions", "ControlAPI", "ControlSocket", "CurlTransfer", "IncidentReports",
-                "LocalPrograms", "Monitoring", "NodeDiagnosis", "OIDCClient", "RootCauses", "RunCore", "RunExecutor",
-                "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
-                "RunbookCompiler", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage",
-                "SelfhealConfiguration",
-                "SelfhealEngine", "SocketAPI", "SystemIO",
+                "LocalPrograms", "Monitoring", "NodeDiagnosis", "OIDCClient", "RootCauses", "RunActions", "RunCore",
+                "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier",
+                "RunVocabulary", "RunbookCompiler", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage",
+                "SecretMasking", "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO", "WatchSettings",
             ]
         ),
         module(
             "Runtime/RunbookReadiness",
             [
-                "CELExpressions", "Doctor", "ProjectFiles", "RunCore", "RunPlan", "RunPorts", "RunVocabulary",
-                "SelfhealConfiguration", "SelfhealEngine",
+                "CELExpressions", "Doctor", "ProjectFiles", "RunActions", "RunCore", "RunPlan", "RunPorts",
+                "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine",
             ]
         ),
         module(
@@ -305,11 +313,11 @@ let package = Package(
             [
                 "Backups", "CLinux", "Console", "ControlAPI", "ControlService", "ControlSocket", "CurlTransfer",
                 "Doctor", "ExternalSources", "Failover", "HTTPService", "Leadership", "LiveProbes", "Logging",
-                "Monitoring", "NodeDiscovery", "RunbookReadiness",
-                "Notifications", "Outbox", "Peers", "PostgresClient", "PostgresStorage", "ProjectFiles", "RootCauses",
-                "RunCore", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing", "RunVocabulary",
-                "RunbookLanguage", "RunbookSource", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
-                "SlackApprovals", "SocketAPI", "SystemIO", "WebAPI",
+                "Monitoring", "NodeDiscovery", "Notifications", "Outbox", "Peers", "PostgresClient", "PostgresStorage",
+                "ProjectFiles", "RootCauses", "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
+                "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "RunbookLanguage", "RunbookReadiness",
+                "RunbookSource", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals",
+                "SocketAPI", "SystemIO", "WatchSettings", "WebAPI",
             ]
         ),
 
@@ -323,13 +331,14 @@ let package = Package(
             ]
         ),
         module("Adapters/LocalPrograms", ["CLinux", "RunVocabulary", "Subprocess", "SystemPackage"]),
+        module("Adapters/SecretMasking", ["RunActions", "RunPlan", "RunVocabulary"]),
         module("Adapters/SecretSources", ["RunPlan", "RunVocabulary"]),
         wrapper("Adapters/SSHClient", ["CLibssh", "CLinux", "Crypto", "CryptoExtras", "RunVocabulary", "SystemIO"]),
         wrapper("Adapters/CurlTransfer", ["CLibcurl", "RunVocabulary", "SystemIO"]),
         module(
             "Adapters/HTTPRequests",
             [
-                "CurlTransfer", "KubernetesAPI", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary",
+                "CurlTransfer", "KubernetesAPI", "RunActions", "RunPlan", "RunPorts", "RunVocabulary", "SecretMasking",
                 "SecretSources",
             ]
         ),
@@ -346,7 +355,7 @@ let package = Package(
         module(
             "Adapters/Commands/HostCommands",
             [
-                "CSupervisor", "CommandReceipts", "Doctor", "RunCore", "RunPlan", "RunPorts", "RunVocabulary",
+                "CSupervisor", "CommandReceipts", "Doctor", "RunActions", "RunPlan", "RunPorts", "RunVocabulary",
                 "SSHClient", "SecretSources", "Subprocess", "SystemIO", "SystemPackage",
             ]
         ),
@@ -361,11 +370,9 @@ let package = Package(
             "Adapters/Probes/LiveProbes",
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Failover", "HTTPRequests", "HostCommands",
-                "JMXWire", "KafkaAssessment",
-                "KafkaSurvey", "KubernetesAPI", "LocalPrograms", "PostgresClient", "ProbeKafka", "ProbeZooKeeper",
-                "Probes", "RunCore",
-                "RunExecutor",
-                "RunPlan", "RunPorts", "RunVocabulary", "SSHClient", "SecretSources", "SystemIO",
+                "JMXWire", "KafkaAssessment", "KafkaSurvey", "KubernetesAPI", "LocalPrograms", "PostgresClient",
+                "ProbeKafka", "ProbeZooKeeper", "Probes", "RunActions", "RunPlan", "RunVocabulary", "SSHClient",
+                "SecretMasking", "SecretSources", "SystemIO",
             ]
         ),
         wrapper("Adapters/PostgresClient", ["CLibpq", "RunVocabulary"]),
@@ -396,17 +403,16 @@ let package = Package(
             "CLI/selfheal",
             [
                 "ArgumentParser", "AuditLog", "Backups", "CELExpressions", "CLinux", "COlderSystems", "CPages",
-                "ControlAPI",
-                "ControlService", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations",
+                "ControlAPI", "ControlService", "CronCalendar", "CurlTransfer", "Doctor", "DoctorChecks", "Escalations",
                 "ExternalSources", "Failover", "HTTPRequests", "HealerOperator", "HostCommands", "IncidentReports",
-                "InventoryImport", "KafkaSurvey", "KeyTables", "RunTracing", "RunbookReadiness",
-                "KubernetesAPI", "LabBrokers", "LabCluster", "LanguageServer", "Leadership", "LiveProbes", "Logging",
-                "Monitoring", "NodeDiagnosis", "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes",
-                "ProjectFiles", "RootCauses", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunReports",
-                "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor",
-                "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient",
-                "SecretSources", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess",
-                "SystemIO", "SystemPackage", "WebAPI",
+                "InventoryImport", "KafkaSurvey", "KeyTables", "KubernetesAPI", "LabBrokers", "LabCluster",
+                "LanguageServer", "Leadership", "LiveProbes", "Logging", "MonitorProbes", "Monitoring", "NodeDiagnosis",
+                "NodeDiscovery", "Notifications", "Outbox", "PostgresClient", "Probes", "ProjectFiles", "RootCauses",
+                "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReplay", "RunReports",
+                "RunSimulator", "RunStorage", "RunTracing", "RunVerifier", "RunVocabulary", "RunbookCompiler",
+                "RunbookEditor", "RunbookLanguage", "RunbookReadiness", "RunbookSource", "RunbookTesting",
+                "RunbookYAML", "SQLiteStorage", "SSHClient", "SecretSources", "SelfhealConfiguration", "SelfhealDaemon",
+                "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO", "SystemPackage", "WatchSettings", "WebAPI",
             ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
@@ -426,8 +432,8 @@ let package = Package(
         executable(
             "Benchmarks/EngineBenchmark",
             [
-                "HostCommands", "LiveProbes", "Outbox", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage",
-                "RunVocabulary", "RunbookCompiler", "RunbookSource", "SQLiteStorage", "SSHClient",
+                "HostCommands", "LiveProbes", "Outbox", "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
+                "RunStorage", "RunVocabulary", "RunbookCompiler", "RunbookSource", "SQLiteStorage", "SSHClient",
                 "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]
         ),
@@ -435,9 +441,9 @@ let package = Package(
         executable(
             "Benchmarks/WatchBenchmark",
             [
-                "ControlService", "Logging", "Monitoring", "ProbeZooKeeper", "Probes", "RunCore", "RunPlan", "RunPorts",
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SelfhealDaemon",
-                "SelfhealEngine", "SystemIO",
+                "ControlService", "Logging", "Monitoring", "ProbeZooKeeper", "Probes", "RunActions", "RunCore",
+                "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SystemIO", "WatchSettings",
             ]
         ),
         executable("Benchmarks/DaemonCampaign", ["DaemonSimulation"]),
@@ -460,13 +466,16 @@ let package = Package(
         ),
         module(
             "Tests/Support/RunTestSupport",
-            ["RunCore", "RunPlan", "RunPorts", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource"]
+            [
+                "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "RunbookCompiler",
+                "RunbookLanguage", "RunbookSource",
+            ]
         ),
         module(
             "Tests/Support/DaemonSimulation",
             [
-                "CELExpressions", "Escalations", "Monitoring", "Outbox", "RunCore", "RunPlan", "RunTestSupport",
-                "RunVocabulary",
+                "CELExpressions", "Escalations", "Monitoring", "Outbox", "RunActions", "RunCore", "RunPlan",
+                "RunTestSupport", "RunVocabulary", "WatchSettings",
             ]
         ),
         tests("DaemonSimulationTests", ["DaemonSimulation"]),
@@ -474,9 +483,9 @@ let package = Package(
             "AdapterTests",
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Doctor", "DoctorChecks", "HTTPRequests",
-                "HostCommands", "LabBrokers", "LiveProbes", "ProbeKafka", "ProbeZooKeeper", "Probes", "RunCore",
-                "RunPlan", "RunPorts", "RunStorage", "RunVocabulary", "SQLiteStorage", "SSHClient", "SelfhealEngine",
-                "ServerFixtures", "SystemIO", "TestSupport",
+                "HostCommands", "LabBrokers", "LiveProbes", "MonitorProbes", "ProbeKafka", "ProbeZooKeeper", "Probes",
+                "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage", "RunVocabulary",
+                "SQLiteStorage", "SSHClient", "SelfhealEngine", "ServerFixtures", "SystemIO", "TestSupport",
             ]
         ),
         tests(
@@ -490,16 +499,16 @@ let package = Package(
         tests(
             "MonitoringTests",
             [
-                "CELExpressions", "CronCalendar", "KafkaAssessment", "Monitoring", "RunCore", "RunPlan",
-                "RunTestSupport", "RunVocabulary",
+                "CELExpressions", "CronCalendar", "KafkaAssessment", "Monitoring", "RunActions", "RunCore", "RunPlan",
+                "RunTestSupport", "RunVocabulary", "WatchSettings",
             ]
         ),
         tests("CommandReceiptsTests", ["CommandReceipts", "TestSupport"]),
         tests(
             "CompatibilityTests",
             [
-                "Monitoring", "RunCore", "RunPlan", "RunStorage", "RunTestSupport", "RunVocabulary", "SQLiteStorage",
-                "SelfhealEngine", "ServerFixtures", "TestSupport", "selfheal",
+                "Monitoring", "RunActions", "RunCore", "RunPlan", "RunStorage", "RunTestSupport", "RunVocabulary",
+                "SQLiteStorage", "SelfhealEngine", "ServerFixtures", "TestSupport", "selfheal",
             ],
             exclude: ["Fixtures"]
         ),
@@ -524,8 +533,8 @@ let package = Package(
         tests(
             "EngineSimulationTests",
             [
-                "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReplay", "RunSimulator", "RunVocabulary",
-                "RunbookCompiler", "RunbookSource", "RunbookYAML",
+                "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReplay", "RunSimulator",
+                "RunVocabulary", "RunbookCompiler", "RunbookSource", "RunbookYAML",
             ]
         ),
         tests(
@@ -591,14 +600,16 @@ let package = Package(
         tests(
             "RunCoreTests",
             [
-                "RunCore", "RunPlan", "RunReports", "RunTestSupport", "RunVocabulary", "RunbookCompiler",
-                "RunbookLanguage",
-                "RunbookSource", "TestSupport",
+                "RunActions", "RunCore", "RunPlan", "RunReports", "RunTestSupport", "RunVocabulary", "RunbookCompiler",
+                "RunbookLanguage", "RunbookSource", "TestSupport",
             ]
         ),
         tests(
             "RunExecutorTests",
-            ["RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunTestSupport", "RunVocabulary", "TestSupport"]
+            [
+                "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunTestSupport", "RunVocabulary",
+                "SecretMasking", "TestSupport",
+            ]
         ),
         tests("PostgresClientTests", ["PostgresClient", "RunVocabulary", "ServerFixtures"]),
         tests(
@@ -612,12 +623,15 @@ let package = Package(
             "RunPlanTests",
             ["CELExpressions", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource"]
         ),
-        tests("RunReplayTests", ["RunCore", "RunExecutor", "RunPlan", "RunReplay", "RunTestSupport", "RunVocabulary"]),
+        tests(
+            "RunReplayTests",
+            ["RunActions", "RunCore", "RunExecutor", "RunPlan", "RunReplay", "RunTestSupport", "RunVocabulary"]
+        ),
         tests(
             "RunSimulatorTests",
             [
-                "CELExpressions", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler",
-                "RunbookSource", "RunbookYAML", "TestSupport",
+                "CELExpressions", "RunActions", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary",
+                "RunbookCompiler", "RunbookSource", "RunbookYAML", "TestSupport",
             ]
         ),
         tests(
@@ -667,26 +681,26 @@ let package = Package(
             "SelfhealConfigurationTests",
             [
                 "CronCalendar", "Escalations", "Monitoring", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
-                "SelfhealConfiguration", "TestSupport",
+                "SelfhealConfiguration", "TestSupport", "WatchSettings",
             ]
         ),
         tests(
             "SelfhealDaemonTests",
             [
                 "CELExpressions", "ControlAPI", "ControlService", "Doctor", "HTTPService", "Logging", "Monitoring",
-                "NodeDiscovery", "Notifications", "Outbox", "Peers", "ProjectFiles", "RunCore", "RunPlan", "RunPorts",
-                "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage",
-                "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "ServerFixtures", "SocketAPI", "SystemIO",
-                "TestSupport",
+                "NodeDiscovery", "Notifications", "Outbox", "Peers", "ProjectFiles", "RunActions", "RunCore",
+                "RunExecutor", "RunPlan", "RunPorts", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource",
+                "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine",
+                "ServerFixtures", "SocketAPI", "SystemIO", "TestSupport", "WatchSettings",
             ]
         ),
         tests(
             "SelfhealEngineTests",
             [
-                "ControlAPI", "ControlService", "ControlSocket", "Monitoring", "Outbox", "ProjectFiles", "RunCore",
-                "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTestSupport", "RunVocabulary",
-                "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
-                "ServerFixtures", "SocketAPI", "SystemIO", "TestSupport",
+                "ControlAPI", "ControlService", "ControlSocket", "Monitoring", "Outbox", "ProjectFiles", "RunActions",
+                "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTestSupport",
+                "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration",
+                "SelfhealEngine", "ServerFixtures", "SocketAPI", "SystemIO", "TestSupport", "WatchSettings",
             ]
         ),
         tests(

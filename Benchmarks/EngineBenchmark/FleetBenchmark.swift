@@ -4,7 +4,7 @@
 import Glibc
 import HostCommands
 import LiveProbes
-import RunCore
+import RunActions
 import RunExecutor
 import RunPlan
 import RunPorts

@@ -6,7 +6,6 @@ import Outbox
 import RunCore
 import RunExecutor
 import RunPlan
-import RunPorts
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration

@@ -7,7 +7,9 @@ import Logging
 import Monitoring
 import ProbeZooKeeper
 import Probes
+import RunActions
 import RunCore
+import RunExecutor
 import RunPlan
 import RunPorts
 import RunVocabulary
@@ -18,6 +20,7 @@ import SelfhealDaemon
 import SelfhealEngine
 import Synchronization
 import SystemIO
+import WatchSettings
 
 /// Measures the cost of probing a cluster with the real daemon and prober, including the store, schedule, tasks, node
 /// health and metrics.

@@ -4,7 +4,7 @@
 import CurlTransfer
 import Foundation
 import Probes
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
 import SSHClient

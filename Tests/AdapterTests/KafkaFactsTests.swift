@@ -3,8 +3,9 @@
 
 import CELExpressions
 import LabBrokers
+import MonitorProbes
 import Probes
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunVocabulary

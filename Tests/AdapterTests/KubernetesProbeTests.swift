@@ -5,6 +5,7 @@ import CELExpressions
 import CurlTransfer
 import Foundation
 import Probes
+import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary

@@ -3,7 +3,7 @@
 
 import Foundation
 import HostCommands
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunVocabulary

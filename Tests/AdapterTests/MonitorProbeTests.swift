@@ -4,7 +4,9 @@
 import CELExpressions
 import CurlTransfer
 import Foundation
+import MonitorProbes
 import Probes
+import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary

@@ -3,6 +3,7 @@
 
 import CELExpressions
 import Foundation
+import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary

@@ -3,7 +3,7 @@
 
 import Foundation
 import HostCommands
-import RunCore
+import RunActions
 import RunPorts
 import RunVocabulary
 import SSHClient

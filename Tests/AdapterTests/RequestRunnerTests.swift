@@ -3,7 +3,7 @@
 
 import CurlTransfer
 import HTTPRequests
-import RunCore
+import RunActions
 import RunVocabulary
 import ServerFixtures
 import Synchronization

@@ -5,7 +5,7 @@ import Doctor
 import DoctorChecks
 import Foundation
 import HostCommands
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunVocabulary

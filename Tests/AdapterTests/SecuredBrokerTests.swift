@@ -5,7 +5,7 @@ import CurlTransfer
 import Foundation
 import LabBrokers
 import Probes
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
 import SSHClient

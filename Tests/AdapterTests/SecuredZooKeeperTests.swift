@@ -6,7 +6,7 @@ import DoctorChecks
 import Foundation
 import ProbeZooKeeper
 import Probes
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
 import SSHClient

@@ -2,8 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import RunActions
 import RunCore
-import RunPorts
+import RunExecutor
 import RunStorage
 import RunVocabulary
 import SQLiteStorage

@@ -4,7 +4,7 @@
 import CommandReceipts
 import Foundation
 import HostCommands
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunStorage

@@ -3,7 +3,7 @@
 
 import CurlTransfer
 import Foundation
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
 import ServerFixtures
@@ -63,7 +63,9 @@ import Testing
             }
             #expect(subject.contains("CN = localhost") && facts["issuer"] == .string(subject))
             let left = end.milliseconds - Int64(Date.now.timeIntervalSince1970 * 1_000)
-            #expect((39 * 86_400_000...40 * 86_400_000).contains(left))
+            let day: Int64 = 86_400_000
+            let expected: ClosedRange<Int64> = 39 * day...40 * day
+            #expect(expected.contains(left))
         }
     }
 

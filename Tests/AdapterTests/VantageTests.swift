@@ -3,7 +3,9 @@
 
 import CurlTransfer
 import Foundation
+import MonitorProbes
 import Probes
+import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary

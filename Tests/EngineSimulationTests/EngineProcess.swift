@@ -1,7 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 import RunCore
+import RunExecutor
 import RunPlan
 import RunPorts
 import RunVocabulary

@@ -102,9 +102,8 @@ extension IntegrationTests {
             let gone = try await left.end()
             #expect(gone.status == 130, "\(gone)")
             let runs = try await Selfheal.run("runs", "--limit", "1", "--config", configuration)
-            let run = try #require(
-                runs.output.split(separator: "\n").last?.split(separator: " ").first.map(String.init)
-            )
+            let row: Substring = try #require(runs.output.split(separator: "\n").last)
+            let run = String(row.prefix { $0 != " " })
             let words = ["approve", run, "allow", "--as", "dana", "--config", configuration]
             let approval = try await Selfheal.run(words)
             #expect(approval.status == 0, "\(approval)")

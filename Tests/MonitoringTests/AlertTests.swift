@@ -6,6 +6,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests runbooks that are triggered by incoming alerts.
 @Suite struct AlertTests {

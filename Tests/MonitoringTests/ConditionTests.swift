@@ -7,6 +7,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests that the examples in docs/write-runbooks/triggers.md behave as documented.
 @Suite struct ConditionTests {

@@ -7,6 +7,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests runbooks that start on a schedule.
 @Suite struct CronTriggerTests {

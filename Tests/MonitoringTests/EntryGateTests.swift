@@ -8,6 +8,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 @Suite struct EntryGateTests {
     private static let text = """

@@ -7,6 +7,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests that a restart, a late approval or a different label cannot bypass the guard rails.
 @Suite struct GuardRailBypassTests {

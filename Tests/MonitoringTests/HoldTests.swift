@@ -3,11 +3,13 @@
 
 import CronCalendar
 import Monitoring
+import RunActions
 import RunCore
 import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests what holds do to triggers and pages, in virtual time.
 @Suite struct HoldTests {

@@ -6,6 +6,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests that scheduled jobs and repairs do not get in each other's way.
 @Suite struct JobTests {

@@ -3,11 +3,11 @@
 
 import Foundation
 import KafkaAssessment
-import Monitoring
 import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Five brokers and three controllers under the built-in Kafka runbooks, with symptoms from the real assessment.
 struct KafkaSite {

@@ -5,6 +5,7 @@ import Monitoring
 import RunPlan
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests remediations that are deferred until the cluster's load is low.
 @Suite struct LoadTests {

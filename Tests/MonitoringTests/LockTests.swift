@@ -6,6 +6,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests that runbooks with the same lock wait for each other when waiting is harmless.
 @Suite struct LockTests {

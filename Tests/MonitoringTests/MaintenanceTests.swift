@@ -6,6 +6,7 @@ import Monitoring
 import RunPlan
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests maintenance windows, in which no run starts.
 @Suite struct MaintenanceTests {

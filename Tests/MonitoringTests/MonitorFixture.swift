@@ -3,11 +3,12 @@
 
 import CronCalendar
 import Monitoring
-import RunCore
+import RunActions
 import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// A monitor over simulated nodes, with a clock that the test advances.
 struct MonitorFixture {

@@ -2,10 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
 import Testing
+import WatchSettings
 
 @Suite struct MonitorMachineTests {
     private static let down: [String: Fact] = ["serving": .bool(false), "problem": .string("connection refused")]

@@ -5,6 +5,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 @testable import Monitoring
 

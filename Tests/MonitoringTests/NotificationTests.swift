@@ -6,6 +6,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests which notifications are sent, and that important ones are delivered.
 @Suite struct NotificationTests {

@@ -8,6 +8,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests that every outage pages by its deadline, and for its harm.
 @Suite struct OutageTests {

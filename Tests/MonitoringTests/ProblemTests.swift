@@ -7,6 +7,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests when problems are reported, and when their pages are resolved.
 @Suite struct ProblemTests {

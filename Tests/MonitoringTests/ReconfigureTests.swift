@@ -2,10 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests configuration changes while the monitor is running.
 @Suite struct ReconfigureTests {

@@ -5,6 +5,7 @@ import Monitoring
 import RunPlan
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests the start order when not all runs may start at once.
 @Suite struct StartOrderTests {

@@ -3,6 +3,7 @@
 
 import CELExpressions
 import Monitoring
+import RunActions
 import RunCore
 import RunPlan
 import RunTestSupport

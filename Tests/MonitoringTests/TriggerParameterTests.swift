@@ -6,6 +6,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Tests conditions that pass parameters to their run.
 @Suite struct TriggerParameterTests {

@@ -5,6 +5,7 @@ import Monitoring
 import RunPlan
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// The triggers of the built-in Kafka runbooks under `watch.unattended_repairs`.
 @Suite struct UnattendedRepairTests {

@@ -141,11 +141,12 @@ final class ZooKeeperServer {
     /// Prepares the servers of an ensemble without starting them.
     static func ensemble(of count: Int, in parent: URL) throws -> [ZooKeeperServer] {
         let ports = try self.freePorts(count * 4)
-        let members = (0..<count).map { (quorum: ports[$0 * 4], election: ports[$0 * 4 + 1]) }
-        return try (0..<count).map { index in
+        let groups = stride(from: 0, to: ports.count, by: 4).map { Array(ports[$0...].prefix(4)) }
+        let members = groups.map { (quorum: $0[0], election: $0[1]) }
+        return try groups.enumerated().map { index, group in
             try ZooKeeperServer(
                 id: index + 1,
-                ports: [ports[index * 4 + 2], ports[index * 4 + 3]],
+                ports: [group[2], group[3]],
                 members: members,
                 in: parent
             )

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -19,13 +20,13 @@ import Testing
         return premises.lapse(given: premises.nodes.map { ProbeReport(target: $0, facts: facts[$0] ?? [:]) })
     }
 
-    private static func deferNext(in run: inout Transcript, by cause: Pause.Cause) throws {
+    private static func deferNext(in run: inout Transcript, by cause: PauseCause) throws {
         try run.send(.ended(try run.begin().effect, CommandReport(deferredBy: cause, reason: "wait"), at: run.now))
     }
 
-    @Test(arguments: [(Pause.Cause.freeze, Continuation.Kind.unfreeze), (.hold, .release)])
+    @Test(arguments: [(PauseCause.freeze, Continuation.Kind.unfreeze), (.hold, .release)])
     func `a guard is checked again after a pause, until an operator accepts the change`(
-        cause: Pause.Cause,
+        cause: PauseCause,
         end: Continuation.Kind
     ) throws {
         var run = try Transcript.onFleet(Self.ensure + Self.stop)

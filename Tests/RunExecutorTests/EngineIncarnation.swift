@@ -4,9 +4,9 @@
 import RunCore
 import RunExecutor
 import RunPlan
-import RunPorts
 import RunTestSupport
 import RunVocabulary
+import SecretMasking
 
 /// One engine process, with hosts that outlive it.
 struct EngineIncarnation {

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 import RunCore
 import RunExecutor
 import RunPorts
@@ -15,7 +16,8 @@ import Testing
         #expect(try await life.run() == .succeeded)
         #expect(life.hosts.complaints.isEmpty)
         #expect(life.journal.complaints.isEmpty)
-        #expect(life.hosts.ledger.count == 3 + 4 + 1)
+        let commands: Int = 3 + 4 + 1
+        #expect(life.hosts.ledger.count == commands)
     }
 
     @Test func `the end of one command and the beginning of the next share one append`() async throws {

@@ -1,11 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 import RunCore
-import RunExecutor
 import RunPlan
 import RunTestSupport
 import RunVocabulary
+import SecretMasking
 import Testing
 
 /// Crashes the engine at every record of runs with branches, calls, undos and requests.

@@ -2,13 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
 import TestSupport
 import Testing
 
-@testable import RunExecutor
+@testable import SecretMasking
 
 /// Tests the masking of secrets in command output.
 @Suite struct SecretMaskTests {

@@ -9,6 +9,7 @@ import RunbookSource
 import RunbookYAML
 import SelfhealConfiguration
 import Testing
+import WatchSettings
 
 @Suite struct ConfigurationPageTests {
     static let environment = [

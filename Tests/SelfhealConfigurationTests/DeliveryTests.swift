@@ -19,7 +19,8 @@ import Testing
         )
         let channels = try #require(loaded.configuration).channels
         #expect(channels.map(\.delivery.fallback) == ["b", nil, nil, nil])
-        #expect(channels.prefix(2).map(\.delivery.expiry) == [.minutes(120), .minutes(24 * 60)])
+        let expiries = channels.prefix(2).map(\.delivery.expiry)
+        #expect(expiries == [.minutes(120), .minutes(1_440)])
         #expect(channels.map(\.groupAbove) == [3, nil, 10, nil])
     }
 

@@ -9,6 +9,7 @@ import RunbookYAML
 import SelfhealConfiguration
 import TestSupport
 import Testing
+import WatchSettings
 
 /// Tests the output of `selfheal config show`.
 @Suite struct EffectiveTests {

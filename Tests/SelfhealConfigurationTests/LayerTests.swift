@@ -7,6 +7,7 @@ import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
 import Testing
+import WatchSettings
 
 /// Tests the precedence of `include:`, environments and overlays.
 @Suite struct LayerTests {

@@ -8,6 +8,7 @@ import RunbookSource
 import SelfhealConfiguration
 import TestSupport
 import Testing
+import WatchSettings
 
 /// A configuration in the style of another tool.
 private struct Example {

@@ -2,13 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CronCalendar
-import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
 import TestSupport
 import Testing
+import WatchSettings
 
 /// Tests `monitoring:` and `watch:`.
 @Suite struct MonitorSettingsTests {

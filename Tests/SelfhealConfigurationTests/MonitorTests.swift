@@ -1,13 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
 import TestSupport
 import Testing
+import WatchSettings
 
 /// Tests `monitors:`, both per node and as a shared default.
 @Suite struct MonitorTests {

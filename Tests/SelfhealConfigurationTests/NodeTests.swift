@@ -9,6 +9,7 @@ import RunbookYAML
 import SelfhealConfiguration
 import TestSupport
 import Testing
+import WatchSettings
 
 @Suite struct NodeTests {
     @Test func `a node has the role of its list and its own roles`() throws {

@@ -7,6 +7,7 @@ import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
 import Testing
+import WatchSettings
 
 /// Tests `--set key.path=value`.
 @Suite struct SettingTests {

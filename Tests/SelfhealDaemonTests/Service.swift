@@ -5,6 +5,7 @@ import ControlService
 import Foundation
 import Logging
 import RunCore
+import RunExecutor
 import RunPlan
 import RunPorts
 import RunTestSupport

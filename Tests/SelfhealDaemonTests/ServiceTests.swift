@@ -12,6 +12,7 @@ import SelfhealEngine
 import ServerFixtures
 import TestSupport
 import Testing
+import WatchSettings
 
 @testable import SelfhealDaemon
 

@@ -2,14 +2,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
-import Monitoring
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunVocabulary
 import Synchronization
 import TestSupport
 import Testing
+import WatchSettings
 
 @testable import SelfhealDaemon
 

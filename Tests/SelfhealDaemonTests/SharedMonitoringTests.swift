@@ -3,7 +3,7 @@
 
 import ControlAPI
 import HTTPService
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunVocabulary

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
+import RunActions
 import RunCore
 import RunPlan
 import RunPorts
@@ -9,6 +10,7 @@ import RunTestSupport
 import RunVocabulary
 import Synchronization
 import Testing
+import WatchSettings
 
 @testable import SelfhealEngine
 

@@ -4,6 +4,7 @@
 import ControlAPI
 import ControlService
 import Foundation
+import RunActions
 import RunCore
 import RunPlan
 import RunTestSupport

@@ -2,11 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
+import RunActions
 import RunCore
 import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 @testable import SelfhealEngine
 

@@ -5,9 +5,10 @@ import ControlAPI
 import ControlService
 import Foundation
 import Monitoring
+import RunActions
 import RunCore
+import RunExecutor
 import RunPlan
-import RunPorts
 import RunReports
 import RunStorage
 import RunTestSupport

@@ -16,6 +16,7 @@ import SocketAPI
 import Synchronization
 import SystemIO
 import Testing
+import WatchSettings
 
 @testable import SelfhealEngine
 

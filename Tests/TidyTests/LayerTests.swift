@@ -11,7 +11,7 @@ import Testing
         "Core": ["Base"],
         "Language": ["Base", "Core"],
         "Analysis": ["Base", "Core", "Language"],
-        "Adapters": ["Base", "Core", "RunPorts", "RunExecutor"],
+        "Adapters": ["Base", "Core", "RunPorts"],
         "Server": ["Base", "ControlAPI"],
         "Runtime": ["Base", "Core", "Language", "Analysis", "Adapters", "Server"],
         "CLI": ["Base", "Core", "Language", "Analysis", "Adapters", "Server", "Runtime"],
@@ -37,8 +37,31 @@ import Testing
 
     @Test func `the engine imports no verifier, simulator, sign-in or server, even through other modules`() throws {
         let layers = try Self.layersOfModules()
-        var importers = ["SelfhealEngine": "SelfhealEngine"]
-        var waiting = ["SelfhealEngine"]
+        let importers = try Self.importers(reachedFrom: ["SelfhealEngine"], among: layers)
+        try #require(importers["RunCore"] != nil)
+        let forbidden = ["RunVerifier", "RunSimulator", "OIDCClient", "ControlService"]
+        for (module, path) in importers where forbidden.contains(module) || layers[module] == "Server" {
+            Issue.record("\(path) makes the engine depend on \(module); that belongs in ControlService")
+        }
+    }
+
+    /// An edit of either module would otherwise recompile these layers.
+    @Test func `languages, adapters and servers import neither state machine, even through other modules`() throws {
+        let layers = try Self.layersOfModules()
+        let modules = layers.filter { ["Language", "Adapters", "Server"].contains($0.value) }.map(\.key)
+        let importers = try Self.importers(reachedFrom: modules, among: layers)
+        try #require(importers["RunActions"] != nil)
+        #expect(importers["RunCore"] == nil, "move the shared type to RunActions")
+        #expect(importers["Monitoring"] == nil, "move the shared type to WatchSettings")
+    }
+
+    /// Returns each module that these import, directly or not, with a file that imports it.
+    private static func importers(
+        reachedFrom modules: [String],
+        among layers: [String: String]
+    ) throws -> [String: String] {
+        var importers = Dictionary(uniqueKeysWithValues: zip(modules, modules))
+        var waiting = modules
         while let module = waiting.popLast() {
             for file in try Repository.swiftFiles(ofModule: module) {
                 for (_, line) in file.lines where line.contains("import ") && !line.contains("//") {
@@ -50,11 +73,7 @@ import Testing
                 }
             }
         }
-        try #require(importers["RunCore"] != nil)
-        let forbidden = ["RunVerifier", "RunSimulator", "OIDCClient", "ControlService"]
-        for (module, path) in importers where forbidden.contains(module) || layers[module] == "Server" {
-            Issue.record("\(path) makes the engine depend on \(module); that belongs in ControlService")
-        }
+        return importers
     }
 
     private static func layersOfModules() throws -> [String: String] {

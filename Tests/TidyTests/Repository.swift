@@ -45,11 +45,12 @@ enum Repository {
 
     /// The Swift files of a module, in whichever layer it is.
     static func swiftFiles(ofModule module: String) throws -> [File] {
-        let files = try self.swiftFiles(under: "Sources").filter { $0.path.contains("/\(module)/") }
-        guard !files.isEmpty else {
+        // A directory inside another module can have the same name, so the manifest decides.
+        let texts = try self.file("Package.swift").text.split(separator: "\"")
+        guard let path = texts.first(where: { $0.hasSuffix("/\(module)") }) else {
             throw CocoaError(.fileNoSuchFile, userInfo: [NSFilePathErrorKey: module])
         }
-        return files
+        return try self.swiftFiles(under: "Sources/\(path)")
     }
 
     /// Returns all text files.

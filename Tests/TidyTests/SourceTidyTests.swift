@@ -12,7 +12,7 @@ import Testing
         "RunbookEditor", "LanguageServer", "RunVerifier", "CommandReceipts", "Doctor", "SelfhealConfiguration",
         "RunReplay", "RunReports", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts", "RunStorage",
         "RootCauses", "IncidentReports",
-        "ControlAPI", "InventoryImport", "Outbox",
+        "ControlAPI", "InventoryImport", "Outbox", "RunActions", "WatchSettings",
     ]
 
     @Test(arguments: pure)

@@ -69,7 +69,9 @@ import Testing
         let refusals = try await site.auditRecords(after: daemon).filter { $0["kind"] == "access.refused" }
         // The summary of each minute starts the count again.
         #expect(refusals.count <= 62 && refusals.allSatisfy { $0["actor"] == "vic" })
-        #expect(refusals.reduce(0) { $0 + (Int($1["details"]?["count"]?.stringValue ?? "1") ?? 0) } == 100)
+        let counts: [String] = refusals.map { $0["details"]?["count"]?.stringValue ?? "1" }
+        let total: Int = counts.compactMap { Int($0) }.reduce(0, +)
+        #expect(total == 100)
 
         let command =
             ["-c", "exec \"$0\" \"$@\" >/dev/full", Selfheal.path] + site.project.arguments(["audit", "export"])

@@ -2,11 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import CurlTransfer
-package import RunCore
-import RunExecutor
+package import RunActions
 package import RunPlan
 import RunPorts
 package import RunVocabulary
+import SecretMasking
 import SecretSources
 import Synchronization
 

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RootCauses
+import RunActions
 package import RunCore
 package import RunPlan
 import RunReports

@@ -80,7 +80,7 @@ package struct EscalationPolicy: Hashable, Sendable {
             (self.runbook, self.severity, self.source, self.cluster) = (runbook, severity, source, cluster)
         }
 
-        init(of binding: RunBinding) {
+        package init(of binding: RunBinding) {
             self.init(
                 runbook: binding.plan.runbook,
                 severity: .critical,
@@ -94,7 +94,7 @@ package struct EscalationPolicy: Hashable, Sendable {
         self.events.contains(event) && self.runbooks.map { runbook.map($0.contains) ?? false } ?? true
     }
 
-    func covers(_ event: Event, _ subject: Subject) -> Bool {
+    package func covers(_ event: Event, _ subject: Subject) -> Bool {
         self.covers(event, of: subject.runbook)
             && (subject.severity == .critical || self.selector.minSeverity != nil)
             && self.selector.selects(subject.severity, from: subject.source, in: subject.cluster)

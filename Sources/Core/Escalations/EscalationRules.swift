@@ -1,8 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunCore
-package import RunPlan
+import RunPlan
 package import RunVocabulary
 
 /// One message of an escalation.
@@ -40,25 +39,6 @@ package struct EscalationRules: Hashable, Sendable {
         self.directory = directory
     }
 
-    package enum Change: Hashable, Sendable {
-        /// Schedule the pages of a gate, or of a failed run if the gate is `nil`.
-        case start(Gate?, [Page])
-        /// Cancel the pages of a gate: those of one person who has voted, or else all.
-        case stop(StepKey, PersonName?)
-    }
-
-    /// Returns the change to the schedule that a run's effect causes.
-    package func change(for effect: RunEffect, of binding: RunBinding, at moment: Instant) -> Change? {
-        switch effect {
-        case .openGate(let gate): .start(gate, self.pages(for: gate, openedAt: moment, in: binding))
-        case .note(.voteCounted(let step, let vote, _, _)): .stop(step, vote.person)
-        case .closeGate(let step): .stop(step, nil)
-        case .finish(.failed, _), .finish(.escalated, _):
-            .start(nil, self.pages(of: self.policies.filter { $0.covers(.failure, .init(of: binding)) }))
-        default: nil
-        }
-    }
-
     /// Returns the pages of a problem, without those of the policies that already page for an event of its run.
     package func pages(
         forProblem subject: EscalationPolicy.Subject,
@@ -71,21 +51,6 @@ package struct EscalationRules: Hashable, Sendable {
         return self.pages(of: policies, notified: channels)
     }
 
-    /// Returns the pages of a gate that opens at `moment`, up to its deadline.
-    private func pages(for gate: Gate, openedAt moment: Instant, in binding: RunBinding) -> [Page] {
-        guard !self.policies.isEmpty else {
-            return []
-        }
-        let approvers = self.directory.contacts.filter { contact in
-            // A question for any operator pages only the requester.
-            (gate.from.isEmpty ? contact.name == binding.requestedBy : gate.from.contains(where: contact.fits))
-                && (contact.name != binding.requestedBy || binding.requesterMayApprove || gate.kind != .approval)
-        }
-        let policies = self.policies.filter { $0.covers(.approval, .init(of: binding)) }
-        return self.pages(of: policies, approvers: approvers, notified: gate.channels)
-            .filter { moment + $0.after < gate.deadline }
-    }
-
     /// A time and an address, which get one page even if several levels or policies name them.
     private struct Slot: Hashable {
         let after: Milliseconds
@@ -94,7 +59,7 @@ package struct EscalationRules: Hashable, Sendable {
     }
 
     /// `notified` are the channels that the event itself notifies, and that therefore get no page at the same time.
-    private func pages(of policies: [EscalationPolicy], approvers: [Contact] = [], notified: [String] = []) -> [Page] {
+    package func pages(of policies: [EscalationPolicy], approvers: [Contact] = [], notified: [String] = []) -> [Page] {
         var pages: [Page] = []
         for policy in policies {
             for (index, level) in policy.levels.enumerated() {

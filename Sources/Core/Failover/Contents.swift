@@ -53,7 +53,7 @@ package struct RebuiltTopics: Hashable, Sendable {
             }
             let recorded = before?.topics[name]
             let isOther = [(before?.clusterID, now.clusterID), (recorded?.id, topic.id)].contains { old, new in
-                old != nil && new != nil && old != new
+                if let old, let new { old != new } else { false }
             }
             // Without a record, MirrorMaker's last sync shows an offset that the topic has had, until the mirror turns.
             let synced = handover.uncopied == nil ? topic.partitions.map { $0.sync.map { $0.source + 1 } ?? 0 } : []

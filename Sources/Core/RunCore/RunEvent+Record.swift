@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 import RunPlan
 package import RunVocabulary
 
@@ -338,7 +339,7 @@ extension CommandReport {
             Dictionary(members.map { ($0.name, $0.value.stringValue ?? "") }) { $1 }
         }
         self.hasHostRebooted = reader.body["rebooted"]?.boolValue ?? false
-        self.deferredBy = reader.optionalText("deferred_by").flatMap(Pause.Cause.init)
+        self.deferredBy = reader.optionalText("deferred_by").flatMap(PauseCause.init)
         self.isRefusedByGuardRail = reader.body["refused"]?.boolValue ?? false
         self.servingBefore = reader.body["serving_before"]?.arrayValue?.compactMap(\.stringValue).map { NodeName($0) }
     }

@@ -1,7 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunPlan
+package import RunActions
+import RunPlan
 package import RunVocabulary
 
 /// An input to a run.
@@ -55,90 +56,6 @@ package enum RunEvent: Hashable, Sendable {
             .undoRequested, .pauseRequested, .continued, .triggerCleared:
             nil
         }
-    }
-}
-
-/// The probe result for one target.
-package struct ProbeReport: Hashable, Sendable {
-    /// `nil` if the engine itself probed.
-    package var target: NodeName?
-    /// The facts by the field names of the probe's result type.
-    ///
-    /// Missing fields are unknown.
-    package var facts: [String: Fact]
-
-    package init(target: NodeName?, facts: [String: Fact]) {
-        self.target = target
-        self.facts = facts
-    }
-}
-
-/// The result of one attempt of a command.
-package struct CommandReport: Hashable, Sendable {
-    package enum Ending: Hashable, Sendable {
-        case exited(status: Int)
-        case signalled(name: String)
-        /// The command timed out and is confirmed to have exited.
-        case timedOut
-        /// It was stopped on request, and is confirmed to be gone.
-        case stopped
-        /// The command did not run and never will.
-        case notSent(reason: String)
-        /// The command may or may not have run.
-        ///
-        /// `mayStillRun` means that it may be running or may still start, so seeing no effect proves nothing.
-        case inDoubt(reason: String, mayStillRun: Bool = true)
-    }
-
-    package var ending: Ending
-    /// The start and end of the output, within the action's limit.
-    package var standardOutput: String
-    package var standardError: String
-    package var isOutputCut: Bool
-    /// The headers of a response, as ``ResponseHeaders`` writes them; `nil` if they are unknown.
-    package var headers: [String]?
-    /// The keyed fingerprints of the secrets that were sent, by which a retry notices that one has changed.
-    package var fingerprints: [String: String]?
-    /// Whether the host has rebooted since the command was sent, which has ended all its processes.
-    package var hasHostRebooted = false
-    /// The cause of the pause that kept it from being sent, after which it is decided again; `nil` if there is none.
-    package var deferredBy: Pause.Cause?
-    /// Whether a guard rail kept the command from being sent.
-    package var isRefusedByGuardRail = false
-    /// The nodes that it takes down and the run must see back: those that served just before, or until a run left them down.
-    ///
-    /// It is `nil` if they were not probed, as in previews and in the journals of released versions.
-    package var servingBefore: [NodeName]?
-    /// Set by a dry run, which sends nothing: expressions then see the output and the status as unknown.
-    ///
-    /// It is never journaled.
-    package var isAssumed = false
-    /// Set by a model that lacks the command's output, which expressions then see as opaque.
-    ///
-    /// It is never journaled.
-    package var opaqueSource: OpaqueSource?
-
-    package init(
-        _ ending: Ending,
-        standardOutput: String = "",
-        standardError: String = "",
-        isOutputCut: Bool = false,
-        headers: [String]? = nil
-    ) {
-        self.ending = ending
-        self.standardOutput = standardOutput
-        self.standardError = standardError
-        self.isOutputCut = isOutputCut
-        self.headers = headers
-    }
-}
-
-extension CommandReport {
-    /// Returns the report of a command that a guard rail has refused.
-    package static func refused(because reason: String) -> CommandReport {
-        var report = CommandReport(.notSent(reason: reason))
-        report.isRefusedByGuardRail = true
-        return report
     }
 }
 
@@ -234,22 +151,5 @@ package struct Delivery: Hashable, Sendable {
     /// The failure or the warning, or `nil` if every recipient got the notice.
     package var problem: String? {
         self.failure ?? self.warning
-    }
-}
-
-extension CommandReport {
-    /// Creates the report of a command that is not sent, and pauses its run.
-    package init(deferredBy cause: Pause.Cause, reason: String) {
-        self.init(.notSent(reason: reason))
-        self.deferredBy = cause
-    }
-
-    package var isDeferred: Bool {
-        self.deferredBy != nil
-    }
-
-    /// Whether the command did not run and never will.
-    package var wasNeverSent: Bool {
-        if case .notSent = self.ending { true } else { false }
     }
 }

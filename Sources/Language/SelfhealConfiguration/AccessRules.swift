@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
+import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML

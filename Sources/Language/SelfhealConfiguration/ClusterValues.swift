@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
 import RunPlan
 import RunVocabulary
 package import RunbookSource
+import WatchSettings
 
 /// The parts of a configuration that each cluster can have of its own.
 struct ClusterValues: Hashable, Sendable {

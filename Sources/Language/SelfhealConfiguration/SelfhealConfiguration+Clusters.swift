@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
 package import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// Selects among the clusters of a configuration.
 extension SelfhealConfiguration {

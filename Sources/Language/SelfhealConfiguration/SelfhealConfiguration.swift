@@ -3,11 +3,11 @@
 
 package import Escalations
 package import KeyTables
-package import Monitoring
 package import RunPlan
 package import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
+package import WatchSettings
 
 /// The contents of `selfheal.yaml`: the cluster, the people, the channels and the store.
 package struct SelfhealConfiguration: Hashable, Settings {

@@ -62,8 +62,9 @@ package struct BackupCreation: Sendable {
 
     private func pack(_ database: String, into path: String, at now: Instant) throws -> StoredBackup {
         let paths = Set(self.files.map(Self.names)).sorted { $0.lexicographicallyPrecedes($1) }
-        let root = paths.reduce(Array(paths.first?.dropLast() ?? [])) { root, names in
-            zip(root, names.dropLast()).prefix { $0 == $1 }.map(\.0)
+        var root: [String] = paths.first ?? []
+        for names in paths {
+            root = zip(root, names.dropLast()).prefix { $0 == $1 }.map(\.0)
         }
         var room = BackupArchive.filesLimit
         func read(_ path: String) throws -> [UInt8] {

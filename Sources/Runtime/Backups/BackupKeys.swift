@@ -27,7 +27,10 @@ package struct BackupKeys: Sendable {
             guard digits.count == line.count, digits.count == 2 * Self.keyBytes else {
                 return nil
             }
-            return (0..<Self.keyBytes).map { UInt8(digits[2 * $0] * 16 + digits[2 * $0 + 1]) }
+            return stride(from: 0, to: digits.count, by: 2).map { (index: Int) in
+                let (high, low) = (digits[index], digits[index + 1])
+                return UInt8(high * 16 + low)
+            }
         }
         guard !keys.isEmpty, keys.count == lines.count else {
             throw BackupError(.invalid, "each line of \(path) must be a key of 64 hexadecimal digits; \(help)")

@@ -94,15 +94,19 @@ package struct RetryPreview: Hashable, Sendable, Codable {
             ("After the failure, these commands changed something:", self.laterChanges),
             ("The runbook has been edited since:", self.difference),
         ]
-        let stored = self.storedFrom.map {
-            ["The retry uses the runbook as it is stored with the run, not the file \($0)."]
+        var lines = ["Run \(self.run) of '\(self.runbook)' \(self.ending)", ""]
+        for (heading, items) in sections where !items.isEmpty {
+            lines.append(heading)
+            lines += items.map { "  \($0)" }
+            lines.append("")
         }
-        return ["Run \(self.run) of '\(self.runbook)' \(self.ending)"]
-            + sections.filter { !$0.1.isEmpty }.flatMap { ["", $0.0] + $0.1.map { "  \($0)" } }
-            + [
-                "",
-                "The retry is a new run. Its probes, conditions and approvals are fresh, and it asks if they change this plan.",
-            ] + (stored ?? [])
+        lines.append(
+            "The retry is a new run. Its probes, conditions and approvals are fresh, and it asks if they change this plan."
+        )
+        if let file = self.storedFrom {
+            lines.append("The retry uses the runbook as it is stored with the run, not the file \(file).")
+        }
+        return lines
     }
 
     private enum CodingKeys: String, CodingKey {

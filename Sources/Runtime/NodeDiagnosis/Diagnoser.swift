@@ -13,6 +13,7 @@ package import RunVocabulary
 import SSHClient
 package import SelfhealConfiguration
 import SystemIO
+import WatchSettings
 
 /// Probes nodes and their peers, and applies the diagnosis rules.
 ///

@@ -4,8 +4,10 @@
 import Doctor
 import HostCommands
 import LiveProbes
+import MonitorProbes
 import Probes
 import RootCauses
+import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary

@@ -3,12 +3,14 @@
 
 import CurlTransfer
 import LiveProbes
+import MonitorProbes
 import Monitoring
 import Probes
 import RunPlan
 package import RunPorts
 import SSHClient
 package import SelfhealConfiguration
+import WatchSettings
 
 /// The sockets and clients with which a follower probes, which a leader has in its engine.
 package struct FollowerProbes: Sendable {

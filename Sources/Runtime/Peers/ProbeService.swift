@@ -3,6 +3,7 @@
 
 package import ControlAPI
 package import HTTPService
+import RunActions
 import RunCore
 import RunPlan
 package import RunPorts

@@ -8,6 +8,7 @@ package import RunPlan
 package import RunVocabulary
 package import SelfhealConfiguration
 import Synchronization
+import WatchSettings
 
 /// Spreads the leader's health checks over the instances.
 ///

@@ -3,13 +3,14 @@
 
 package import Doctor
 import Escalations
-package import Monitoring
+import Monitoring
 package import RunPlan
 import RunVocabulary
 import RunbookCompiler
 package import RunbookSource
 package import SelfhealConfiguration
 import SelfhealEngine
+package import WatchSettings
 
 /// Checks whether runbooks can be monitored.
 ///

@@ -1,10 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 import RunCore
 import RunPlan
 import RunPorts
 import RunVocabulary
+import SecretMasking
 
 extension RunDriver.Dependencies {
     /// Sends the action with its secrets substituted, and masks them in the result.

@@ -1,10 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 package import RunCore
 package import RunPlan
 package import RunPorts
 package import RunVocabulary
+package import SecretMasking
 
 /// Drives one run against real hosts.
 ///

@@ -5,12 +5,12 @@ package import Monitoring
 package import RunCore
 import RunExecutor
 package import RunPlan
-import RunPorts
 import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
 import Synchronization
 import SystemIO
+import WatchSettings
 
 extension Engine {
     /// Returns the freeze of all clusters, or else that of one of the clusters with these homes.

@@ -6,13 +6,14 @@ import HostCommands
 import Leadership
 import Monitoring
 import RunCore
-import RunExecutor
+package import RunExecutor
 package import RunPlan
-package import RunPorts
 import RunReports
 import RunStorage
 package import RunVocabulary
+import SecretMasking
 import SelfhealConfiguration
+import WatchSettings
 
 /// Starts runs in the same flush that creates them.
 extension Engine {

@@ -7,11 +7,12 @@ import HTTPRequests
 import HostCommands
 package import Leadership
 import LiveProbes
+import MonitorProbes
 import Monitoring
 import Outbox
 import Probes
 import RunCore
-import RunExecutor
+package import RunExecutor
 package import RunPlan
 package import RunPorts
 import RunReports
@@ -19,9 +20,11 @@ package import RunStorage
 import RunTracing
 package import RunVocabulary
 import SSHClient
+import SecretMasking
 package import SelfhealConfiguration
 import Synchronization
 package import SystemIO
+import WatchSettings
 
 /// The engine of one store.
 ///

@@ -3,8 +3,8 @@
 
 package import CronCalendar
 import Glibc
-package import Monitoring
 package import RunPlan
+package import WatchSettings
 
 /// The system's database of time zones.
 package enum SystemZones {

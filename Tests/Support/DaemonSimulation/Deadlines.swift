@@ -3,6 +3,7 @@
 
 import Monitoring
 import RunVocabulary
+import WatchSettings
 
 /// Checks that every outage without a planned hold is over or paged by its deadline.
 ///

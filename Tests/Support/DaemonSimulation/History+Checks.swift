@@ -6,6 +6,7 @@ import Outbox
 import RunCore
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// The open alerts of a receiver that behaves like PagerDuty.
 struct Pager {

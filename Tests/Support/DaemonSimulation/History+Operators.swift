@@ -3,9 +3,11 @@
 
 import Monitoring
 import Outbox
+import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// Lets operators hold nodes, and start, pause, cancel and retry runs that stop nodes.
 ///

@@ -3,6 +3,7 @@
 
 import Monitoring
 import Outbox
+import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary

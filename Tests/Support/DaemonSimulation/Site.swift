@@ -6,6 +6,7 @@ import Monitoring
 import RunPlan
 import RunTestSupport
 import RunVocabulary
+import WatchSettings
 
 /// The simulated installation: four web servers that a runbook restarts, two databases that one only reports, and a
 /// cache that none covers.

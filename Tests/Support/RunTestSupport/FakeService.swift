@@ -1,7 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunCore
+package import RunActions
+import RunCore
 import RunPorts
 package import RunVocabulary
 import Synchronization

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunCore
-package import RunPorts
+package import RunExecutor
 package import RunVocabulary
 import Synchronization
 

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandReceipts
-package import RunCore
+package import RunActions
 package import RunPlan
 package import RunPorts
 package import RunVocabulary

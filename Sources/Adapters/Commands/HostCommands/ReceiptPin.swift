@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandReceipts
-import RunCore
+import RunActions
 package import RunVocabulary
 import Synchronization
 

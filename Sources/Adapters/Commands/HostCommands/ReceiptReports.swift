@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandReceipts
-import RunCore
+import RunActions
 import Synchronization
 
 /// A thread-safe wrapper of the parser, for the transport's callbacks.

@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ProbeKafka
-import RunCore
 import RunPlan
 import RunVocabulary
 

@@ -4,7 +4,7 @@
 import KafkaAssessment
 import ProbeKafka
 import Probes
-import RunCore
+import RunActions
 package import RunPlan
 import RunVocabulary
 import SecretSources

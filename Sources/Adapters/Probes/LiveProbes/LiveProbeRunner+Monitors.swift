@@ -1,60 +1,32 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunCore
+package import RunActions
 package import RunPlan
-import RunPorts
 package import RunVocabulary
 
-/// Probes nodes with their monitors, each of which is a probe and a health rule.
+/// Sends the probe of a monitor, whose expressions `MonitorProbes` evaluates.
 extension LiveProbeRunner {
-    package func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport] {
-        await self.each(nodes) { target in
-            guard let node = inventory[target], !node.allMonitors.isEmpty else {
-                return ["problem": .string("\(target) has no monitor in the inventory")]
-            }
-            let monitors = node.allMonitors
-            guard monitors.count > 1 else {
-                return await self.healthCheck(at: node, by: monitors[0], in: inventory, within: nil)
-            }
-            let words = await withTaskGroup(of: (Int, [String: Fact]).self) { group in
-                for (index, monitor) in monitors.enumerated() {
-                    group.addTask { (index, await self.healthCheck(at: node, by: monitor, in: inventory, within: nil)) }
-                }
-                return await group.reduce(into: [[String: Fact]](repeating: [:], count: monitors.count)) {
-                    $0[$1.0] = $1.1
-                }
-            }
-            return NodeMonitor.merged(zip(monitors, words).map { (monitor: $0, facts: $1) })
-        }
-    }
+    /// Adds to a probe's facts the health or the symptoms that a monitor derives from them.
+    package typealias MonitorRule = (NodeMonitor, [String: Fact]) -> [String: Fact]
 
-    package func healthCheck(
-        at target: NodeName,
-        by name: String,
-        in inventory: Inventory,
-        within time: Milliseconds? = nil
-    ) async -> ProbeReport {
-        guard let node = inventory[target], let monitor = node.scheduledMonitors.first(where: { $0.name == name })
-        else {
-            return ProbeReport(target: target, facts: ["problem": .string("\(target) no longer has this monitor")])
-        }
+    /// Returns a runner that may answer a scheduled monitor with a recent result.
+    package func sharingResults(of monitor: NodeMonitor) -> Self {
         var runner = self
         // With half the interval, each monitor still gets a new result every time.
         runner.sharing = .monitor(lifetime: (monitor.every ?? self.observationTimeout).duration / 2)
-        let facts = await runner.healthCheck(at: node, by: monitor, in: inventory, within: time)
-        return ProbeReport(target: target, facts: facts)
+        return runner
     }
 
-    private func healthCheck(
-        at node: Node,
+    /// Probes a node, applies the monitor's rule, and asks other nodes about one that does not answer.
+    package func facts(
+        of node: Node,
         by monitor: NodeMonitor,
+        asking question: ProbeRequest.Question,
         in inventory: Inventory,
-        within time: Milliseconds?
+        within time: Milliseconds?,
+        rule: MonitorRule
     ) async -> [String: Fact] {
-        guard let question = monitor.question(about: node) else {
-            return ["problem": .string("the inventory lacks a value that the monitor '\(monitor.title)' needs")]
-        }
         let inventory = inventory.cluster(of: node)
         let timeout = time ?? monitor.timeout ?? self.observationTimeout
         let facts =
@@ -68,7 +40,7 @@ extension LiveProbeRunner {
                     timeout
                 )
             }
-        let judged = self.judge(facts, by: monitor, about: node, asking: question)
+        let judged = self.judge(facts, by: monitor, rule: rule)
         guard monitor.symptoms == nil else {
             return judged
         }

@@ -4,7 +4,6 @@
 import CommandReceipts
 import HostCommands
 import ProbeZooKeeper
-import RunCore
 import RunPlan
 import RunVocabulary
 

@@ -2,10 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
-import RunCore
-import RunExecutor
+import RunActions
 import RunPlan
 import RunVocabulary
+import SecretMasking
 
 /// Resolves references to configured secrets before a probe, and masks the secrets in its result.
 extension LiveProbeRunner {
@@ -35,12 +35,7 @@ extension LiveProbeRunner {
     }
 
     /// Applies the monitor's health rule, which may compare the reply with a secret.
-    func judge(
-        _ facts: [String: Fact],
-        by monitor: NodeMonitor,
-        about node: Node,
-        asking question: ProbeRequest.Question
-    ) -> [String: Fact] {
+    func judge(_ facts: [String: Fact], by monitor: NodeMonitor, rule: MonitorRule) -> [String: Fact] {
         var monitor = monitor
         var used: [Secret<String>] = []
         if let healthy = monitor.healthy, ReferenceText.occurs(in: healthy.text) {
@@ -51,7 +46,7 @@ extension LiveProbeRunner {
             }
             monitor.healthy = Expression(expression, place: healthy.place)
         }
-        return Self.masking(used, in: monitor.judged(facts, about: node, asking: question))
+        return Self.masking(used, in: rule(monitor, facts))
     }
 
     static func masking(_ secrets: [Secret<String>], in facts: [String: Fact]) -> [String: Fact] {

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Probes
-package import RunCore
+import RunActions
 package import RunPlan
 import RunVocabulary
 import SSHClient

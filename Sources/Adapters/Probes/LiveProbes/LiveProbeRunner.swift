@@ -6,9 +6,8 @@ import HostCommands
 import ProbeKafka
 import ProbeZooKeeper
 package import Probes
-package import RunCore
+package import RunActions
 package import RunPlan
-import RunPorts
 package import RunVocabulary
 package import SSHClient
 
@@ -16,9 +15,9 @@ package import SSHClient
 ///
 /// A refused connection is a definite answer. After a timeout the fact is omitted and the problem is named, so
 /// expressions see it as unknown.
-package struct LiveProbeRunner: ProbeRunner {
+package struct LiveProbeRunner: Sendable {
     /// The maximum number of targets probed concurrently.
-    private static let width = Inventory.probeConcurrency
+    package static let width = Inventory.probeConcurrency
     /// The lower limit for brokers, whose responses about a large cluster are long.
     private static let brokerWidth = 32
     let prober: SocketProber
@@ -123,7 +122,7 @@ package struct LiveProbeRunner: ProbeRunner {
         return facts
     }
 
-    func each(
+    package func each(
         _ targets: [NodeName],
         concurrency width: Int = Self.width,
         _ healthCheck: @escaping @Sendable (NodeName) async -> [String: Fact]

@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import KeyTables
-import Monitoring
 import RunVocabulary
+import WatchSettings
 
 extension FileFormat {
     package static let scenario = FileFormat(

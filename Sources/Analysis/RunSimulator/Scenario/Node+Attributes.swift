@@ -1,7 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunCore
+import RunActions
+import RunCore
 package import RunPlan
 import RunVocabulary
 

@@ -2,10 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Escalations
-package import Monitoring
 package import RunPlan
 package import RunVocabulary
 package import RunbookSource
+package import WatchSettings
 
 /// A simulated cluster and its faults, which is all that a simulation needs besides the runbook and a random seed.
 package struct Scenario: Hashable, Sendable {

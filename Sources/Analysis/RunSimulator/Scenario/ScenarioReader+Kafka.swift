@@ -7,6 +7,7 @@ import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
+import WatchSettings
 
 /// KRaft controllers, scripts, node conditions and guard rails.
 extension ScenarioReader {

@@ -3,6 +3,7 @@
 
 import Escalations
 import Monitoring
+import RunActions
 import RunCore
 package import RunPlan
 import RunVocabulary

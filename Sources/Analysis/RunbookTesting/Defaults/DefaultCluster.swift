@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
-import RunCore
+import RunActions
 import RunPlan
 import RunSimulator
 import RunVerifier

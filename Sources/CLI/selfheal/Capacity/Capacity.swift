@@ -2,10 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import Monitoring
 import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
+import WatchSettings
 
 struct Capacity: ParsableCommand {
     static let configuration = CommandConfiguration(

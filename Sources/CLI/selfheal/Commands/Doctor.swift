@@ -13,6 +13,7 @@ import HostCommands
 import LiveProbes
 import Probes
 import ProjectFiles
+import RunActions
 import RunCore
 import RunPlan
 import RunPorts

@@ -6,7 +6,7 @@ import HostCommands
 import InventoryImport
 import LiveProbes
 import Probes
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
 import SSHClient

@@ -6,6 +6,7 @@ import ControlService
 import Glibc
 import LabCluster
 import ProjectFiles
+import RunActions
 import RunCore
 import RunPlan
 import RunReports

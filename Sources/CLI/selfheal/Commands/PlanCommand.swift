@@ -6,12 +6,14 @@ import ControlAPI
 import ControlService
 import Glibc
 import Monitoring
+import RunActions
 import RunCore
 import RunPlan
 import RunReports
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import WatchSettings
 
 struct PlanCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

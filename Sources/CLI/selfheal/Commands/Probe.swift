@@ -4,8 +4,9 @@
 import ArgumentParser
 import CurlTransfer
 import LiveProbes
+import MonitorProbes
 import Probes
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
 import SSHClient

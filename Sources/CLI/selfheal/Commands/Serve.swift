@@ -21,6 +21,7 @@ import SelfhealDaemon
 import SelfhealEngine
 import SocketAPI
 import SystemIO
+import WatchSettings
 
 struct Serve: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

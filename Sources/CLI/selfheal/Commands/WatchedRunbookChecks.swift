@@ -4,9 +4,11 @@
 import CurlTransfer
 import Doctor
 import LiveProbes
+import MonitorProbes
 import Monitoring
 import Probes
 import ProjectFiles
+import RunActions
 import RunCore
 import RunPlan
 import RunTracing
@@ -17,6 +19,7 @@ import SSHClient
 import SelfhealConfiguration
 import SelfhealEngine
 import SystemIO
+import WatchSettings
 
 /// Tries what the configured runbooks rely on: their needs on the nodes, and the monitors.
 struct WatchedRunbookChecks {

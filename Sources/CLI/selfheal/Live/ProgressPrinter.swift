@@ -3,6 +3,7 @@
 
 import Glibc
 import RunCore
+import RunExecutor
 import RunPorts
 import RunReports
 import RunVocabulary

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import RunCore
+import RunExecutor
 import RunPorts
 import RunReports
 import RunVocabulary

@@ -3,6 +3,7 @@
 
 import ControlAPI
 import Glibc
+import RunActions
 import RunCore
 import RunVocabulary
 import SelfhealEngine

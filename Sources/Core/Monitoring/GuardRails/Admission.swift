@@ -1,9 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunCore
+package import RunActions
+import RunCore
 package import RunPlan
 package import RunVocabulary
+package import WatchSettings
 
 /// Decides whether the guard rails allow an action of one run.
 ///

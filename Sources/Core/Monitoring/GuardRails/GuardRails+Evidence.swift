@@ -3,6 +3,7 @@
 
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// Applies a trigger's `objection`, and `watch.unattended_repairs`.
 extension GuardRails {

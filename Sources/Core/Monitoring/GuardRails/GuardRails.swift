@@ -4,6 +4,7 @@
 import CELExpressions
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// Decides whether a triggered run may start.
 ///

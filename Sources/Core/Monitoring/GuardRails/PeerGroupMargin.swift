@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunCore
+package import RunActions
 package import RunPlan
 package import RunVocabulary
 

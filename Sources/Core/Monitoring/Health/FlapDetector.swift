@@ -3,6 +3,7 @@
 
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// Detects flapping nodes.
 ///

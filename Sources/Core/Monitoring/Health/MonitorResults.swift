@@ -4,6 +4,7 @@
 import RunCore
 package import RunPlan
 package import RunVocabulary
+import WatchSettings
 
 /// The latest result of each monitor, for nodes with several monitors.
 ///
@@ -87,11 +88,6 @@ struct MonitorResults: Hashable, Sendable {
 }
 
 extension MonitorSettings {
-    /// Returns the interval between a monitor's probes.
-    package func interval(of monitor: NodeMonitor) -> Milliseconds {
-        monitor.every ?? self.every
-    }
-
     /// Returns the age at which a monitor's result becomes stale.
     func lifetime(of monitor: NodeMonitor) -> Milliseconds {
         self.interval(of: monitor) * 3 + (monitor.timeout ?? self.timeout)

@@ -3,6 +3,7 @@
 
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// One probe of a node by one of its monitors.
 struct HealthCheck: Hashable, Sendable {

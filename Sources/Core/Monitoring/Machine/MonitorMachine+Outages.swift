@@ -3,6 +3,7 @@
 
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// Describes each outage to the problem machine, which decides when it pages.
 extension MonitorMachine {

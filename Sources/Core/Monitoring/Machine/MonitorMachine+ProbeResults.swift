@@ -1,9 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 // Turns the results of probes into health, symptoms and problems.
 extension MonitorMachine {

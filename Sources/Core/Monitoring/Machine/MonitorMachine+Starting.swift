@@ -3,6 +3,7 @@
 
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// Applies the guard rails' verdicts to conditions that have fired.
 extension MonitorMachine {

@@ -3,6 +3,7 @@
 
 import RunPlan
 package import RunVocabulary
+import WatchSettings
 
 /// Describes the current state, for operators and for the guard rails.
 extension MonitorMachine {

@@ -3,6 +3,7 @@
 
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// Opens and closes the problems of the symptoms that are marked as faults, one for each subject.
 extension MonitorMachine {

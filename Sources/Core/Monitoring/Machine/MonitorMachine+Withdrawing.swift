@@ -4,6 +4,7 @@
 import Escalations
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// Keeps runs from starting after their cause is gone.
 extension MonitorMachine {

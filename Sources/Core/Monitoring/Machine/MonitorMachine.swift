@@ -6,6 +6,7 @@ import Escalations
 import RunCore
 package import RunPlan
 package import RunVocabulary
+package import WatchSettings
 
 /// Monitors a cluster by scheduling probes, tracking node health, and deciding whether each runbook starts, waits or is
 /// refused.

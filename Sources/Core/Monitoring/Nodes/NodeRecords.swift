@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import RunActions
 package import RunCore
 package import RunPlan
 package import RunVocabulary

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunVocabulary
+import WatchSettings
 
 /// Rate-limits notifications, so that a storm does not bury the important ones.
 ///

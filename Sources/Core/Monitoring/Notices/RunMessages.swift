@@ -3,6 +3,7 @@
 
 import Escalations
 package import Outbox
+import RunActions
 package import RunCore
 package import RunPlan
 import RunVocabulary

@@ -202,9 +202,12 @@ extension ProblemMachine {
         guard let attempt = problem.attempt else {
             return
         }
-        let earlier = [Problem.Source.run, .webhook, .schedule].flatMap { self.keys[$0] ?? [] }.filter {
-            $0 != problem.key && !self.starting.contains($0) && self.open[$0]?.attempt == attempt
-                && self.open[$0]?.obstacle?.kind == .unfixed
+        let keys: [Problem.Key] = [Problem.Source.run, .webhook, .schedule].flatMap { self.keys[$0] ?? [] }
+        let earlier = keys.filter { key in
+            guard key != problem.key, !self.starting.contains(key), let other = self.open[key] else {
+                return false
+            }
+            return other.attempt == attempt && other.obstacle?.kind == .unfixed
         }
         for key in earlier.sorted(by: { $0.text < $1.text }) {
             // Another failure does not settle what the earlier run has left behind.

@@ -108,7 +108,7 @@ struct ProblemMachine: Hashable, Sendable {
 
     /// The open problems of a source, in a fixed order.
     func keys(of source: Problem.Source) -> [Problem.Key] {
-        self.keys[source]?.sorted { $0.text < $1.text } ?? []
+        self.keys[source, default: []].map { (key: $0, text: $0.text) }.sorted { $0.text < $1.text }.map(\.key)
     }
 
     func isOpen(incident: String) -> Bool {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunPlan
+package import WatchSettings
 
 extension Plan {
     /// Returns the reason that the plan cannot be started automatically, or `nil`.

@@ -4,6 +4,7 @@
 import RunCore
 package import RunPlan
 import RunVocabulary
+package import WatchSettings
 
 /// A runbook that starts automatically when one of its triggers fires.
 package struct WatchedRunbook: Hashable, Sendable {

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 import RunPlan
 import RunVocabulary
 
@@ -30,23 +31,5 @@ extension Action.Setting {
             setting.become = site.become
         }
         return setting
-    }
-}
-
-extension Action {
-    /// Whether it runs on the engine's machine, as Kafka's tools can although they have a target.
-    package var isLocal: Bool {
-        self.target == nil || self.setting.toolSite?.isLocal == true
-    }
-
-    /// The command as it is sent, with the shell functions of its step's `uses`.
-    package var commandWithTools: Command {
-        switch (self.setting.toolSite, self.command) {
-        case (let site?, .arguments(let words)): return .arguments(site.command(words, timeout: self.timeout))
-        case (let site?, .script(let text, let environment)):
-            let variables = site.variables(timeout: self.timeout).map { Variable(name: $0.name, value: $0.value) }
-            return .script(text: ToolSite.script(text), environment: environment + variables)
-        case (nil, _), (_, .request): return self.command
-        }
     }
 }

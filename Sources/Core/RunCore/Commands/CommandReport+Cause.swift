@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
+
 /// Selects the line of a failed command's output that its reason quotes.
 extension CommandReport {
     /// The beginnings of lines that follow an error without stating it: references to help, and Java's stack frames.

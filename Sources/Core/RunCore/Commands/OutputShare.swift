@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import RunActions
 import RunPlan
 
 /// Limits the command output that is kept in memory and in the journal.
@@ -8,16 +9,12 @@ import RunPlan
 /// A step with a thousand targets must not keep a thousand times the limit of one command. All targets get equal shares
 /// of ``stepLimit``. Unused shares are not redistributed, so the output kept for one host never depends on another's.
 extension CommandReport {
-    /// The default size limit of one stream of one command.
-    package static let outputLimit = OutputLimit.standard
     /// The maximum total size of both streams of all commands of a step, for one attempt on each target.
     package static let stepLimit = 8 * 1_024 * 1_024
     /// The same total for a step with `max_output`.
     static let raisedStepLimit = 128 << 20
     /// The total for a probe with `max_output`, whose results for all targets are one journal record.
     static let raisedProbeLimit = 32 << 20
-    /// The marker for omitted output.
-    package static let gap = "\n[…]\n"
 
     /// Returns the limit of each stream for this number of targets.
     static func share(of targets: Int) -> Int {

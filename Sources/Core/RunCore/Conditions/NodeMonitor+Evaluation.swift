@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+package import RunActions
 package import RunPlan
 import RunVocabulary
 

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import CELExpressions
+import RunActions
 import Synchronization
 
 /// Decides the conditions over opaque data while a machine handles one event.

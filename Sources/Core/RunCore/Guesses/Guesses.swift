@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import RunActions
 
 /// The conditions over opaque data that one path has decided so far.
 package struct Guesses: Hashable, Sendable {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import RunActions
 import RunPlan
 import RunVocabulary
 
@@ -127,5 +128,17 @@ extension RunContext {
     func sentValue(of expression: CELExpression, with extra: NamedValues) -> CELValue {
         let value = self.evaluate(expression, with: extra)
         return self.placeholder(for: value) ?? value
+    }
+}
+
+extension RunEvent {
+    /// The sources for which the event brings new data, so that earlier guesses about them no longer hold.
+    var opaqueSources: [OpaqueSource] {
+        switch self {
+        case .ended(_, let report, _): report.opaqueSource.map { [$0] } ?? []
+        case .probed(_, let reports, _):
+            reports.flatMap(\.facts.values).compactMap(\.value.term).flatMap(OpaqueSource.all)
+        default: []
+        }
     }
 }

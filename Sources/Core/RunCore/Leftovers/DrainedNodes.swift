@@ -2,23 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import RunActions
 import RunPlan
 package import RunVocabulary
-
-extension Action {
-    /// The values of a step's `drains` and `returns` for one action.
-    package struct Traffic: Hashable, Sendable {
-        package var drained: [NodeName] = []
-        package var returned: [NodeName] = []
-
-        /// Phrases such as `drains web1`.
-        package var phrases: [String] {
-            [("drains", self.drained), ("returns", self.returned)].filter { !$0.1.isEmpty }.map {
-                "\($0.0) \($0.1.abbreviatedList)"
-            }
-        }
-    }
-}
 
 /// A node that one command of a run has drained, and that the run has not returned.
 package struct DrainedNode: Hashable, Sendable {

@@ -1,32 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import RunActions
 package import RunVocabulary
 
 /// One reason that a run sends no further command.
 package struct Pause: Hashable, Sendable {
-    package enum Cause: String, Hashable, Sendable {
-        case request = "request"
-        case freeze = "freeze"
-        /// The run comes from a backup, which may lack its cancellation.
-        case restore = "restore"
-        /// The run pauses before each command.
-        case step = "step"
-        /// A retry differs from the earlier run.
-        case question = "question"
-        /// An approval that expired during the pause was not given again.
-        case approval = "approval"
-        /// An operator or another run holds the node of the next command.
-        case hold = "hold"
-        /// A guard or a stop from before a delay no longer holds.
-        case changed = "changed"
-        /// A voter or a broker is serving, but nothing shows that it has restarted.
-        case unconfirmed = "unconfirmed"
-        /// A triggered run that has changed nothing has lost its reason during a delay, and cancels itself.
-        case obsolete = "obsolete"
-    }
-
-    package var cause: Cause
+    package var cause: PauseCause
     /// The operator who requested it.
     package var by: PersonName?
     package var reason: String
@@ -35,7 +15,7 @@ package struct Pause: Hashable, Sendable {
     /// Whether the question is about the path that a retry takes, so that no answer sends a command.
     var isAboutPath = false
 
-    package init(_ cause: Cause, by: PersonName? = nil, reason: String) {
+    package init(_ cause: PauseCause, by: PersonName? = nil, reason: String) {
         self.cause = cause
         self.by = by
         self.reason = reason
@@ -78,7 +58,7 @@ package struct Continuation: Hashable, Sendable {
             self == .resume || self == .skip
         }
 
-        func lifts(_ cause: Pause.Cause) -> Bool {
+        func lifts(_ cause: PauseCause) -> Bool {
             switch self {
             case .resume, .skip: cause != .freeze
             case .unfreeze: cause == .freeze
@@ -180,7 +160,7 @@ extension Pause {
 
     init(_ reader: RecordReader) throws(ReplayError) {
         let name = try reader.text("cause")
-        guard let cause = Cause(rawValue: name) else {
+        guard let cause = PauseCause(rawValue: name) else {
             throw ReplayError("unknown cause of a pause '\(name)'")
         }
         self.init(cause, by: reader.optionalText("by").map { PersonName($0) }, reason: try reader.text("because"))

@@ -52,12 +52,15 @@ struct InventoryNeeds {
         }
         let remote = nodes.filter { self.context.toolSite(of: state, on: $0.name)?.isLocal != true }
         let all = state.decidingExpressions.map(\.cel) + state.commandExpressions
-        return state.decidingExpressions.flatMap { self.monitors(for: $0, at: state.place) }
-            + all.flatMap { self.clusterIDs(in: $0, at: state.place) }
-            + (state.action.probe.map { self.access(for: $0, on: remote, at: state.place) } ?? [])
-            + state.commandExpressions.filter { !$0.root.handlesAbsence }.flatMap {
-                self.settings(in: $0, of: nodes, at: state.place)
-            }
+        var needs: [UnmetNeed] = state.decidingExpressions.flatMap { self.monitors(for: $0, at: state.place) }
+        needs += all.flatMap { self.clusterIDs(in: $0, at: state.place) }
+        if let probe = state.action.probe {
+            needs += self.access(for: probe, on: remote, at: state.place)
+        }
+        for expression in state.commandExpressions where !expression.root.handlesAbsence {
+            needs += self.settings(in: expression, of: nodes, at: state.place)
+        }
+        return needs
     }
 
     // MARK: Monitors

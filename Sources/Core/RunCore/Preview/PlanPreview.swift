@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import RunActions
 package import RunPlan
 package import RunVocabulary
 

@@ -1,46 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 import RunPlan
 import RunVocabulary
 
 extension Action {
-    /// The name under which a report has the fingerprint of a file's secret content.
-    package static let contentFingerprint = "content"
-    /// The start of the name of a secret parameter in ``secretNames``.
-    package static let parameterPrefix = "parameters."
-
-    /// The secret parameters, and the references to configured secrets, that it sends.
-    package var secretNames: Set<String> {
-        var names = Set(self.texts.flatMap(ReferenceText.references))
-        for case .secret(let name) in self.variables.flatMap(\.pieces) {
-            names.insert(Self.parameterPrefix + name)
-        }
-        return names
-    }
-
-    private var variables: [Variable] {
-        let own: [Variable] =
-            switch self.command {
-            case .arguments: []
-            case .script(_, let environment): environment
-            case .request(let request): request.headers + [request.body].compactMap { $0 }
-            }
-        return own + self.setting.environment + [self.setting.input].compactMap { $0 }
-    }
-
-    /// The rendered texts, with references in place of secrets.
-    var texts: [String] {
-        let own: [String] =
-            switch self.command {
-            case .arguments(let words): words
-            case .script: []
-            case .request(let request): [request.url]
-            }
-        return own + self.variables.map(\.value)
-            + [self.setting.directory, self.setting.toolSite?.summary].compactMap { $0 }
-    }
-
     /// The summary on one line, with the start of a script and its variables.
     var brief: String {
         guard case .script = self.command, self.setting.file == nil else {

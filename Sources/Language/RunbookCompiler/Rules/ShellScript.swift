@@ -93,9 +93,9 @@ package struct ShellScript {
         let operators = String(decoding: line.filter { ";&|()".utf8.contains($0) }, as: UTF8.self)
         let rest = String(decoding: self.bytes[line.endIndex..<range.upperBound], as: UTF8.self)
         // `;;` or `)` on a line of its own ends a branch or a subshell.
-        let closing = rest.split(separator: "\n").map { $0.filter { !$0.isWhitespace } }.first {
-            $0 == ";;" || $0 == ")"
-        }
+        let lines: [Substring] = rest.split(separator: "\n")
+        let words: [String] = lines.map { $0.filter { !$0.isWhitespace } }
+        let closing = words.first { $0 == ";;" || $0 == ")" }
         return operators + (rest.isEmpty ? "" : "\n") + (closing ?? "")
     }
 }

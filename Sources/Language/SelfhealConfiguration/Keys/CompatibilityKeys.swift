@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
-import Monitoring
+import WatchSettings
 
 /// The keys of other Kafka self-healing tools, which Selfheal translates to its own settings.
 extension KeyTable {

@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
-import Monitoring
 import RunVocabulary
 import RunbookLanguage
+import WatchSettings
 
 /// The keys of `monitoring`; those that are stored directly are in `MonitorSettings.swift`.
 extension KeyTable {

@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
-import Monitoring
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// The keys of `watch`; those that are stored directly are in `MonitorSettings.swift`.
 extension KeyTable {

@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
-import Monitoring
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// Adds the default values.
 extension EffectiveConfiguration {

@@ -2,11 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
-import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
+import WatchSettings
 
 /// Reads the adaptive timeout and the vantage nodes, which handle slow and unresponsive nodes.
 extension ConfigurationReader {

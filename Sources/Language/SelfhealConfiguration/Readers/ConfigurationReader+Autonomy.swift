@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
 import RunPlan
 package import RunbookSource
 import RunbookYAML
+import WatchSettings
 
 /// A runbook under `watch.autonomy`, and the clusters that its entry names.
 package struct AutonomyNames: Hashable, Sendable {

@@ -2,11 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
-import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
+import WatchSettings
 
 /// Combines `watch.load`, `monitoring.load_aware_thresholds` and `recovery.load_sensitive_recovery` into one load rule.
 extension ConfigurationReader {

@@ -3,10 +3,10 @@
 
 import CronCalendar
 import KeyTables
-import Monitoring
 import RunVocabulary
 package import RunbookSource
 import RunbookYAML
+import WatchSettings
 
 /// The names in maintenance windows that can be validated only later, on the machine.
 package struct WindowNames: Hashable, Sendable {

@@ -3,13 +3,13 @@
 
 import CELExpressions
 import KeyTables
-import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookCompiler
 import RunbookLanguage
 import RunbookSource
 import RunbookYAML
+import WatchSettings
 
 /// A monitor as configured, before it is assigned to nodes.
 struct MonitorEntry {

@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 import RunbookYAML
+import WatchSettings
 
 /// Reads `recovery:` and `multi_datacenter:`, which map other tools' terms to our limits and shipped runbooks.
 extension ConfigurationReader {

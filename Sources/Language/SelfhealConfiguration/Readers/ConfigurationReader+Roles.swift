@@ -2,11 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
-import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
+import WatchSettings
 
 /// Reads `roles:`, in which a configuration declares the traits of its own roles.
 extension ConfigurationReader {

@@ -3,11 +3,11 @@
 
 import Escalations
 import KeyTables
-import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
+import WatchSettings
 
 /// Reads the keys by which policies and channels select notifications.
 extension ConfigurationReader {

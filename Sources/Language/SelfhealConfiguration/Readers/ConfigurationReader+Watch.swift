@@ -2,12 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
-import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 import RunbookYAML
+import WatchSettings
 
 /// Reads `monitoring:` and `watch:`, the daemon's probes, runbooks and limits.
 extension ConfigurationReader {

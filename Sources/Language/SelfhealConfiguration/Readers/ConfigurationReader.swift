@@ -2,11 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
-import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
+import WatchSettings
 
 /// Reads a configuration tree whose references have been expanded, and reports its errors.
 struct ConfigurationReader {

@@ -10,6 +10,7 @@ import RunVocabulary
 import RunbookCompiler
 import RunbookSource
 package import SelfhealConfiguration
+import WatchSettings
 
 /// Builds the run of an ad-hoc command.
 ///

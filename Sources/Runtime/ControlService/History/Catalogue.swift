@@ -3,7 +3,6 @@
 
 package import ControlAPI
 import CronCalendar
-import Monitoring
 package import RunPlan
 import RunReports
 import RunStorage
@@ -11,6 +10,7 @@ package import RunVocabulary
 import RunbookLanguage
 import SelfhealConfiguration
 import SelfhealEngine
+import WatchSettings
 
 extension RunHistory {
     /// Returns the runbooks that match the query, by group and name, each with its newest run.

@@ -3,8 +3,8 @@
 
 import ControlAPI
 import RunCore
+import RunExecutor
 import RunPlan
-import RunPorts
 import RunReports
 import RunStorage
 import RunVocabulary

@@ -3,6 +3,7 @@
 
 import ControlAPI
 import Monitoring
+import RunActions
 import RunCore
 import RunPlan
 import RunStorage

@@ -4,11 +4,11 @@
 package import ControlAPI
 import Monitoring
 import RunCore
-import RunExecutor
 package import RunPlan
 import RunReports
 package import RunVocabulary
 import RunbookSource
+import SecretMasking
 import SelfhealConfiguration
 import SelfhealEngine
 import SocketAPI

@@ -3,6 +3,7 @@
 
 package import ControlAPI
 import Monitoring
+import RunActions
 package import RunCore
 import RunPlan
 package import RunVocabulary

@@ -4,8 +4,8 @@
 import AuditLog
 package import ControlAPI
 import Monitoring
+import RunExecutor
 import RunPlan
-import RunPorts
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration

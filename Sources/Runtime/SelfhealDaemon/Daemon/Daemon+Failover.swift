@@ -11,6 +11,7 @@ import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import WatchSettings
 
 /// Measures the primary while it is reachable, and reports whatever would spoil a failover.
 extension Daemon {

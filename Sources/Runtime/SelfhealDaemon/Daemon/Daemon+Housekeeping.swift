@@ -7,6 +7,7 @@ import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import WatchSettings
 
 /// Prunes old runs in small steps, according to `retention:`.
 extension Daemon {

@@ -6,6 +6,7 @@ import Monitoring
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import WatchSettings
 
 /// Handles a store that fails or hangs, in which case the daemon could monitor but never act.
 extension Daemon {

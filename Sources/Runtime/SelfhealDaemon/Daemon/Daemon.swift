@@ -8,6 +8,7 @@ package import Logging
 package import Monitoring
 import Peers
 package import RootCauses
+package import RunExecutor
 package import RunPlan
 package import RunPorts
 import RunStorage

@@ -14,6 +14,7 @@ package import SelfhealConfiguration
 import SelfhealEngine
 import SocketAPI
 import Synchronization
+import WatchSettings
 import WebAPI
 
 /// An instance that is not the leader: it runs the leader's probes, and forwards requests to the leader.

@@ -7,13 +7,14 @@ import HTTPService
 import Logging
 import Monitoring
 import Peers
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 import SocketAPI
+import WatchSettings
 
 /// The leader's side of the other instances: it takes their forwarded requests, and sends them probes.
 struct Followers: Sendable {

@@ -4,7 +4,7 @@
 import Logging
 import Monitoring
 import RootCauses
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunVocabulary

@@ -2,12 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import WatchSettings
 
 /// Polls the cluster's load if a load rule is configured.
 extension ClusterMonitor {

@@ -2,13 +2,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
+import WatchSettings
 
 /// Runs each probe in its own task, and passes the results to the monitor in batches.
 extension ClusterMonitor {

@@ -4,9 +4,10 @@
 import Logging
 import Monitoring
 import Peers
+import RunActions
 import RunCore
+import RunExecutor
 import RunPlan
-import RunPorts
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration

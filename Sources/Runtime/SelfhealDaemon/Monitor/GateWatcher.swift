@@ -2,7 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
+import RunActions
 import RunCore
+import RunExecutor
 import RunPlan
 import RunPorts
 import RunVocabulary

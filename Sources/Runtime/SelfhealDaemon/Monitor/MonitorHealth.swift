@@ -4,6 +4,7 @@
 import Monitoring
 import RunVocabulary
 import Synchronization
+import WatchSettings
 
 /// A monitor's health, readable from outside its task.
 final class MonitorHealth: Sendable {

@@ -2,10 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
 import Synchronization
+import WatchSettings
 
 /// The adaptive probe timeouts, if the configuration allows longer ones for slow nodes.
 final class ProbeTimeouts: Sendable {

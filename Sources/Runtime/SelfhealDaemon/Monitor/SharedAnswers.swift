@@ -1,12 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
+import RunActions
 import RunCore
 import RunPlan
 import RunPorts
 import RunVocabulary
 import Synchronization
+import WatchSettings
 
 /// Lets monitors with identical probes share one recent result, so that a query that covers a thousand nodes is sent
 /// once.

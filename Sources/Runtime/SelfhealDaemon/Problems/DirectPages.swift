@@ -9,6 +9,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
 import SystemIO
+import WatchSettings
 
 /// Sends the pages that cannot go through the store, because it fails or this instance is not the leader.
 ///

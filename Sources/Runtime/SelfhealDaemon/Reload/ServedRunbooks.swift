@@ -8,6 +8,7 @@ import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
 import SelfhealEngine
+import WatchSettings
 
 /// Loads the runbooks of one configuration, and checks that the daemon can serve them.
 struct ServedRunbooks {

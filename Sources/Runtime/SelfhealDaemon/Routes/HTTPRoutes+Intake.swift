@@ -8,6 +8,7 @@ import RunStorage
 import RunVocabulary
 import SelfhealEngine
 import SystemIO
+import WatchSettings
 
 /// Stores the alerts of a request and passes them to the monitor.
 extension HTTPRoutes {

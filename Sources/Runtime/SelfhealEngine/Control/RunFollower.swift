@@ -3,6 +3,7 @@
 
 package import ControlAPI
 package import RunCore
+import RunExecutor
 package import RunPlan
 package import RunPorts
 package import RunVocabulary

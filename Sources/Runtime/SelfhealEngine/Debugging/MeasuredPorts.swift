@@ -2,7 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Outbox
-package import RunCore
+package import RunActions
+import RunCore
 import RunExecutor
 import RunPlan
 import RunPorts

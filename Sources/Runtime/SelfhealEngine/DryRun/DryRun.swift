@@ -5,17 +5,19 @@ import CurlTransfer
 import HTTPRequests
 import HostCommands
 import LiveProbes
+import MonitorProbes
 import Monitoring
 import Probes
-import RunExecutor
 package import RunPlan
 package import RunReports
 package import RunStorage
 import RunTracing
 import RunVocabulary
 import SSHClient
+import SecretMasking
 package import SelfhealConfiguration
 import SystemIO
+import WatchSettings
 
 /// Shows the whole job of a runbook on the real cluster, and changes nothing.
 ///

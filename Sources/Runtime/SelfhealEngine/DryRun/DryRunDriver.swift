@@ -1,12 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 import RunCore
-import RunExecutor
 import RunPlan
 import RunPorts
 import RunReports
 import RunVocabulary
+import SecretMasking
 
 /// Drives a run's machine without a journal: it sends probes until the first change, and assumes that the rest succeeds.
 struct DryRunDriver {

@@ -2,10 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
+import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
+import WatchSettings
 
 /// Applies the live engine's guard rails to the actions of a dry run.
 struct DryRunGuardRails {

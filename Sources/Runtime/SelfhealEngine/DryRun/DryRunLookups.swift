@@ -1,11 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunCore
-import RunExecutor
+import RunActions
 import RunPlan
 import RunPorts
 import RunVocabulary
+import SecretMasking
 
 /// Finds out what a dry run can know about its assumptions: whether logins work, and what later probes answer now.
 struct DryRunLookups {

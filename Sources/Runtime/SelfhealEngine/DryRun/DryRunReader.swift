@@ -2,11 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Failover
+import RunActions
 import RunCore
-import RunExecutor
 import RunPlan
 import RunPorts
 import RunVocabulary
+import SecretMasking
 
 /// Sends the actions that a dry run may execute because they only read.
 struct DryRunReader {

@@ -3,11 +3,11 @@
 
 import Glibc
 import LiveProbes
-import RunCore
-import RunExecutor
+import RunActions
 import RunPlan
 import RunReports
 import RunVocabulary
+import SecretMasking
 
 /// Reads the file that a step would write, and describes the difference.
 struct FilePreview {

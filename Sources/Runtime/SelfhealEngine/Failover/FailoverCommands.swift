@@ -3,7 +3,7 @@
 
 import Failover
 import LiveProbes
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunStorage

@@ -3,12 +3,13 @@
 
 import Leadership
 import Monitoring
-import RunCore
+import RunActions
 import RunPlan
 import RunPorts
 import RunVocabulary
 import Synchronization
 import SystemIO
+import WatchSettings
 
 /// Applies ``Admission`` to the actions of one live run: gathers the evidence, and sends what is admitted.
 final class AdmissionGuard: ActionStage {

@@ -2,8 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import LiveProbes
+import MonitorProbes
 package import Monitoring
-import RunCore
+import RunActions
 package import RunPlan
 import RunPorts
 package import RunVocabulary

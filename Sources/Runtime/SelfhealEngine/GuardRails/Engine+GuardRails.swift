@@ -9,6 +9,7 @@ import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
+import WatchSettings
 
 extension Engine {
     /// The guard rails that each action of a run passes.

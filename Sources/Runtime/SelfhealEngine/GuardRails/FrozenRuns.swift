@@ -3,8 +3,8 @@
 
 import Monitoring
 import RunCore
+import RunExecutor
 import RunPlan
-import RunPorts
 import RunStorage
 import RunVocabulary
 

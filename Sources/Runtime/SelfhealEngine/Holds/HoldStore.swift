@@ -4,8 +4,8 @@
 import AuditLog
 package import Monitoring
 import RunCore
+import RunExecutor
 package import RunPlan
-import RunPorts
 package import RunStorage
 package import RunVocabulary
 import Synchronization

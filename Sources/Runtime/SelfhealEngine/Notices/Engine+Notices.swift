@@ -9,6 +9,7 @@ package import RunStorage
 package import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
+import WatchSettings
 
 /// The keys of the daemon's problems that have a known end.
 package enum DaemonProblem {

@@ -3,8 +3,8 @@
 
 import Outbox
 package import RunCore
+import RunExecutor
 package import RunPlan
-import RunPorts
 package import RunVocabulary
 
 /// Gives a run the first results of a notice, whose rows were stored with the run's journal.

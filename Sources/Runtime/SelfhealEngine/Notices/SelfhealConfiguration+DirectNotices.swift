@@ -8,6 +8,7 @@ import Outbox
 package import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
+import WatchSettings
 
 /// Sends notices without a store.
 extension SelfhealConfiguration {

@@ -6,6 +6,7 @@ package import RunPlan
 import RunVocabulary
 package import RunbookSource
 package import SelfhealConfiguration
+import WatchSettings
 
 /// A plan with a configuration's settings, defaults and fixed parameters applied.
 package struct ResolvedPlan: Sendable {

@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunExecutor
 package import RunPlan
 package import RunVocabulary
+import SecretMasking
 import SecretSources
 
 /// Gathers the secrets of a run, whose values are never written anywhere.

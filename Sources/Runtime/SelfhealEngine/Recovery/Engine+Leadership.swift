@@ -10,6 +10,7 @@ import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
+import WatchSettings
 
 /// The parts of an engine that exist only with a shared store.
 extension Engine {

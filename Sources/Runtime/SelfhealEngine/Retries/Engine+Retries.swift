@@ -1,11 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 package import RunCore
-import RunExecutor
 package import RunPlan
 import RunStorage
 import RunVocabulary
+import SecretMasking
 import SelfhealConfiguration
 
 /// Finds what has changed since a run ended that its retry cannot see by itself: secrets, files, and other runs' work.

@@ -7,7 +7,7 @@ import KubernetesAPI
 import Leadership
 import LiveProbes
 import Monitoring
-import RunCore
+import RunActions
 import RunPlan
 import RunStorage
 import RunVocabulary

@@ -8,6 +8,7 @@ package import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
+import WatchSettings
 
 /// Persists incoming alerts.
 extension Engine {

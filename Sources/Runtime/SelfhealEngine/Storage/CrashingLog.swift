@@ -4,7 +4,7 @@
 #if DEBUG
 import Glibc
 import RunCore
-import RunPorts
+import RunExecutor
 import RunVocabulary
 
 /// Kills this process at a given record, or at every step, for the crash tests.

@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunCore
+import RunExecutor
 import RunPlan
-import RunPorts
 package import RunReports
 package import RunStorage
 package import RunVocabulary

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunPorts
+import RunExecutor
 package import RunStorage
 package import RunVocabulary
 import SystemIO

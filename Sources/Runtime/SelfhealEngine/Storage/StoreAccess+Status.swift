@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import PostgresStorage
-import RunPorts
+import RunExecutor
 import RunStorage
 package import SQLiteStorage
 package import SelfhealConfiguration

@@ -3,9 +3,10 @@
 
 import AuditLog
 import Outbox
+import RunActions
 package import RunCore
+package import RunExecutor
 package import RunPlan
-package import RunPorts
 package import RunStorage
 package import RunVocabulary
 

@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunCore
+import RunExecutor
 import RunPlan
-import RunPorts
 import RunStorage
 package import RunVocabulary
 package import SelfhealConfiguration

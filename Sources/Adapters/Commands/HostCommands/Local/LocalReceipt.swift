@@ -4,7 +4,7 @@
 import CSupervisor
 import CommandReceipts
 import Glibc
-import RunCore
+import RunActions
 
 /// The receipt directory of one effect on the engine's own machine.
 struct LocalReceipt: Sendable {

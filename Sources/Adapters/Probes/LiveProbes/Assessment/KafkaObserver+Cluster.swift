@@ -3,7 +3,7 @@
 
 import KafkaAssessment
 import ProbeKafka
-import RunCore
+import RunActions
 import RunPlan
 import RunVocabulary
 

@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunCore
 import RunPlan
 import RunVocabulary
 

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunCore
+import RunActions
 package import RunPlan
 import RunVocabulary
 

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunCore
+package import RunActions
 package import RunPlan
 package import RunVocabulary
 
@@ -107,7 +107,7 @@ package struct RunSecrets: Sendable {
     }
 
     /// Returns the fingerprints of the secrets that a change sends, or `nil` if there are none.
-    func fingerprints(of act: Action) -> [String: String]? {
+    package func fingerprints(of act: Action) -> [String: String]? {
         guard self.canSendSecrets, act.effectClass.isMutating else {
             return nil
         }
@@ -124,7 +124,7 @@ package struct RunSecrets: Sendable {
     // MARK: Masking
 
     /// Returns a mask for one command's streamed output.
-    func streamMask() -> StreamMask {
+    package func streamMask() -> StreamMask {
         StreamMask(self.mask)
     }
 
@@ -193,7 +193,7 @@ extension CommandReport {
     /// Whether a process of the command may have been killed while it printed a secret.
     ///
     /// Any failure counts, because shells, `timeout` and `ssh` each report a kill with a different status.
-    var mayBeKilled: Bool {
+    package var mayBeKilled: Bool {
         self.ending != .exited(status: 0)
     }
 }

@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import Monitoring
 package import RunCore
 package import RunPlan
 import RunVocabulary
+package import WatchSettings
 
 /// Describes the guard rails that the engine checks before each command that takes a node down.
 package enum PlanGuards {

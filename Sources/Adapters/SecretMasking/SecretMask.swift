@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunCore
+import RunActions
 import Synchronization
 
 /// Masks secrets in output, in all their ``SecretForms``.
@@ -51,7 +51,7 @@ struct SecretMask: Sendable {
 }
 
 /// Masks secrets in the two streams of a running command, where a secret may span two chunks.
-final class StreamMask: Sendable {
+package final class StreamMask: Sendable {
     private let mask: SecretMask
     private let scanners = Mutex<[Bool: MaskScanner]>([:])
 
@@ -62,7 +62,7 @@ final class StreamMask: Sendable {
     /// Returns the text that is safe to show now, which is empty if all of it must wait for the next chunk.
     ///
     /// `CommandReport.gap` arrives as a separate chunk where output was omitted.
-    func pass(_ text: String, isError: Bool) -> String {
+    package func pass(_ text: String, isError: Bool) -> String {
         guard !self.mask.isEmpty else {
             return text
         }
@@ -75,7 +75,7 @@ final class StreamMask: Sendable {
     }
 
     /// Returns the text that was waiting; with `isCut`, the start of a secret at its end is masked.
-    func finish(isError: Bool, isCut: Bool = false) -> String {
+    package func finish(isError: Bool, isCut: Bool = false) -> String {
         var scanner = self.scanners.withLock { $0.removeValue(forKey: isError) }
         return String(decoding: scanner?.finish(isCut: isCut) ?? [], as: UTF8.self)
     }

@@ -2,8 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import RunActions
 import RunPlan
-package import RunVocabulary
+import RunVocabulary
 
 /// The facts on which a run has relied so far, and which a delay puts in doubt.
 struct StandingFacts: Hashable, Sendable {
@@ -57,16 +58,9 @@ struct StandingFacts: Hashable, Sendable {
     }
 }
 
-/// The guards and stops that must still hold for the first change after a delay.
-///
-/// The engine probes ``nodes`` right before it sends the change, and pauses the run if there is a ``lapse(given:)``.
-package final class Premises: Hashable, Sendable {
-    /// The number of findings that are named.
-    private static let findingLimit = 10
-
-    package let nodes: [NodeName]
-    fileprivate let delay: Int
-    private let step: StepKey
+/// Evaluates the ``Premises`` of one step.
+private struct PremiseCheck: Sendable {
+    let nodes: [NodeName]
     private let guards: [StandingFacts.Guard]
     private let stops: [StoppedNode]
     /// Whether a pause has outdated the evidence on which the run began without an approval.
@@ -74,7 +68,7 @@ package final class Premises: Hashable, Sendable {
     /// The run's context, without any facts of nodes.
     private let context: RunContext
 
-    fileprivate init?(of step: StepKey, in context: RunContext) {
+    init?(of step: StepKey, in context: RunContext) {
         let standing = context.standing
         let guards = standing.guards.filter { $0.delays < standing.delays && step.text.hasPrefix($0.step.list) }
         let stops = context.stoppedServices
@@ -89,19 +83,11 @@ package final class Premises: Hashable, Sendable {
             context.scopes = premise.scopes
             nodes.formUnion(context.staleNodes(for: premise.condition))
         }
-        (self.nodes, self.delay, self.step) = (nodes.sorted(), standing.delays, step)
+        self.nodes = nodes.sorted()
         (self.guards, self.stops, self.context) = (guards, stops, context)
     }
 
-    /// Describes the premises that are false and the guards that are unknown, or returns `nil` if all hold.
-    package func lapse(given reports: [ProbeReport]) -> String? {
-        let findings = self.findings(given: reports)
-        let more = findings.count > Self.findingLimit ? ["and \(findings.count - Self.findingLimit) more"] : []
-        return findings.isEmpty
-            ? nil : "after the delay, " + (findings.prefix(Self.findingLimit) + more).joined(separator: "; ")
-    }
-
-    private func findings(given reports: [ProbeReport]) -> [String] {
+    func findings(given reports: [ProbeReport]) -> [String] {
         let serving = Set(reports.filter { $0.facts["serving"] == .bool(true) }.map(\.target))
         var findings = self.stops.filter { serving.contains($0.node) }.map {
             "\($0.node), which it stopped, is serving again"
@@ -121,15 +107,6 @@ package final class Premises: Hashable, Sendable {
             }
         }
         return findings
-    }
-
-    /// The commands of one step after one delay have the same premises.
-    package static func == (left: Premises, right: Premises) -> Bool {
-        left.delay == right.delay && left.step == right.step
-    }
-
-    package func hash(into hasher: inout Hasher) {
-        hasher.combine(self.delay)
     }
 }
 
@@ -162,11 +139,11 @@ extension RunContext {
         guard self.isDelayedChange(step) else {
             return nil
         }
-        let premises = Premises(of: step.key, in: self)
-        if premises == nil {
+        guard let check = PremiseCheck(of: step.key, in: self) else {
             self.standing.checked = self.standing.delays
+            return nil
         }
-        return premises
+        return Premises(nodes: check.nodes, delay: self.standing.delays, step: step.key, findings: check.findings)
     }
 
     /// Whether the run has no reason to go on once its trigger has resolved during a delay.

@@ -1,48 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunPlan
+import RunActions
+import RunPlan
 import RunVocabulary
-
-extension Action {
-    /// The execution context of a command: its user, directory, environment and input.
-    package struct Setting: Hashable, Sendable {
-        /// The user to switch to, or `nil` for the login user.
-        package var become: Become?
-        /// Variables in addition to a script's own.
-        package var environment: [Variable]
-        package var directory: String?
-        /// The standard input.
-        ///
-        /// The variable's name is unused.
-        package var input: Variable?
-        /// Set if the command belongs to a `file` step.
-        package var file: File?
-        /// Set if the step has `uses`.
-        package var toolSite: ToolSite?
-
-        package init(
-            become: Become? = nil,
-            environment: [Variable] = [],
-            directory: String? = nil,
-            input: Variable? = nil
-        ) {
-            self.become = become
-            self.environment = environment
-            self.directory = directory
-            self.input = input
-        }
-    }
-
-    /// Returns the target node with this action's `become` applied, or `nil` if the action runs locally.
-    package func node(in inventory: Inventory) -> Node? {
-        guard !self.isLocal, var node = self.target.flatMap({ inventory[$0] }) else {
-            return nil
-        }
-        node.ssh?.become = self.setting.become
-        return node
-    }
-}
 
 extension ActionRendering {
     /// The setting, or the reason that it is unknown.

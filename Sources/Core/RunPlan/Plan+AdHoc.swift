@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunPlan
 package import RunVocabulary
 
 extension Plan {

@@ -15,13 +15,13 @@ package struct OpaqueSource: Hashable, Sendable {
     package static let nodeMarker = "(not simulated)"
 
     /// The elapsed time, which is another one at each event.
-    static let elapsed = OpaqueSource(name: "elapsed")
+    package static let elapsed = OpaqueSource(name: "elapsed")
 
     private static let targetSeparator = " on "
 
-    let term: String
+    package let term: String
 
-    init(name: String) {
+    package init(name: String) {
         self.term = "«\(name)»"
     }
 
@@ -34,33 +34,21 @@ package struct OpaqueSource: Hashable, Sendable {
         Dictionary(fields.map { ($0, self.fact($0)) }) { first, _ in first }
     }
 
-    func fact(_ field: String) -> Fact {
+    package func fact(_ field: String) -> Fact {
         .unknown(CELUnknown(opaque: "\(self.term).\(field)").description)
     }
 
     /// Returns the sources that a term mentions.
-    static func all(in term: String) -> [OpaqueSource] {
+    package static func all(in term: String) -> [OpaqueSource] {
         term.split(separator: "«", omittingEmptySubsequences: false).dropFirst().map {
             OpaqueSource(name: String($0.prefix { $0 != "»" }))
         }
     }
 
     /// The word by which an expression reads it: `steps.NAME`, or a field such as `labels`.
-    var word: String {
+    package var word: String {
         let first = self.term.dropFirst().dropLast().split(separator: Self.targetSeparator).first ?? ""
         return first.hasPrefix("steps.")
             ? "steps.\(StepKey(String(first.dropFirst("steps.".count))).stepName)" : String(first.prefix { $0 != " " })
-    }
-}
-
-extension RunEvent {
-    /// The sources for which the event brings new data, so that earlier guesses about them no longer hold.
-    var opaqueSources: [OpaqueSource] {
-        switch self {
-        case .ended(_, let report, _): report.opaqueSource.map { [$0] } ?? []
-        case .probed(_, let reports, _):
-            reports.flatMap(\.facts.values).compactMap(\.value.term).flatMap(OpaqueSource.all)
-        default: []
-        }
     }
 }

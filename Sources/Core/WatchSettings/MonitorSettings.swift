@@ -104,6 +104,11 @@ package struct MonitorSettings: Hashable, Settings {
 
     package init() {}
 
+    /// Returns the interval between a monitor's probes.
+    package func interval(of monitor: NodeMonitor) -> Milliseconds {
+        monitor.every ?? self.every
+    }
+
     /// Returns the autonomy that the site has chosen for a runbook in a cluster, or `nil` if the runbook's own applies.
     package func chosenAutonomy(of runbook: String, in cluster: String) -> Autonomy? {
         switch self.autonomy[runbook] {
@@ -113,7 +118,7 @@ package struct MonitorSettings: Hashable, Settings {
         }
     }
 
-    func isFault(_ symptom: String) -> Bool {
+    package func isFault(_ symptom: String) -> Bool {
         self.faults.contains(symptom) || self.lostService.contains(symptom)
     }
 

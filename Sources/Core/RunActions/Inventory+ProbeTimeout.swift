@@ -14,7 +14,7 @@ extension Inventory {
     package static let probeConcurrency = 256
 
     /// The worst-case time to probe all nodes.
-    var maxProbeDuration: Milliseconds {
+    package var maxProbeDuration: Milliseconds {
         let timeout = self.nodes.flatMap(\.allMonitors).compactMap(\.timeout).reduce(Self.probeTimeout, max)
         // A silent node also gets a plain connection attempt. Vantage nodes then probe it, with a timeout rounded up to
         // whole seconds and the same time again to reach them.

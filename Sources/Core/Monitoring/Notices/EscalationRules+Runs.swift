@@ -1,0 +1,44 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import Escalations
+package import RunCore
+package import RunPlan
+package import RunVocabulary
+
+/// Derives the pages of a run from its effects.
+extension EscalationRules {
+    package enum Change: Hashable, Sendable {
+        /// Schedule the pages of a gate, or of a failed run if the gate is `nil`.
+        case start(Gate?, [Page])
+        /// Cancel the pages of a gate: those of one person who has voted, or else all.
+        case stop(StepKey, PersonName?)
+    }
+
+    /// Returns the change to the schedule that a run's effect causes.
+    package func change(for effect: RunEffect, of binding: RunBinding, at moment: Instant) -> Change? {
+        switch effect {
+        case .openGate(let gate): .start(gate, self.pages(for: gate, openedAt: moment, in: binding))
+        case .note(.voteCounted(let step, let vote, _, _)): .stop(step, vote.person)
+        case .closeGate(let step): .stop(step, nil)
+        case .finish(.failed, _), .finish(.escalated, _):
+            .start(nil, self.pages(of: self.policies.filter { $0.covers(.failure, .init(of: binding)) }))
+        default: nil
+        }
+    }
+
+    /// Returns the pages of a gate that opens at `moment`, up to its deadline.
+    private func pages(for gate: Gate, openedAt moment: Instant, in binding: RunBinding) -> [Page] {
+        guard !self.policies.isEmpty else {
+            return []
+        }
+        let approvers = self.directory.contacts.filter { contact in
+            // A question for any operator pages only the requester.
+            (gate.from.isEmpty ? contact.name == binding.requestedBy : gate.from.contains(where: contact.fits))
+                && (contact.name != binding.requestedBy || binding.requesterMayApprove || gate.kind != .approval)
+        }
+        let policies = self.policies.filter { $0.covers(.approval, .init(of: binding)) }
+        return self.pages(of: policies, approvers: approvers, notified: gate.channels)
+            .filter { moment + $0.after < gate.deadline }
+    }
+}

@@ -1,0 +1,24 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// The kind of reason for which a run sends no further command.
+package enum PauseCause: String, Hashable, Sendable {
+    case request = "request"
+    case freeze = "freeze"
+    /// The run comes from a backup, which may lack its cancellation.
+    case restore = "restore"
+    /// The run pauses before each command.
+    case step = "step"
+    /// A retry differs from the earlier run.
+    case question = "question"
+    /// An approval that expired during the pause was not given again.
+    case approval = "approval"
+    /// An operator or another run holds the node of the next command.
+    case hold = "hold"
+    /// A guard or a stop from before a delay no longer holds.
+    case changed = "changed"
+    /// A voter or a broker is serving, but nothing shows that it has restarted.
+    case unconfirmed = "unconfirmed"
+    /// A triggered run that has changed nothing has lost its reason during a delay, and cancels itself.
+    case obsolete = "obsolete"
+}
