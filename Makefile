@@ -1,37 +1,57 @@
-# make demo            breaks a ZooKeeper ensemble and shows the daemon detecting and fixing it; CASE=data shows a data loss instead
-# make demo SELFHEAL=FILE  uses that binary, such as /usr/bin/selfheal, and builds nothing
-# make demo CASE=cascade   kills two of three brokers; with KAFKA_HOME=DIR they are real, and the demo counts lost records
-# make demo CASE=failover  cuts off one of two mirrored clusters, fails over, and counts lost records
-# make demo CASE=ha        kills the leader of three daemons in the middle of a heal, and another one finishes it
-# make test-failover   runs every fault story of the failover with etcd and with Consul (docs/tested.md)
-# make test-failover KAFKA_HOME=DIR   fails over and back with real MirrorMaker and clients; select with CASES= (docs/tested.md)
-# make test-diagnosis  injects faults, an OOM kill too, and counts the right diagnoses; needs root (docs/tested.md)
-# make test            runs every test, including those with real servers
-# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers and hosts, then a night of faults; needs root; select with MODES=, CASES= and FAULTS= (docs/night.md)
-# make install         installs the release build under PREFIX (/usr/local), below DESTDIR if that is set (docs/get-started/install.md)
-# make package         builds the Debian package, the rpm and the tarball in dist/; BINARY=FILE packages an existing release build
-# make test-release    runs the tests of the operators' commands against the release build
-# make test-package    installs, runs, upgrades and removes the packages in a clean Debian container, and runs the program with older libraries; needs root
-# make image           builds the container image in dist/ with buildah, and runs it under Podman; BASE= names its base (docs/production/deploy.md)
-# make check           lints the changed files and runs the pure modules' tests, without the long searches; use it after an edit
-# make generate        rewrites schemas/, docs/reference/ and the lists of diagnostics and embedded files
-# make incidents       compares unguarded automation with Selfheal in simulations of public incidents
-# make bench-jobs      measures whole jobs beside DBOS, Temporal, OpenSSH, pyinfra and Ansible; SELFHEAL=FILE needs no build
-# make bench-watch     measures probing 1,000 to 10,000 nodes against an epoll loop, and the idle daemon with 1,000 nodes
-# make bench-trigger   measures the latency from an alert to its command against a server in C
-# make bench-web       measures the console and the API with 1,000 nodes and 100,000 runs, and a heal beside 200 event streams
-# make bench-ha        measures the takeover after the leader's death, and probing with 1, 2 and 3 instances
-# make bench-capacity  compares `selfheal capacity` with daemons that monitor 100, 1,000 and 10,000 nodes
-# make bench-scale     measures CPU time and memory with 10,000 nodes, 1,000 watched runbooks and 100,000 stored runs
-# make bench-fleet     measures commands over SSH on 20, 200 and 1,000 hosts against other clients; PEERS=DIR has their programs
-# make bench-prover    measures `selfheal verify` against spin and C, and the proofs of the shipped runbooks
-# make torture         kills the engine 200 times during recovery, injects host faults, sends 100,000 generated parameters through each
-#                      shell, and crashes a simulated engine at every relevant point of 14 runbooks; resumes where it was stopped.
-#                      It also runs the verifier's tests with full-size clusters and all mutants, more seeds of the searches, and 300 fault histories of three daemons.
-#                      SELFHEAL=FILE injects the faults into that binary, except the crashes after each record, which need the debug build
-# make fuzz            fuzzes the JMX decoder, and then the parser, the checker and CEL, with libFuzzer for ten minutes each; SECONDS=60 sets another duration
-# make hostile         measures a release build on pathological input files
-.PHONY: demo incidents test test-kafka test-failover test-diagnosis check build release install package test-release test-package image bench-jobs bench-watch bench-trigger bench-web bench-ha bench-capacity bench-scale bench-fleet bench-prover campaign torture fuzz hostile generate format clean
+# `make help` prints the lines that begin with two hash signs.
+## Daily work
+##   make check           lint the changes, and test the changed pure modules
+##   make build           build the program, .build/debug/selfheal
+##   make format          format the Swift sources
+##   make generate        rewrite the schemas, references and embedded files
+##   make test            run the linters and every test, with real servers
+##
+## Demos (docs/get-started/lab.md)
+##   make demo            break a ZooKeeper ensemble, and watch the daemon heal it
+##     CASE=data          two members also lose their data
+##     CASE=cascade       two of three brokers die; real ones with KAFKA_HOME=DIR
+##     CASE=failover      one of two mirrored clusters is cut off
+##     CASE=ha            the leader of three daemons dies during a heal
+##     SELFHEAL=FILE      use this binary, and build nothing
+##   make incidents       simulate public incidents with and without guard rails
+##
+## Longer tests (docs/tested.md)
+##   make test-kafka      run the Kafka runbooks and a night of faults (root)
+##     KAFKA_HOME=DIR     required; MODES=, CASES= and FAULTS= select parts
+##   make test-failover   run the failover's fault stories with etcd and Consul
+##     KAFKA_HOME=DIR     use real MirrorMaker instead; CASES= selects parts
+##   make test-diagnosis  inject faults, and count the right diagnoses (root)
+##   make campaign        simulate 65,000 histories of the daemon
+##   make torture         crash engines, hosts and daemons, and run the searches
+##                        at full size; resumes after an interruption
+##     SELFHEAL=FILE      use this binary, except to crash after each record
+##   make fuzz            run two fuzzers for SECONDS (600) each
+##
+## Releases (docs/get-started/install.md)
+##   make release         build .build-release/release/selfheal
+##   make install         install it under DESTDIR and PREFIX (/usr/local)
+##   make package         build the Debian package, rpm and tarball in dist/
+##     BINARY=FILE        package this release build
+##   make image           build and test the container image; BASE= sets its base
+##   make test-release    test the operators' commands with the release build
+##   make test-package    install, upgrade and remove the packages (root)
+##
+## Benchmarks (docs/benchmarks.md)
+##   make bench-jobs      whole jobs beside other programs; takes SELFHEAL=FILE
+##   make bench-fleet     SSH to 1,000 hosts, beside the clients in PEERS=DIR
+##   make bench-watch     probing 1,000 to 10,000 nodes, and the idle daemon
+##   make bench-trigger   the latency from an alert to its command
+##   make bench-web       the console and the API with 100,000 runs
+##   make bench-ha        takeovers, and probing with several daemons
+##   make bench-capacity  `selfheal capacity` beside running daemons
+##   make bench-scale     CPU time and memory with 10,000 nodes
+##   make bench-prover    `selfheal verify` beside spin, and the built-in proofs
+##   make hostile         the checker on pathological files
+##
+## Other
+##   make clean           remove the build directories and dist/
+##   make help            print this list; scripts/README.md lists the scripts
+.PHONY: demo help incidents test test-kafka test-failover test-diagnosis check build release install package test-release test-package image bench-jobs bench-watch bench-trigger bench-web bench-ha bench-capacity bench-scale bench-fleet bench-prover campaign torture fuzz hostile generate format clean
 
 export SWIFT ?= swift
 CASE ?= quorum
@@ -41,6 +61,8 @@ PREFIX ?= /usr/local
 RELEASE = .build-release/release/selfheal
 BINARY = $(RELEASE)
 DEBUG = .build/debug/selfheal
+# scripts/build optimizes the busiest modules in this directory, and in no other.
+TEST_BUILD = .build-test
 
 # SELFHEAL names a binary to use instead of building one: a path, or a command on the PATH.
 ifneq ($(SELFHEAL),)
@@ -51,19 +73,29 @@ endif
 override export SELFHEAL := $(PROGRAM)
 endif
 
-demo: $(if $(PROGRAM),packages-lab,packages-demo)
+demo: export PROGRESS_LOG = .build/demo.log
+demo:
 ifeq ($(PROGRAM),)
-	scripts/build --product selfheal
+	@command -v '$(SWIFT)' >/dev/null || { echo "'$(SWIFT)' was not found. Install Swift 6.3, or name a binary with SELFHEAL=FILE." >&2; exit 1; }
+endif
+	@rm -f $(PROGRESS_LOG)
+	@echo 'Preparing the demo. Installers and compilers write to $(PROGRESS_LOG).'
+	@scripts/packages $(if $(PROGRAM),lab,demo)
+	@$(if $(filter failover ha,$(CASE)),scripts/packages $(CASE))
+ifeq ($(PROGRAM),)
+	@scripts/progress 'Fetching the Swift packages' $(SWIFT) package resolve
+	@scripts/progress 'Building Selfheal' scripts/build --product selfheal
 endif
 ifeq ($(CASE),failover)
-	scripts/packages failover
-	scripts/failover-lab demo
+	@scripts/failover-lab demo
 else ifeq ($(CASE),ha)
-	scripts/packages ha
-	scripts/ha-lab story demo
+	@scripts/ha-lab story demo
 else
-	'$(or $(PROGRAM),$(DEBUG))' lab demo --story $(CASE) $(if $(filter cascade,$(CASE)),$(if $(KAFKA_HOME),--kafka '$(KAFKA_HOME)'))
+	@'$(or $(PROGRAM),$(DEBUG))' lab demo --story $(CASE) $(if $(filter cascade,$(CASE)),$(if $(KAFKA_HOME),--kafka '$(KAFKA_HOME)'))
 endif
+
+help:
+	@sed --quiet 's/^## \?//p' Makefile
 
 test-failover: $(if $(KAFKA_HOME),packages-mirrormaker,packages-test)
 	scripts/build --product selfheal
@@ -82,14 +114,12 @@ incidents: packages-demo
 	scripts/build --product selfheal
 	.build/debug/selfheal incidents
 
+test test-release torture: export SELFHEAL_BUILD = $(TEST_BUILD)
+
 # The linters run beside the build, which leaves a core idle at times.
-test: packages-test .build/optimized
+test: packages-test
 	scripts/check & linters=$$!; scripts/build --build-tests --explicit-target-dependency-import-check error; built=$$?; wait $$linters && exit $$built
 	scripts/test --no-build
-
-.build/optimized:
-	mkdir --parents .build
-	touch $@
 
 # CASES selects among the cases and FAULTS among the night's faults. Either one alone skips the other part.
 # The mode kraft has no night, so it plays only named faults.
@@ -107,13 +137,12 @@ ifneq ($(and $(GAME_MODES),$(or $(FAULTS),$(if $(CASES),,all))),)
 	done
 endif
 
-# It has a build directory of its own, which is never optimized, so that an edit compiles quickly.
 check: packages-check
 	scripts/check --changed
-	SELFHEAL_BUILD=.build-check scripts/test --quick
+	scripts/test --changed
 
 build: packages-build
-	scripts/build
+	scripts/build --product selfheal
 
 release: packages-build
 	packaging/link-libraries .build-release/libraries
@@ -129,7 +158,7 @@ package: packages-package $(if $(filter file,$(origin BINARY)),release)
 # The optimizer can break what works in a debug build. The tests run the program that lies beside them.
 test-release: packages-test release
 	scripts/build --build-tests
-	cp .build/debug/selfhealPackageTests.xctest .build-release/release/
+	cp $(TEST_BUILD)/debug/selfhealPackageTests.xctest .build-release/release/
 	SELFHEAL_INTEGRATION=1 .build-release/release/selfhealPackageTests.xctest --testing-library swift-testing \
 		--filter '^IntegrationTests\..*(ApprovalInput|Exec|Hold|ManualRunCommand|Operator|Steering)Tests'
 
@@ -185,13 +214,14 @@ campaign: packages-build
 	seq 0 2500 7500 | xargs -P "$$(nproc)" -I SEED .build-release/release/DaemonCampaign SEED 2500 --operated
 	seq 0 1250 3750 | xargs -P "$$(nproc)" -I SEED .build-release/release/DaemonCampaign SEED 1250 --varied
 
-torture: packages-test .build/optimized
+torture: override export SELFHEAL := $(or $(PROGRAM),$(abspath $(TEST_BUILD))/debug/selfheal)
+torture: packages-test
 	scripts/build --build-tests
 	SELFHEAL_TORTURE=1 SELFHEAL_SEEDS=500 scripts/test --no-build CommandReceiptsTests.ParameterTests RunVerifierTests CronCalendarTests \
 		SchemaTests.MutationTests RunCoreTests.RetrySearchTests DaemonSimulationTests
 	SELFHEAL_TORTURE=1 SELFHEAL_CRASHES=all SELFHEAL_SEEDS=200 scripts/test --no-build EngineSimulationTests
-	scripts/torture 0 --records both --folder .build/torture-records
-	scripts/torture 200 --hosts 20 --folder .build/torture --binary '$(or $(PROGRAM),$(abspath $(DEBUG)))'
+	scripts/torture 0 --records both --folder .build/torture-records --binary '$(abspath $(TEST_BUILD))/debug/selfheal'
+	scripts/torture 200 --hosts 20 --folder .build/torture --binary '$(SELFHEAL)'
 	scripts/ha-lab story all
 	scripts/ha-lab histories 300 --jobs 3 --folder .build/torture-ha
 
@@ -210,10 +240,10 @@ format:
 	$(SWIFT) format --in-place --recursive Package.swift Sources Tests Benchmarks Fuzzing
 
 clean:
-	rm -rf .build .build-check .build-release .build-fuzz .build-package .build-image dist
+	rm -rf .build .build-* dist
 
 # The targets are listed explicitly because make does not apply pattern rules to phony targets.
-PACKAGE_LISTS = $(addprefix packages-,build check lab demo kafka mirrormaker test bench-jobs install package test-package image)
+PACKAGE_LISTS = $(addprefix packages-,build check demo kafka mirrormaker test bench-jobs install package test-package image)
 .PHONY: $(PACKAGE_LISTS)
 $(PACKAGE_LISTS): packages-%:
 	scripts/packages $*

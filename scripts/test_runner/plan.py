@@ -4,7 +4,7 @@ import os
 
 BUILD = os.environ.get("SELFHEAL_BUILD", ".build")
 
-# The targets of `make check`. They need no server, no root and no BoringSSL.
+# The targets of `scripts/test --quick`. They need no server, no root and no BoringSSL.
 QUICK_TARGETS = """
     CELExpressionsTests CronCalendarTests DoctorTests InventoryImportTests JMXWireTests KafkaAssessmentTests
     LanguageServerTests

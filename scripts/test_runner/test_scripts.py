@@ -57,7 +57,8 @@ class ScriptTests(unittest.TestCase):
     @classmethod
     def script(cls, status: int, *arguments: str, ci: str = "") -> str:
         command = [f"{cls.root}/scripts/test", *arguments]
-        ended = subprocess.run(command, env=os.environ | {"CI": ci}, capture_output=True, text=True)
+        environment = os.environ | {"CI": ci, "SELFHEAL_BUILD": ".build"}
+        ended = subprocess.run(command, env=environment, capture_output=True, text=True)
         assert ended.returncode == status, ended.stdout + ended.stderr
         return ended.stdout + ended.stderr
 
