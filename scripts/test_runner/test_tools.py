@@ -79,6 +79,6 @@ class IndexTests(unittest.TestCase):
         self.assertCountEqual(re.findall(r"^  make (\S+)", shown, re.MULTILINE), set(rules))
 
     def test_the_readme_lists_every_script(self) -> None:
-        listed = re.findall(r"`([\w.-]+)/?`", (REPOSITORY / "scripts/README.md").read_text())
+        listed = re.findall(r"`(\w[\w.-]*)/?`", (REPOSITORY / "scripts/README.md").read_text())
         present = {path.name for path in (REPOSITORY / "scripts").glob("[a-z]*")}
         self.assertEqual(set(listed), present)
