@@ -31,7 +31,7 @@ class Selection:
     def text(self) -> str:
         lines = [f"Testing {', '.join(self.targets)}."]
         if self.untested:
-            lines.append(f"Changed, but without quick tests: {', '.join(self.untested)}. 'make test' covers them.")
+            lines.append(f"Changed, but without quick tests: {', '.join(self.untested)}. See CONTRIBUTING.md.")
         return "\n".join(lines)
 
 
@@ -41,6 +41,9 @@ def git(*arguments: str) -> str:
 
 def changed_files() -> list[Path]:
     """Returns the files that differ from origin's default branch, or without one from the last commit."""
+    if not git("rev-parse", "--verify", "--quiet", "HEAD"):
+        # The changes are unknown outside a git checkout, so every source counts.
+        return [*Path("Sources").rglob("*.swift"), *Path("Tests").rglob("*.swift")]
     base = git("merge-base", "HEAD", "origin/HEAD").strip() or "HEAD"
     names = git("diff", "-z", "--name-only", "--no-renames", base)
     names += git("ls-files", "-z", "--others", "--exclude-standard")

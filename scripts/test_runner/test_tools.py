@@ -62,6 +62,8 @@ class EditLoopTests(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory, contextlib.chdir(directory):
             write("Sources/Core/RunPlan/A.swift")
             write("Sources/Core/RunCore/Steps/A.swift")
+            without_git = changes.select(changes.changed_files())
+            self.assertEqual(without_git.targets, ["RunCoreTests", "RunPlanTests", "TidyTests"])
             script = "git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm all"
             subprocess.run(["sh", "-c", script], check=True)
             self.assertEqual(changes.select(changes.changed_files()), changes.Selection(["TidyTests"], []))
