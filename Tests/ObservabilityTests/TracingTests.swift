@@ -127,7 +127,7 @@ import Testing
         let delayed = environment.merging(["OTEL_BSP_SCHEDULE_DELAY": "3600000"]) { $1 }
         let engine = try Running(project.arguments(["run", "book.yaml"]), environment: delayed)
         defer { engine.signal(SIGKILL) }
-        try await engine.says("waiting for 1 approval")
+        try await engine.says("selfheal approve ")
         engine.signal(SIGKILL)
         let complaint = try await engine.end().complaint
         return String(try #require(complaint.firstMatch(of: /selfheal approve (\S+)/)).1)
