@@ -23,6 +23,10 @@ cases:
     commands: [{ step: reboot, doubtful: always }]
     expect: { outcome: succeeded, commands: [{ web1: sh -c systemctl reboot }] }
 
+  - case: a host with an unrelated failed unit is ready once its node serves
+    answers: [{ ssh: is-ready, exit_status: 1, stdout: degraded, from: 3m }]
+    expect: { outcome: succeeded, commands: [{ web1: sh -c systemctl reboot }] }
+
   - case: nothing is done
     table:
       - row: the host is unreachable

@@ -68,7 +68,8 @@ steps:
     wait:
       targets: parameters.node
       ssh: { command: [sh, -c, "${{ settings.ready_command }}", is-ready] }
-      until: result.exit_status == 0
+      # systemd says `degraded` for any failed unit, so the node's own monitors decide then.
+      until: result.exit_status == 0 || result.stdout.trim() == 'degraded' && parameters.node.serving
       every: 5s
     timeout: 15m
   - { id: after_recovery, call: { hook: after_recovery, with: { node: parameters.node } } }

@@ -128,7 +128,7 @@ import Testing
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["act x on zk2"])
         #expect(try run.execute() == ["observe zk1 zk2 zk3"])
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["act x on zk3"])
-        #expect(try run.execute() == ["finish succeeded"])
+        #expect(try run.execute() == ["finish succeeded: not verified: zk1, zk2, zk3"])
     }
 
     @Test func `an earlier waiting iteration is woken when a later one ends`() throws {

@@ -7,7 +7,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Tests what the first change after a delay checks again.
+/// Tests what a change checks again after a delay.
 @Suite struct DelayedChangeTests {
     private static let ensure = "  - { title: All serve, ensure: 'web.all(n, n.serving)' }\n"
     private static let gate =
@@ -15,13 +15,17 @@ import Testing
     private static let stop = "  - { id: stop, run: { targets: first, service: web, do: stop } }\n"
     private static let install = "  - { id: install, run: { targets: first, command: [install], effect: changes } }\n"
 
-    private static func lapse(in run: Transcript, given facts: [NodeName: [String: Fact]]) throws -> String? {
-        let premises = try #require(run.acts.last?.premises)
-        return premises.lapse(given: premises.nodes.map { ProbeReport(target: $0, facts: facts[$0] ?? [:]) })
-    }
+    private static let dump = "  - { id: dump, run: { targets: first, command: [dump], effect: reads } }\n"
 
     private static func deferNext(in run: inout Transcript, by cause: PauseCause) throws {
         try run.send(.ended(try run.begin().effect, CommandReport(deferredBy: cause, reason: "wait"), at: run.now))
+    }
+
+    private static func started(_ steps: String, _ change: (inout RunBinding) -> Void = { _ in }) throws -> Transcript {
+        var run = try Transcript.onFleet(steps, change)
+        try run.start()
+        try run.look()
+        return run
     }
 
     @Test(arguments: [(PauseCause.freeze, Continuation.Kind.unfreeze), (.hold, .release)])
@@ -29,56 +33,77 @@ import Testing
         cause: PauseCause,
         end: Continuation.Kind
     ) throws {
-        var run = try Transcript.onFleet(Self.ensure + Self.stop)
-        try run.start()
-        try run.observed(serving("web1", "web2", "web3"))
-        #expect(run.acts.last?.premises == nil)
+        var run = try Self.started(Self.ensure + Self.stop)
         try Self.deferNext(in: &run, by: cause)
-        #expect(run.machine.heldActions.count == (cause == .hold ? 1 : 0))
         try run.unpause(end)
-        #expect(try Self.lapse(in: run, given: serving("web1", "web2", "web3")) == nil)
         #expect(
-            try Self.lapse(in: run, given: serving("web1", down: ["web2", "web3"]))?.contains("'All serve' now fails")
-                == true
+            try run.look(down: ["web2"]).isEmpty && run.machine.pause?.text.contains("'All serve' now fails") == true
         )
-        #expect(try Self.lapse(in: run, given: serving("web1"))?.contains("has no result") == true)
-
-        try Self.deferNext(in: &run, by: .changed)
         #expect(try run.unpause(end).isEmpty && run.restart().isEmpty)
-        #expect(try run.unpause() == ["act stop web on web1 #3"] && run.acts.last?.premises == nil)
+        try run.unpause()
+        #expect(try run.look(down: ["web2"]) == ["act stop web on web1 #2"])
     }
 
-    @Test(arguments: [(Milliseconds.seconds(5), false), (.minutes(5), true)])
-    func `an approval is a delay once the facts are no longer fresh`(wait: Milliseconds, isChecked: Bool) throws {
-        var run = try Transcript.onFleet(Self.ensure + Self.gate + Self.install + Self.stop)
-        try run.start()
-        try run.observed(serving("web1", "web2", "web3"))
+    @Test(arguments: [Self.dump, Self.install], [true, false])
+    func `a slow command and the engine's own outage are delays`(step: String, isOutage: Bool) throws {
+        var run = try Self.started(Self.ensure + step + Self.stop)
+        let act = try run.begin()
+        _ = isOutage ? try run.restart(after: .minutes(1)) : try run.clock(after: .minutes(1))
+        try run.ended(act, .exited(status: 0))
+        #expect(try run.look(silent: ["web2"]).isEmpty && run.machine.pause?.text.contains("has no result") == true)
+    }
+
+    @Test(arguments: [(Milliseconds.seconds(5), true), (.minutes(5), false)])
+    func `the guard of a called runbook is checked once it is no longer fresh`(wait: Milliseconds, isSent: Bool) throws
+    {
+        let plan = try Transcript(
+            "runbook: job\ntargets: { first: { nodes: [web1] } }\nsteps:\n  - { id: look, call: { runbook: look.yaml } }\n"
+                + Self.gate + Self.stop,
+            calling: ["look.yaml": "runbook: look\ntargets: { web: { role: web } }\nsteps:\n" + Self.ensure]
+        ).binding.plan
+        var run = try Self.started(Self.stop) { $0.plan = plan }
         try run.clock(after: wait)
         try run.vote("bob")
-        try run.drain()
-        #expect(run.acts.map { $0.premises != nil } == [isChecked, false])
+        #expect(try run.look(down: ["web3"]) == (isSent ? ["act stop web on web1"] : []))
+    }
+
+    @Test(arguments: [true, false])
+    func `a guard that the run's own change has made false does not count`(isOwnWork: Bool) throws {
+        var run = try Self.started(Self.ensure + Self.install + Self.gate + Self.stop)
+        try run.work(down: isOwnWork ? ["web1"] : [])
+        try run.clock(after: .minutes(5))
+        try run.vote("bob")
+        #expect(try run.look(down: ["web1"]) == (isOwnWork ? ["act stop web on web1"] : []))
     }
 
     @Test func `a pause outdates the evidence of a run that needed no approval`() throws {
-        var run = try Transcript.onFleet(Self.install) { $0.onEvidence = .unattendedRepairs }
-        try run.start()
+        var run = try Self.started(Self.install) { ($0.onEvidence, $0.incident) = (.unattendedRepairs, "i1") }
         try Self.deferNext(in: &run, by: .freeze)
         try run.unpause(.unfreeze)
-        #expect(try Self.lapse(in: run, given: [:])?.contains("is out of date") == true)
+        #expect(run.finish?.outcome == .cancelled && run.finish?.reason.contains("is out of date") == true)
     }
 
-    @Test func `a stop must still hold, and the guard that it has falsified need not`() throws {
-        var run = try Transcript.onFleet(Self.ensure + Self.stop + Self.install)
-        try run.start()
-        try run.observed(serving("web1", "web2", "web3"))
+    @Test(arguments: [true, false])
+    func `a stop must still hold, and the guard that it has falsified need not`(holds: Bool) throws {
+        var run = try Self.started(Self.ensure + Self.stop + Self.install)
         try run.pause()
-        try run.complete(serving: "web1")
+        try run.execute()
         try run.unpause()
-        #expect(try Self.lapse(in: run, given: serving(down: ["web1"])) == nil)
-        #expect(
-            try Self.lapse(in: run, given: serving("web1"))?.contains("web1, which it stopped, is serving again")
-                == true
-        )
+        #expect(try run.look(down: holds ? ["web1"] : []) == (holds ? ["act install on web1"] : []))
+        #expect(holds || run.machine.pause?.text.contains("web1, which it stopped, is serving again") == true)
+    }
+
+    @Test(arguments: [true, false])
+    func `after its outage the daemon gets time to see whether the trigger still fires`(hasResolved: Bool) throws {
+        var run = try Self.started(Self.dump + Self.stop) { $0.incident = "i1" }
+        let act = try run.begin()
+        try run.restart(after: .minutes(1))
+        try run.ended(act, .exited(status: 0))
+        #expect(try run.look().isEmpty)
+        if hasResolved {
+            try run.send(.triggerCleared(what: "web1 has recovered", at: run.now + .seconds(12)))
+        }
+        #expect(try run.keepLooking().first?.hasPrefix(hasResolved ? "finish cancelled" : "act stop") == true)
     }
 
     @Test func `a cancel refuses the cleanup that waits for a hold`() throws {
@@ -97,11 +122,11 @@ import Testing
     func `a run whose trigger resolves during a delay ends, unless it has begun its work`(hasBegun: Bool) throws {
         var run = try Transcript.onFleet((hasBegun ? Self.install : "") + Self.gate + Self.stop)
         try run.start()
-        try run.drain()
+        try run.work()
         try run.send(.triggerCleared(what: "the alert resolved", at: run.now + .minutes(5)))
         #expect(run.machine.openGates.count == (hasBegun ? 1 : 0))
         try run.vote("bob")
-        #expect(try run.drain() == (hasBegun ? ["stop web on web1"] : []))
+        #expect(try run.work() == (hasBegun ? ["stop web on web1"] : []))
         #expect(run.finish?.outcome == (hasBegun ? .succeeded : .cancelled))
     }
 }

@@ -15,7 +15,7 @@ import Testing
     private static func run(_ steps: String) throws -> (sent: [String], run: Transcript) {
         var run = try Transcript.onFleet(steps) { $0.leftOut = ["web2"] }
         try run.start()
-        return (try run.drain(), run)
+        return (try run.work(), run)
     }
 
     private static func loop(_ verbs: String...) -> String {

@@ -7,197 +7,256 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Tests that a node is back only when it is seen back.
+/// Tests that a node which served before a takedown must serve again. web1 and zk1 share a machine.
 @Suite struct ReturnTests {
-    private static func roll(_ targets: String = "web", _ more: String = "", command: String = "bounce") -> String {
-        "  - { id: roll, run: { targets: \(targets), command: [\(command)], effect: restarts\(more) } }"
+    private static let verify = ", verify: { tcp: { port: 22 }, expect: result.open }"
+
+    private static func roll(
+        _ targets: String = "web",
+        _ more: String = "",
+        command: String = "bounce",
+        check: String = ""
+    ) -> String {
+        "  - { id: roll, run: { targets: \(targets), command: [\(command)], effect: restarts\(more) }\(check) }\n"
     }
 
-    private static func restartedFirst(_ steps: String, serving node: NodeName = "web1") throws -> Transcript {
-        var run = try Transcript.onFleet(steps)
+    private static func service(_ verb: String, _ targets: String = "web", _ name: String = "web") -> String {
+        "  - { run: { targets: \(targets), service: \(name), do: \(verb) } }\n"
+    }
+
+    /// Returns a run whose first command has just ended.
+    private static func afterFirstCommand(
+        _ steps: String,
+        head: String = "",
+        down: [NodeName] = [],
+        silent: [NodeName] = [],
+        status: Int = 0
+    ) throws -> Transcript {
+        var run = try Transcript.onFleet(steps, head: head)
         try run.start()
-        #expect(try run.complete(serving: node) == ["observe \(node)"])
+        try run.look(down: down, silent: silent)
+        try run.execute(.exited(status: status))
         return run
     }
 
-    @Test func `the next node waits until the outage of the last one has been seen to end`() throws {
-        var run = try Self.restartedFirst(Self.roll())
-        #expect(try run.observed(serving("web1")).isEmpty)
-        try run.wake()
-        #expect(try run.observed(serving(down: ["web1"])).isEmpty && run.held == ["web1"])
-        #expect(try run.restart() == ["observe web1"])
-        #expect(try run.observed(serving("web1")) == ["act bounce on web2"] && run.held == ["web2"])
-        for event in run.events {
-            #expect(try RunEvent(event.record) == event)
-        }
-    }
-
-    @Test func `without an outage, an ordinary node is back after the settling time`() throws {
-        var run = try Self.restartedFirst(Self.roll())
-        let start = run.now
-        #expect(try run.keepObserving(serving("web1")) == ["act bounce on web2"])
-        #expect(run.now == start + .seconds(15))
-    }
-
-    @Test func `a restart by systemd needs no outage`() throws {
-        var run = try Self.restartedFirst(
-            Self.roll("ensemble", command: "systemctl, restart, zookeeper"),
-            serving: "zk1"
-        )
-        #expect(try run.observed(serving("zk1")) == ["act systemctl restart zookeeper on zk2"])
-    }
-
-    @Test func `a voter that never went down needs an operator's word`() throws {
-        var run = try Self.restartedFirst(Self.roll("ensemble"), serving: "zk1")
-        #expect(try run.keepObserving(serving("zk1")).isEmpty)
-        #expect(run.machine.pause?.pauses.map(\.cause) == [.unconfirmed])
-        #expect(try run.unpause(.release).isEmpty)
-        #expect(try run.unpause() == ["observe zk1"])
-        #expect(try run.observed(serving("zk1")) == ["act bounce on zk2"])
-    }
-
-    @Test func `a broker is back when its replicas are in sync`() throws {
-        var run = try Self.restartedFirst(Self.roll("brokers", command: "systemctl, restart, kafka"), serving: "b1")
-        #expect(try run.observed(serving("b1")) == ["probe kafka on b1"])
-        #expect(try run.probed(["b1": ["serving": .bool(true), "lagging_replicas": .int(3)]]).isEmpty)
-        try run.wake()
-        try run.observed(serving("b1"))
-        #expect(
-            try run.probed(["b1": ["serving": .bool(true), "lagging_replicas": .int(0)]])
-                == ["act systemctl restart kafka on b2"]
-        )
-    }
-
-    @Test(arguments: ["", ", batch: { keep_going: true }", ", batch: { max_failures: 2 }"])
-    func `a roll stops at the first node that does not return, and so does its retry`(batch: String) throws {
-        var run = try Self.restartedFirst(Self.roll("web", batch))
-        try run.keepObserving(serving(down: ["web1"]))
-        #expect(run.acts.count == 1 && run.held == ["web1"] && run.finish?.outcome == .failed)
-        #expect(run.finish?.reason.contains("web1 was not seen back within 5m") == true)
-
+    private static func retry(_ run: Transcript) throws -> Transcript {
         var binding = run.binding
         binding.run = "r2"
         binding.retry = try RetryPlan(after: run.events, of: run.binding).work(for: binding)
         var retry = Transcript(binding: binding)
-        #expect(try retry.start() == ["observe web1"])
-        #expect(try retry.observed(serving(down: ["web1"])).isEmpty)
-        #expect(try retry.keepObserving(serving("web1")) == ["act bounce on web2"])
+        try retry.start()
+        return retry
     }
 
-    @Test func `a later batch waits for the whole earlier one`() throws {
-        var run = try Transcript.onFleet(Self.roll("web", ", batch: { size: 2 }", command: "systemctl, restart, web"))
-        #expect(try run.start().count == 2)
-        try run.complete(serving: "web1")
-        try run.complete(serving: "web2")
-        #expect(try run.observed(serving("web1")).isEmpty)
-        #expect(try run.keepObserving(serving("web2")) == ["act systemctl restart web on web3"])
+    @Test func `the next node waits until the outage of the last one has been seen to end`() throws {
+        var run = try Self.afterFirstCommand(Self.roll())
+        #expect(try run.look().isEmpty)
+        try run.wake()
+        #expect(try run.look(down: ["web1"]).isEmpty && run.held == ["web1"])
+        try run.restart()
+        #expect(try run.look() == ["act bounce on web2"] && run.held == ["web2"])
+    }
+
+    @Test func `without an outage, an ordinary node is back after the settling time`() throws {
+        var run = try Self.afterFirstCommand(Self.roll())
+        let start = run.now
+        #expect(try run.keepLooking() == ["act bounce on web2"] && run.now == start + .seconds(15))
+    }
+
+    @Test func `a voter that never went down needs an operator's word`() throws {
+        var run = try Self.afterFirstCommand(Self.roll("ensemble"))
+        #expect(try run.keepLooking().isEmpty && run.machine.pause?.pauses.map(\.cause) == [.unconfirmed])
+        try run.unpause()
+        #expect(try run.look() == ["act bounce on zk2"])
+    }
+
+    @Test func `a broker is back when its replicas are in sync`() throws {
+        var run = try Self.afterFirstCommand(Self.roll("brokers", command: "systemctl, restart, kafka"))
+        for lagging in [3, 0] as [Int64] {
+            #expect(try run.keepLooking() == ["probe kafka on b1"])
+            try run.probed(["b1": ["serving": .bool(true), "lagging_replicas": .int(lagging)]])
+        }
+        #expect(try run.look() == ["act systemctl restart kafka on b2"])
+    }
+
+    @Test(
+        arguments: ["", ", batch: { keep_going: true }", ", batch: { max_failures: 2 }"],
+        ["web1", "zk1"] as [NodeName]
+    )
+    func `a roll stops at a node or a neighbour that does not return, and so does its retry`(
+        batch: String,
+        lost: NodeName
+    ) throws {
+        var run = try Self.afterFirstCommand(Self.roll("web", batch))
+        try run.keepLooking(down: [lost])
+        #expect(
+            run.acts.count == 1 && run.finish?.outcome == .failed && run.machine.leftovers.text.hasPrefix(lost.text)
+        )
+        #expect(run.finish?.reason.contains("\(lost) was not seen back within 5m") == true)
+        var retry = try Self.retry(run)
+        #expect(try retry.look(down: [lost]).isEmpty)
+        #expect(try retry.keepLooking() == ["act bounce on web2"])
+    }
+
+    @Test func `a retry must see the node back that the earlier run stopped`() throws {
+        var run = try Self.afterFirstCommand(Self.service("stop", "first") + Self.service("start", "first"))
+        try run.execute(.exited(status: 1))
+        try run.look(down: ["web1"])
+        var retry = try Self.retry(run)
+        #expect(try retry.work(down: ["web1"]) == ["start web on web1"])
+        try retry.keepLooking(down: ["web1"])
+        #expect(retry.finish?.outcome == .escalated)
+    }
+
+    @Test(arguments: ["answer", "recovery", "silence"], ["web", "first"])
+    func `a monitor that disagrees with the author's check is a question`(end: String, targets: String) throws {
+        var run = try Self.afterFirstCommand(Self.roll(targets, check: Self.verify))
+        try run.probed(serving("web1"))
+        try run.keepLooking(down: ["web1"])
+        #expect(run.machine.pause?.text.contains("although the runbook's own check passed") == true)
+        try run.restart()
+        if end == "answer" {
+            try run.unpause()
+        }
+        try run.keepLooking(down: end == "recovery" ? [] : ["web1"])
+        switch (end, targets) {
+        case ("silence", _): #expect(run.finish?.outcome == .escalated && run.acts.count == 1)
+        case (_, "web"): #expect(run.acts.map(\.target) == ["web1", "web2"] && run.held == ["web2"])
+        default:
+            #expect(
+                run.finish?.outcome == .succeeded && run.finish?.reason == (end == "answer" ? "not verified: web1" : "")
+            )
+        }
     }
 
     @Test func `two missing nodes do not block each other's repair`() throws {
-        let again = "\n  - { id: again, run: { targets: first, command: [repair], effect: restarts } }"
-        var run = try Transcript.onFleet(Self.roll("web", ", batch: { size: 3 }") + again)
-        try run.start()
-        try run.complete(serving: "web1")
-        try run.complete(serving: "web2")
-        #expect(try run.complete(serving: "web3") == ["act repair on web1"])
+        let again = "  - { id: again, run: { targets: first, command: [repair], effect: restarts } }"
+        var run = try Self.afterFirstCommand(Self.roll("web", ", batch: { size: 3 }") + again)
+        #expect(try run.work(down: ["web1", "web2", "web3"]).last == "repair on web1")
     }
 
     @Test func `a failed run reports without waiting long for its nodes`() throws {
-        var run = try Self.restartedFirst(Self.roll("first") + "\n  - { finish: { outcome: failed } }")
+        var run = try Self.afterFirstCommand(Self.roll("first") + "  - { finish: { outcome: failed } }")
         let start = run.now
-        try run.keepObserving(serving(down: ["web1"]))
+        try run.keepLooking(down: ["web1"])
         #expect(run.finish?.outcome == .failed && run.now == start + .seconds(15))
     }
 
-    @Test func `a run whose last node stays down escalates`() throws {
-        var run = try Self.restartedFirst(Self.roll("first"))
-        try run.keepObserving(serving(down: ["web1"]))
-        #expect(run.finish?.outcome == .escalated && run.held == ["web1"])
-    }
-
     @Test func `a cancel ends the last wait, and the run does not succeed`() throws {
-        var run = try Self.restartedFirst(Self.roll("first"))
+        var run = try Self.afterFirstCommand(Self.roll("first"))
         try run.cancel()
         #expect(run.finish?.outcome == .escalated && run.finish?.reason.contains("lin cancelled the wait") == true)
     }
 
     @Test(arguments: [true, false])
-    func `a tolerated failure escalates only if its node is still down`(isUp: Bool) throws {
-        var run = try Transcript.onFleet(Self.roll("first", ", batch: { max_failures: 1 }"))
-        try run.start()
-        #expect(try run.complete(status: 1, serving: "web1") == ["observe web1"])
-        try run.observed(isUp ? serving("web1") : serving(down: ["web1"]))
-        #expect(run.finish?.outcome == (isUp ? .succeeded : .escalated))
+    func `a tolerated failure stops the roll only if its node is down`(isUp: Bool) throws {
+        var run = try Self.afterFirstCommand(Self.roll("web", ", batch: { max_failures: 1 }"), status: 1)
+        try run.keepLooking(down: isUp ? [] : ["web1"])
+        #expect(run.acts.count == (isUp ? 2 : 1))
     }
 
-    @Test func `a node that was not seen serving before is not waited for, and the ending says so`() throws {
-        var run = try Transcript.onFleet(Self.roll("first"))
-        try run.start()
-        #expect(try run.complete(status: 0) == ["finish succeeded: not verified: web1"])
-    }
-
-    @Test func `the author's wait shows a node back`() throws {
-        let wait = "\n  - { id: up, wait: { targets: first, tcp: { port: 80 }, until: result.open }, timeout: 1m }"
-        var run = try Transcript.onFleet(Self.roll("first") + wait)
-        try run.start()
-        try run.complete(serving: "web1")
-        #expect(try run.probed(serving("web1")) == ["finish succeeded"])
-    }
-
-    @Test(arguments: [true, false])
-    func `the restart of something else does not end the hold on a stopped service`(wasServing: Bool) throws {
-        var run = try Transcript.onFleet(
-            """
-              - { id: stop, run: { targets: first, service: web, do: stop } }
-              - { id: exporter, run: { targets: first, command: [bounce], effect: restarts } }
-              - { id: install, run: { targets: first, command: [install], effect: changes } }
-              - { id: start, run: { targets: first, service: web, do: start } }
-            """
+    @Test(arguments: [
+        ("down", "down", "finish succeeded: down beforehand: web1"),
+        ("silent", "silent", "finish succeeded: not verified: web1"),
+        ("silent", "down", "finish escalated"), ("up", "silent", "finish escalated"),
+    ])
+    func `only a node that was down, or that no monitor can judge, is excused`(
+        before: String,
+        after: String,
+        ending: String
+    ) throws {
+        var run = try Self.afterFirstCommand(
+            Self.roll("first"),
+            down: before == "down" ? ["web1"] : [],
+            silent: before == "silent" ? ["web1"] : []
         )
-        try run.start()
-        _ = wasServing ? try run.complete(serving: "web1") : try run.complete()
-        try run.complete()
-        try run.observed(serving(down: ["web1"]))
-        try run.execute()
-        #expect(run.held == ["web1"] && !run.notes.contains(.returned("web1")))
-        try run.execute()
-        if wasServing {
-            try run.keepObserving(serving("web1"))
-        }
-        #expect(run.finish?.outcome == .succeeded && run.finish?.reason == (wasServing ? "" : "not verified: web1"))
+        let effects = try run.keepLooking(
+            down: after == "down" ? ["web1"] : [],
+            silent: after == "silent" ? ["web1"] : []
+        )
+        #expect(effects.first?.hasPrefix(ending) == true && run.held.isEmpty == (before == after))
     }
 
-    @Test func `a stop on purpose, and the start of a whole quorum, wait for nothing in between`() throws {
-        var run = try Transcript.onFleet(
-            """
-              - { id: stop, run: { targets: ensemble, service: zookeeper, do: stop } }
-              - { id: start, run: { targets: ensemble, service: zookeeper, do: start } }
-              - { id: retire, run: { targets: first, service: web, do: stop } }
-            """
+    @Test func `the restart of something else does not end the hold on a stopped service`() throws {
+        var run = try Self.afterFirstCommand(
+            Self.service("stop", "first") + Self.roll("first") + Self.service("start", "first")
         )
-        try run.start()
-        for node in ["zk1", "zk2", "zk3"] as [NodeName] {
-            try run.complete(serving: node)
-        }
-        #expect(try run.drain().count == 4)
-        try run.keepObserving(serving("zk1", "zk2", "zk3"))
-        #expect(run.finish?.outcome == .succeeded && run.held == ["web1"])
+        #expect(try run.work(down: ["web1"]).count == 2 && !run.notes.contains(.returned("web1")))
+        #expect(try run.keepLooking() == ["finish succeeded"])
+    }
+
+    @Test func `a whole quorum is stopped and started without a wait in between`() throws {
+        var run = try Self.afterFirstCommand(
+            Self.service("stop", "ensemble", "zookeeper") + Self.service("start", "ensemble", "zookeeper")
+        )
+        #expect(try run.work(down: ["zk1", "web1"]).count == 5 && run.finish == nil)
+        #expect(try run.keepLooking() == ["finish succeeded"])
+    }
+
+    @Test func `the dependants of a full stop are checked once it ends`() throws {
+        let steps =
+            Self.roll("'[web[1]]'") + Self.service("stop", "ensemble", "zookeeper") + Self.service("stop", "'[web[2]]'")
+            + Self.service("start", "ensemble", "zookeeper")
+        var run = try Self.afterFirstCommand(steps, head: "assume: { full_stop: [ensemble] }")
+        try run.keepLooking()
+        #expect(try run.work(down: ["web2"]).count == 7)
+        try run.keepLooking(down: ["web2"])
+        #expect(run.finish?.reason.hasPrefix("web2 was not seen back") == true)
+    }
+
+    @Test(arguments: [("'[web[0]]'", Severity.info), ("web", .warning)], ["stop", "drain"])
+    func `a success names what it left out of service, and warns if that is a whole role`(
+        scope: (targets: String, severity: Severity),
+        verb: String
+    ) throws {
+        let action = verb == "stop" ? "service: web, do: stop" : "command: [drain], effect: changes, drains: target"
+        let step = "{ id: out, run: { targets: \(scope.targets), \(action) } }"
+        var fleet = ModelFleet(try GeneratedRoll().binding(steps: [step], head: "report_to: [oncall]"))
+        try fleet.run()
+        #expect(fleet.machine.outcome == .succeeded && fleet.notices.map(\.severity) == [scope.severity])
+        #expect(fleet.notices.first?.message.contains("Left behind: ") == true)
+    }
+
+    @Test(arguments: ["undrain web1", "start web1", "install web1"], [GeneratedRoll.Drain.declared, .inCleanup])
+    func `a reversal that fails or is not reached stops a roll that keeps going`(
+        command: String,
+        drain: GeneratedRoll.Drain
+    ) throws {
+        var roll = GeneratedRoll()
+        (roll.drain, roll.takedown, roll.keepsGoing) = (drain, .stopAndStart, true)
+        var fleet = ModelFleet(try roll.binding())
+        fleet.failing = [command]
+        try fleet.run()
+        #expect(fleet.nodes(given: "drain") == ["web1"] && fleet.machine.outcome?.isEarly == true)
+    }
+
+    @Test func `drained nodes are restarted without a wait, and checked after their return`() throws {
+        let steps = [
+            "{ id: out, run: { targets: web, command: [drain], effect: changes, drains: target } }",
+            "{ id: restart, run: { targets: web, service: web, do: restart } }",
+            "{ id: back, run: { targets: web, command: [undrain], effect: changes, returns: target } }",
+        ]
+        var fleet = ModelFleet(try GeneratedRoll().binding(steps: steps))
+        (fleet.drainFailsHealth, fleet.faults) = (true, ["web2": .neverReturns])
+        try fleet.run()
+        #expect(fleet.commands.count == 12 && fleet.machine.reason.hasPrefix("web2 was not seen back"))
+    }
+
+    @Test func `a local restart in a loop over nodes is a takedown too`() throws {
+        let step =
+            "{ id: roll, for_each: { as: node, in: web }, steps: [{ id: restart, run: { local: true, command: [restart], effect: restarts } }] }"
+        var fleet = ModelFleet(try GeneratedRoll().binding(steps: [step]))
+        fleet.faults = ["web2": .neverReturns]
+        try fleet.run()
+        #expect(fleet.nodes(given: "restart") == ["web1", "web2"])
     }
 
     @Test func `a reboot holds every node on its machine until each is back`() throws {
-        var run = try Transcript.onFleet(Self.roll("first", command: "systemctl, reboot"))
-        try run.start()
-        #expect(run.held == ["web1", "zk1"] && run.binding.plan.format == 3)
-        try run.complete(serving: "web1", "zk1")
-        try run.observed(serving(down: ["web1", "zk1"]))
+        var run = try Self.afterFirstCommand(Self.roll("first", command: "systemctl, reboot"))
+        try run.look(down: ["web1", "zk1"])
+        #expect(run.held == ["web1", "zk1"])
         try run.wake()
-        try run.observed(serving("web1", down: ["zk1"]))
+        try run.look(down: ["zk1"])
         #expect(run.held == ["zk1"] && run.finish == nil)
-    }
-
-    @Test func `a run of a released version waits for nothing`() throws {
-        var run = try Transcript.onFleet(Self.roll()) { $0.ruleVersion = .second }
-        try run.start()
-        #expect(try run.complete(serving: "web1") == ["act bounce on web2"])
     }
 }

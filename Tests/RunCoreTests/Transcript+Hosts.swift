@@ -34,7 +34,14 @@ extension Transcript {
         return Transcript(binding: binding)
     }
 
-    /// Completes the next command as the engine reports it, with the nodes that were serving before.
+    static func underThirdRules(_ steps: String, _ change: (inout RunBinding) -> Void = { _ in }) throws -> Self {
+        try self.onFleet(steps) {
+            $0.ruleVersion = .third
+            change(&$0)
+        }
+    }
+
+    /// Completes the next command as the engine reports it under the third rules, with the nodes that were serving before.
     @discardableResult
     mutating func complete(status: Int = 0, serving nodes: NodeName...) throws -> [String] {
         var report = CommandReport(.exited(status: status))
@@ -51,6 +58,39 @@ extension Transcript {
                 return effects
             }
         }
+    }
+
+    /// Answers the open probes of the monitors, by which all other nodes serve, and returns what else the run asks for.
+    @discardableResult
+    mutating func look(down: [NodeName] = [], silent: [NodeName] = []) throws -> [String] {
+        let names = self.binding.inventory.nodes.map(\.name).filter { !silent.contains($0) }
+        let facts = Dictionary(uniqueKeysWithValues: names.flatMap { down.contains($0) ? serving(down: [$0]) : serving($0) })
+        var effects: [String] = []
+        while self.openLines.contains(where: { $0.hasPrefix("observe") }) {
+            effects += try self.observed(facts).filter { !$0.hasPrefix("observe") }
+        }
+        return effects
+    }
+
+    /// Lets time pass with the same answers, until the run asks for something else, pauses or continues.
+    @discardableResult
+    mutating func keepLooking(down: [NodeName] = [], silent: [NodeName] = []) throws -> [String] {
+        let wasPaused = self.machine.pause != nil
+        var effects = try self.look(down: down, silent: silent)
+        let limit = self.now + .minutes(60)
+        while effects.isEmpty, wasPaused == (self.machine.pause != nil) {
+            try #require(self.now < limit, "\(self.machine.pause?.text ?? "the run does not go on")")
+            effects = try self.wake().filter { !$0.hasPrefix("observe") } + self.look(down: down, silent: silent)
+        }
+        return effects
+    }
+
+    /// Answers probes and completes commands for as long as there are any, and returns the commands.
+    @discardableResult
+    mutating func work(down: [NodeName] = []) throws -> [String] {
+        try self.look(down: down)
+        let sent = try self.drain()
+        return sent.isEmpty ? [] : try sent + self.work(down: down)
     }
 
     /// The nodes that the run holds.

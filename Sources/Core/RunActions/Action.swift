@@ -82,7 +82,7 @@ package struct Action: Hashable, Sendable {
     package var subjects: [NodeName] = []
     /// The nodes that it takes out of service, and those that it puts back.
     package var traffic = Traffic()
-    /// Set if it is the first change after a delay, and something must still be true for it.
+    /// Set only in runs that version 0.3.0 started.
     package var premises: Premises?
 
     package init(

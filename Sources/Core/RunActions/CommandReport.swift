@@ -41,9 +41,9 @@ package struct CommandReport: Hashable, Sendable {
     package var deferredBy: PauseCause?
     /// Whether a guard rail kept the command from being sent.
     package var isRefusedByGuardRail = false
-    /// The nodes that it takes down and the run must see back: those that served just before, or until a run left them down.
+    /// The nodes that it takes down and the run must see back, because they served until an earlier run left them down.
     ///
-    /// It is `nil` if they were not probed, as in previews and in the journals of released versions.
+    /// In runs of version 0.3.0 it also has those that served just before the command.
     package var servingBefore: [NodeName]?
     /// Set by a dry run, which sends nothing: expressions then see the output and the status as unknown.
     ///

@@ -17,7 +17,7 @@ package enum PauseCause: String, Hashable, Sendable {
     case hold = "hold"
     /// A guard or a stop from before a delay no longer holds.
     case changed = "changed"
-    /// A voter or a broker is serving, but nothing shows that it has restarted.
+    /// The probes leave open whether a node is back.
     case unconfirmed = "unconfirmed"
     /// A triggered run that has changed nothing has lost its reason during a delay, and cancels itself.
     case obsolete = "obsolete"

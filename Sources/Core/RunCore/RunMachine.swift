@@ -28,9 +28,16 @@ package struct RunMachine: Hashable, Sendable {
     ///
     /// Pass `digest` if it is known or irrelevant. Otherwise it is computed when the first gate opens.
     /// A run that a released version started quotes expressions, whatever the `wording`.
-    /// A terse machine does not explain its conditions and its ending, which saves a quarter of a search's time.
-    package init(binding: RunBinding, digest: String? = nil, wording: Wording = .values, isTerse: Bool = false) {
+    package init(binding: RunBinding, digest: String? = nil, wording: Wording = .values) {
         self.context = RunContext(binding: binding, digest: digest, wording: wording)
+        self.context.obligations = AnyObligationRules(of: binding).map { CopyOnWriteBox($0) }
+    }
+
+    /// Creates the machine of a proof, which shows what the runbook's own steps guarantee and so has no ``Obligations``.
+    ///
+    /// A terse machine does not explain its conditions and its ending, which saves a quarter of a search's time.
+    package init(proving binding: RunBinding, isTerse: Bool = false) {
+        self.context = RunContext(binding: binding, digest: "verified", wording: isTerse ? .expressions : .values)
         self.context.isTerse = isTerse
     }
 
@@ -42,7 +49,7 @@ package struct RunMachine: Hashable, Sendable {
 
     /// Creates the machine of a dry run, which is driven with ``handleDryRun(_:)``.
     package init(dryRunOf binding: RunBinding) {
-        self.init(binding: binding)
+        self.context = RunContext(binding: binding)
         self.context.dryRun = CopyOnWriteBox(DryRunState())
     }
 
@@ -68,7 +75,7 @@ package struct RunMachine: Hashable, Sendable {
         guard case .running(let runbook) = self.stage else {
             return nil
         }
-        var moments = [runbook.wakeAt, self.context.returns?.value.wakeAt].compactMap { $0 }
+        var moments = [runbook.wakeAt, self.context.obligations?.value.rules.wakeAt(self.context)].compactMap { $0 }
         if let pause = self.context.pause {
             // No deadline passes during a pause.
             return moments.reduce(pause.value.wakeAt) { min($0, $1) }
@@ -93,8 +100,8 @@ package struct RunMachine: Hashable, Sendable {
     package mutating func handle(_ event: RunEvent) throws(ReplayError) -> [RunEffect] {
         // If the wall clock is set back, the run's time stands still until the clock catches up.
         self.context.now = max(self.context.now, event.moment)
-        if self.context.returns != nil, self.outcome == nil {
-            self.context.watchReturns(event)
+        if self.context.obligations != nil, self.outcome == nil {
+            self.context.track(.received(event))
         }
         switch (self.stage, event) {
         case (.ready, .started):
@@ -138,15 +145,15 @@ package struct RunMachine: Hashable, Sendable {
         if self.context.isPaused {
             self.advancePause(after: event)
         }
-        while self.context.hasFreeTurn() || self.context.takeReturnNews() {
+        while self.context.hasFreeTurn() || self.context.consult({ $0.takeNews(&$1) }) == true {
             // A lane that waited for a command to end or a node to return may have missed the event.
             self.move { $0.handle(.clockReached(at: $1.now), &$1) }
         }
         if let obsolete = self.context.pause?.value.pauses.first(where: { $0.cause == .obsolete }) {
             self.cancel(by: self.binding.requestedBy, because: obsolete.reason, undoing: false)
         }
-        if self.context.returns != nil, self.outcome == nil {
-            self.context.probeReturns()
+        if self.context.obligations != nil, self.outcome == nil {
+            self.context.track(.handledEvent(awaitsOperator: self.isDelayed))
         }
         return self.context.takeEffects()
     }
@@ -174,7 +181,7 @@ package struct RunMachine: Hashable, Sendable {
     private mutating func start() {
         self.context.startedAt = self.context.now
         self.context.resolveSelections()
-        self.context.inheritMissingNodes()
+        self.context.track(.started)
         let runbook = RunbookMachine(self.context.plan.runbookRegions, startedAt: self.context.now)
         self.stage = .running(runbook)
         self.move { runbook, context in runbook.begin(&context) }
@@ -247,7 +254,7 @@ package struct RunMachine: Hashable, Sendable {
             }
         }
         guard !runbook.awaitsReturns else {
-            return self.context.abandonReturns(by: person)
+            return self.context.track(.lastWaitCancelled(by: person))
         }
         let isThird = self.binding.followsThirdRules
         guard !runbook.isCancelled || isThird && self.context.isRollingBack && !undoing else {
@@ -425,7 +432,12 @@ extension RunMachine {
 
     /// The nodes that the run has restarted and must still see back.
     package var awaitedNodes: [NodeName] {
-        self.context.awaitedNodes
+        self.context.account.awaited
+    }
+
+    /// Whether a pending probe is one by which the run checks its obligations, and not one of a step.
+    package func checksObligations(with request: RequestID) -> Bool {
+        (self.context.obligations?.value.rules as? Obligations)?.rounds.request == request
     }
 
     /// The commands that holds have deferred.

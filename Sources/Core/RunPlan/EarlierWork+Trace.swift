@@ -28,6 +28,8 @@ extension EarlierWork {
         package var runID: RunID?
         /// The nodes that the earlier run restarted and did not see back, or `nil` if there are none.
         package var missingNodes: [NodeName]?
+        /// The nodes that must serve again once a stop or a drain of the earlier run is reversed, or `nil`.
+        package var postponedNodes: [NodeName]?
 
         package init() {}
 
@@ -43,6 +45,7 @@ extension EarlierWork {
             case changedNodes = "changedNodes"
             case runID = "runID"
             case missingNodes = "missingNodes"
+            case postponedNodes = "postponedNodes"
         }
     }
 

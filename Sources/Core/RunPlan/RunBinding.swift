@@ -98,6 +98,14 @@ package struct RunBinding: Hashable, Sendable, Codable {
         (self.ruleVersion?.rawValue ?? 1) >= RuleVersion.third.rawValue
     }
 
+    /// Whether version 0.4.0 or a later one started the run.
+    package var followsFourthRules: Bool {
+        (self.ruleVersion?.rawValue ?? 1) >= RuleVersion.fourth.rawValue
+    }
+
+    /// The requester of the runs that triggers and schedules start.
+    package static let daemonName: PersonName = "selfheal serve"
+
     /// `sha256:…` of the canonical JSON.
     package var digest: String {
         ContentDigest.text(of: self)

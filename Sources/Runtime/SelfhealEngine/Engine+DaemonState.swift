@@ -135,7 +135,7 @@ extension Engine {
     /// The requester of triggered runs.
     ///
     /// It contains a space, so it cannot clash with a login or a person's name.
-    package static let daemonName: PersonName = "selfheal serve"
+    package static let daemonName: PersonName = RunBinding.daemonName
 
     /// Attaches the daemon, which then answers `why` and run requests, and is notified of freezes.
     package func attach(_ daemon: any AttachedDaemon) {

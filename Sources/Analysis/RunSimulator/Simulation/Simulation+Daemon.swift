@@ -282,7 +282,7 @@ extension Simulation {
         self.choice = nil
         self.queue.removeAll { happening in
             switch happening {
-            case .healthChecked, .silence, .answered, .begins, .ends, .votes, .notified, .withdrawn: true
+            case .healthChecked, .silence, .answered, .checked, .begins, .ends, .votes, .notified, .withdrawn: true
             case .fault, .start, .monitorRound, .watchWakes, .watchEnds, .sent, .monitored: false
             }
         }

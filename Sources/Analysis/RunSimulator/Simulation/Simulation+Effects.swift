@@ -12,6 +12,12 @@ import RunbookSource
 extension Simulation {
     mutating func perform(_ effect: RunEffect) {
         switch effect {
+        case .observe(let request, let nodes) where self.machine?.checksObligations(with: request) == true:
+            let reports = nodes.map { ProbeReport(target: $0, facts: self.monitoredFacts(of: $0)) }
+            self.queue.add(.checked(.observed(request, reports: reports, at: self.now)), at: self.now)
+        case .probe(let request, let order) where self.machine?.checksObligations(with: request) == true:
+            let reports = self.reports(order.question, of: order.targets)
+            self.queue.add(.checked(.probed(request, reports: reports, at: self.now)), at: self.now)
         case .observe(let request, let nodes):
             let step = self.resultStep(for: request)
             self.observe(request, nodes: nodes)
@@ -138,6 +144,18 @@ extension Simulation {
         }
     }
 
+    /// Lets a person who grants approvals continue a run whose guard has lapsed. No one says that a node is back.
+    private mutating func answer(_ pause: PauseReport) {
+        self.note(.gate, "paused: \(pause.text)")
+        guard pause.pauses.allSatisfy({ $0.cause == .changed }),
+            let person = self.scenario.people.first(where: { $0.answer != .never && $0.answer != .deny })
+        else {
+            return
+        }
+        self.note(.gate, "\(person.name), who approves in this scenario, continues the run anyway")
+        self.queue.add(.checked(.continued(Continuation(.resume, by: person.name), at: self.now)), at: self.now)
+    }
+
     mutating func vote(at step: StepKey, _ person: Scenario.Person) {
         // A late approver finds the gate closed and does not vote.
         guard let gate = self.gates[step] else {
@@ -197,6 +215,9 @@ extension Simulation {
             self.note(.note, step: key, target: target, "attempt \(attempt) in \(wait) (last attempt: \(reason))")
         case .waiting(let key, _, let reason) where self.verbs[key]?.verb == "wait":
             self.note(.note, step: key, "waiting: \(reason)")
+        case .waiting(let key, let target, let reason) where self.machine?.awaitedNodes.isEmpty == false:
+            self.note(.note, step: key, target: target, "waiting: \(reason)")
+        case .paused(let report) where report.occasion == .began: self.answer(report)
         case .waiting: break
         case .halted(let key, let reason):
             let rest = self.unseen(reason)

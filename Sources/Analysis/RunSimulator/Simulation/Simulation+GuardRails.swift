@@ -66,7 +66,7 @@ extension Simulation {
         return observations
     }
 
-    private func reports(_ question: ProbeRequest.Question, of nodes: [NodeName]) -> [ProbeReport] {
+    func reports(_ question: ProbeRequest.Question, of nodes: [NodeName]) -> [ProbeReport] {
         nodes.map { ProbeReport(target: $0, facts: self.clusterState.facts(of: $0, asking: question)) }
     }
 }

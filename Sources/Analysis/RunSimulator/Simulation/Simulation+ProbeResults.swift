@@ -23,7 +23,10 @@ package struct ProbeSite: Hashable, Sendable {
 extension RunMachine {
     /// Returns the step to which a pending probe or observation counts.
     package func stepName(awaiting request: RequestID) -> StepName? {
-        self.state(awaiting: request)?.step ?? self.runningSteps.last?.stepName
+        guard !self.checksObligations(with: request) else {
+            return nil
+        }
+        return self.state(awaiting: request)?.step ?? self.runningSteps.last?.stepName
     }
 }
 

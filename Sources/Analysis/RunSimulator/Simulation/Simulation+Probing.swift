@@ -92,15 +92,28 @@ extension Simulation {
             self.queue.add(.silence(request, node), at: max(self.now, healthCheck.began + healthCheck.order.timeout))
             return
         }
-        var facts =
+        let facts =
             healthCheck.isObservation
-            ? self.clusterState.observedFacts(of: node) : self.clusterState.facts(of: node, asking: question)
-        if healthCheck.isObservation {
-            let health =
-                self.watch?.machine.health(of: node) ?? self.monitor.health(of: node) ?? HealthModel.health(in: facts)
-            facts["health"] = health.fact
-        }
+            ? self.factsWithHealth(of: node) : self.clusterState.facts(of: node, asking: question)
         self.report(request, node, facts)
+    }
+
+    private func factsWithHealth(of node: NodeName) -> [String: Fact] {
+        var facts = self.clusterState.observedFacts(of: node)
+        let health =
+            self.watch?.machine.health(of: node) ?? self.monitor.health(of: node) ?? HealthModel.health(in: facts)
+        facts["health"] = health.fact
+        return facts
+    }
+
+    /// Returns a node's facts for the run's obligations, whose probes take no simulated time.
+    ///
+    /// The facts of `probe_results` stand until the run changes something.
+    func monitoredFacts(of node: NodeName) -> [String: Fact] {
+        if !self.hasActed, let given = self.givenObservations[node] {
+            return given
+        }
+        return self.clusterState.areMonitorsSilent(of: node) ? SimulatedProcess.silence : self.factsWithHealth(of: node)
     }
 
     mutating func report(_ request: RequestID, _ node: NodeName, _ facts: [String: Fact]) {

@@ -38,6 +38,8 @@ package struct Simulation {
         case healthChecked(RequestID, NodeName)
         case silence(RequestID, NodeName)
         case answered(RequestID)
+        /// The answer to a probe or a question of the run's obligations.
+        indirect case checked(RunEvent)
         indirect case begins(Action)
         case ends(EffectID)
         indirect case votes(StepKey, Scenario.Person)
@@ -356,6 +358,7 @@ package struct Simulation {
         case .healthChecked(let request, let node): self.healthCheck(request, at: node)
         case .silence(let request, let node): self.report(request, node, SimulatedProcess.silence)
         case .answered(let request): self.finishProbe(request)
+        case .checked(let answer): self.handle(answer)
         case .begins(let act): self.begin(act)
         case .ends(let effect): self.end(effect)
         case .votes(let step, let person): self.vote(at: step, person)
@@ -392,6 +395,7 @@ package struct Simulation {
             requestedBy: "selfheal"
         )
         binding.onEvidence = onEvidence
+        binding.incident = self.scenario.start == .onTrigger ? run.text : nil
         self.machine = RunMachine(binding: binding, wording: self.wording)
         self.narration = Narration()
         self.guesses = Guesses()
@@ -519,7 +523,9 @@ package struct Simulation {
         }
         let gates = machine.openGates.map { "\($0.gate.kind.noun) at \($0.gate.step)" }
         let acts = machine.inFlight.map { "\($0.summary) on \($0.target?.text ?? "this machine")" }
-        let all = doubts + gates + acts
+        let questions = machine.pause.map { ["an operator's answer (\($0.text))"] } ?? []
+        let returns = machine.awaitedNodes.isEmpty ? [] : ["\(machine.awaitedNodes.abbreviatedList) to be back"]
+        let all = Array([doubts, gates, acts, questions, returns].joined())
         return all.isEmpty ? machine.runningSteps.suffix(1).map { "step \($0)" } : all
     }
 

@@ -31,7 +31,7 @@ struct TraceReplay {
     init(_ explorer: Explorer, clusterState: AbstractCluster) {
         self.explorer = explorer
         self.runState = explorer.setting.firstRunState
-        self.narrator = RunMachine(binding: explorer.setting.binding, digest: "verified")
+        self.narrator = RunMachine(proving: explorer.setting.binding)
         self.clusterState = clusterState
         self.simulated = SimulatedReplay(explorer.setting, clusterState: clusterState)
         let unhealthiness = explorer.setting.rules.kinds.indices.compactMap {

@@ -74,12 +74,7 @@ struct RunSearchState: Sendable {
     }
 
     init(_ binding: RunBinding, wording: Wording = .values) {
-        self.machine = RunMachine(
-            binding: binding,
-            digest: "verified",
-            wording: wording,
-            isTerse: wording == .expressions
-        )
+        self.machine = RunMachine(proving: binding, isTerse: wording == .expressions)
         self.memory = PropertyMonitor()
     }
 

@@ -131,9 +131,6 @@ struct Simulate: AsyncParsableCommand {
                 self.format == .json ? result.json.prettyText : result.text(showsExpressions: self.expressions.isSet)
             )
         }
-        if let checks = plan.liveOnlyChecks, result != nil {
-            Terminal.printMessage("not simulated: \(checks)")
-        }
         if !diagnostics.isEmpty {
             Terminal.write(renderer.render(diagnostics), to: STDERR_FILENO)
         }

@@ -199,8 +199,8 @@ package struct Admission: Sendable {
         return CommandReport(deferredBy: .hold, reason: obstacle.text + remark)
     }
 
-    /// Returns the report for a change whose premises have lapsed: a question, or the end of a triggered run that has
-    /// changed nothing.
+    /// Returns the report for a change that has lost its reason in a run of version 0.3.0: a question, or the end of a
+    /// triggered run that has changed nothing.
     package func deferral(forLapse lapse: String) -> CommandReport {
         let isObsolete = self.holdRules.isTriggered && !self.hasActed && self.changed.isEmpty
         return CommandReport(deferredBy: isObsolete ? .obsolete : .changed, reason: lapse)

@@ -18,7 +18,7 @@ package struct HoldRules: Sendable {
         package let text: String
     }
 
-    let binding: RunBinding
+    package let binding: RunBinding
     let isTriggered: Bool
 
     package init(_ binding: RunBinding, isTriggered: Bool) {

@@ -7,7 +7,7 @@ import RunVocabulary
 /// Checks `require` right before the action, and serializes the targets.
 extension TargetCommandMachine {
     mutating func check(_ step: StepMachine, _ context: inout RunContext) {
-        guard !self.waitsForPause(step, &context), !self.waitsForPeers(step, &context) else {
+        guard !self.waitsForPause(step, &context), self.isCleared(step, &context) else {
             return
         }
         guard let requirement = step.planned.state.require else {

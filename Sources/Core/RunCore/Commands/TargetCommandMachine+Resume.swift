@@ -20,7 +20,7 @@ extension TargetCommandMachine {
             }
         case .acting(_, hasBegun: false) where self.isStopping:
             self.finish(.cancelled, reason: "stopped before it was sent", step, &context)
-        case .queued, .paused, .awaitingPeers, .confirmingStop, .checking, .verifying, .betweenProofs, .resting,
+        case .queued, .paused, .awaitingClearance, .confirmingStop, .checking, .verifying, .betweenProofs, .resting,
             .undecided:
             self.isStopping ? self.stop(step, &context) : self.reportProgress(step, &context)
         case .acting, .idle, .over, .skippedByHalt: self.reportProgress(step, &context)
@@ -44,7 +44,7 @@ extension TargetCommandMachine {
             } else {
                 self.noteWait(for: doubt, step, &context)
             }
-        case .queued, .awaitingPeers: self.check(step, &context)
+        case .queued, .awaitingClearance: self.check(step, &context)
         case .confirmingStop: self.begin(step, &context)
         case .idle, .paused, .betweenProofs, .resting, .over, .skippedByHalt: break
         }

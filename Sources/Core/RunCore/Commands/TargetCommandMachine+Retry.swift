@@ -92,7 +92,7 @@ extension TargetCommandMachine {
     ) {
         self.report = CopyOnWriteBox(CommandReport(earlier.output, successStatus: act.successStatus))
         self.wasDone = true
-        context.takeDown(self.target, by: step)
+        context.track(.sending(act, step))
         context.beginDrain(by: act)
         context.completeTraffic(of: act)
         context.recordReuse(of: earlier, as: act, of: step)

@@ -11,7 +11,7 @@ extension TargetCommandMachine {
         switch self.phase {
         case .undecided(let act, _): act.value.effect
         case .verifying(let proof, _), .betweenProofs(let proof, _): proof.doubt == nil ? nil : proof.act.value.effect
-        case .idle, .queued, .paused, .awaitingPeers, .confirmingStop, .checking, .acting, .resting, .over,
+        case .idle, .queued, .paused, .awaitingClearance, .confirmingStop, .checking, .acting, .resting, .over,
             .skippedByHalt:
             nil
         }
@@ -64,7 +64,7 @@ extension TargetCommandMachine {
         case .skippedByHalt: fingerprint.mix(10)
         case .paused: fingerprint.mix(13)
         case .confirmingStop: fingerprint.mix(14)
-        case .awaitingPeers: fingerprint.mix(15)
+        case .awaitingClearance: fingerprint.mix(15)
         }
     }
 

@@ -28,8 +28,8 @@ struct TargetCommandMachine: Hashable, Sendable {
         case queued
         /// Waits for the end of the run's pause, with the digest of the command if the pause asks about it.
         case paused(asking: String?)
-        /// Waits until the nodes of its role that the run has restarted are back.
-        case awaitingPeers
+        /// Waits until the run's obligations are met.
+        case awaitingClearance
         /// Waits for the facts that show whether the earlier run's stop still holds.
         case confirmingStop(RequestID)
         /// Waits for the facts that `require` reads.
@@ -114,7 +114,8 @@ struct TargetCommandMachine: Hashable, Sendable {
     var isOver: Bool {
         switch self.phase {
         case .over, .skippedByHalt: true
-        case .idle, .queued, .paused, .awaitingPeers, .confirmingStop, .checking, .acting, .verifying, .betweenProofs,
+        case .idle, .queued, .paused, .awaitingClearance, .confirmingStop, .checking, .acting, .verifying,
+            .betweenProofs,
             .resting,
             .undecided:
             false
@@ -130,7 +131,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         if case .paused = self.phase {
             return self.attempt == self.unsent
         }
-        return self.attempt == 0 && [.queued, .awaitingPeers, .skippedByHalt, .idle].contains(self.phase)
+        return self.attempt == 0 && [.queued, .awaitingClearance, .skippedByHalt, .idle].contains(self.phase)
     }
 
     var outcome: Outcome? {
@@ -169,7 +170,7 @@ struct TargetCommandMachine: Hashable, Sendable {
     var wakeAt: Instant? {
         switch self.phase {
         case .resting(let until), .betweenProofs(_, let until): until
-        case .idle, .queued, .paused, .awaitingPeers, .confirmingStop, .checking, .acting, .verifying, .undecided,
+        case .idle, .queued, .paused, .awaitingClearance, .confirmingStop, .checking, .acting, .verifying, .undecided,
             .over,
             .skippedByHalt:
             nil
@@ -189,7 +190,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         case .checking, .confirmingStop, .acting, .verifying, .betweenProofs, .undecided:
             context.place(self.name(step), .inProgress)
         case .queued: context.place(self.name(step), .queued)
-        case .idle, .paused, .awaitingPeers, .resting, .over, .skippedByHalt: context.place(self.name(step), nil)
+        case .idle, .paused, .awaitingClearance, .resting, .over, .skippedByHalt: context.place(self.name(step), nil)
         }
     }
 
@@ -254,7 +255,7 @@ struct TargetCommandMachine: Hashable, Sendable {
             switch self.phase {
             case .betweenProofs(let proof, let until) where context.now >= until: self.prove(proof, step, &context)
             case .resting(let until) where context.now >= until: self.check(step, &context)
-            case .awaitingPeers: self.check(step, &context)
+            case .awaitingClearance: self.check(step, &context)
             default: break
             }
         case .settled(let key, let settlement, _):
@@ -311,7 +312,7 @@ struct TargetCommandMachine: Hashable, Sendable {
                 self.finish(.cancelled, reason: "stopped before it was verified", step, &context)
             }
         case .undecided(_, let doubt): self.finish(.inDoubt, reason: doubt.reason, step, &context)
-        case .idle, .queued, .paused, .awaitingPeers, .confirmingStop, .checking, .resting:
+        case .idle, .queued, .paused, .awaitingClearance, .confirmingStop, .checking, .resting:
             self.finish(.cancelled, reason: nil, step, &context)
         case .over, .skippedByHalt: break
         }
@@ -338,14 +339,17 @@ struct TargetCommandMachine: Hashable, Sendable {
         }
         act.affectsMachine = step.planned.state.action.affectsMachine
         act.subjects = self.target == nil && step.planned.isMutating ? context.subjects : []
-        act.premises = context.premises(of: step)
+        if case let question?? = context.consult({ $0.question(before: &act, of: step, &$1) }) {
+            context.add(question)
+            return self.move(to: .paused(asking: nil), step, &context)
+        }
         self.attempt += 1
         self.firstAt = self.firstAt ?? context.now
         let held = CopyOnWriteBox(act)
         self.move(to: .acting(held, hasBegun: false), step, &context)
         self.isInquiring = false
         self.lastAct = held
-        context.takeDown(self.target, by: step)
+        context.track(.sending(act, step))
         context.beginDrain(by: act)
         context.ask(for: .act(act))
     }
@@ -414,10 +418,8 @@ struct TargetCommandMachine: Hashable, Sendable {
             context.invalidateFacts()
         }
         if !report.wasNeverSent {
-            context.standing.record(act)
-            if let serving = report.servingBefore {
-                context.record(serving: serving, before: act, of: step)
-            }
+            context.hasChanged = context.hasChanged || act.effectClass.isMutating
+            context.track(.ran(act, report, step))
         }
         switch report.ending {
         case .exited(let status) where act.isDone(with: status):
@@ -433,7 +435,8 @@ struct TargetCommandMachine: Hashable, Sendable {
         case .notSent(let reason) where report.isDeferred && !self.isStopping:
             self.unsent += 1
             if !self.mayHaveRun {
-                context.leaveAlone(self.target, by: step)
+                context.withdrawDrains(by: step.key, through: self.target)
+                context.track(.notSent(to: self.target, step))
             }
             context.add(Pause(report.deferredBy ?? .freeze, reason: reason))
             self.move(to: .paused(asking: nil), step, &context)
@@ -554,9 +557,13 @@ struct TargetCommandMachine: Hashable, Sendable {
             context.leave(step.key, on: self.target, inDoubt: outcome == .inDoubt ? reason ?? "" : nil)
         }
         if !self.mayHaveRun, !self.wasDone {
-            context.leaveAlone(self.target, by: step)
+            context.withdrawDrains(by: step.key, through: self.target)
+            context.track(.notSent(to: self.target, step))
         }
-        context.settle(self, of: step, as: outcome)
+        if outcome == .succeeded, let act = self.lastAct?.value {
+            context.completeTraffic(of: act)
+        }
+        context.track(.ended(self, step, outcome))
         self.recordWork(step, &context)
         context.note(.targetEnded(step.key, self.target, outcome, reason: reason))
     }

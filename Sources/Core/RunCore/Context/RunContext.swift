@@ -48,9 +48,12 @@ struct RunContext: Hashable, Sendable {
     /// The steps whose cleanup did not succeed.
     var undoneCleanup: [StepKey] = []
     var stopped = StoppedNodes()
-    /// `nil` until the run has restarted a node that the engine probed before.
-    var returns: CopyOnWriteBox<ReturnWatch>?
-    var standing = StandingFacts()
+    /// `nil` in a proof, a dry run and a run from before version 0.3.0, which take a start for the node's return.
+    var obligations: CopyOnWriteBox<AnyObligationRules>?
+    /// `nil` unless version 0.3.0 started the run.
+    var thirdRulesState: CopyOnWriteBox<ThirdRules.State>?
+    /// Whether a change may have reached its target.
+    var hasChanged = false
     /// The loops that had no elements, at most one for each step of the plan.
     var emptyLoops: [EmptyLoop] = []
     /// The number of commands that a guard rail has refused, by which a loop notices one in any nested step.

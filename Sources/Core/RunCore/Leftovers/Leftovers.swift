@@ -16,17 +16,25 @@ package struct Leftovers: Hashable, Sendable {
     package let cleanup: [StepKey]
     /// One entry for each drained node.
     var drained: [DrainedNode] = []
+    /// The nodes that served before a takedown and no longer do, although the run does not hold them.
+    var down: [NodeName] = []
+    /// The roles of those nodes that have no node left in service.
+    var emptiedRoles: [String] = []
     /// The names of those steps that were in a loop.
     var names: [StepKey: String] = [:]
 
     package var isEmpty: Bool {
-        self.stopped.isEmpty && self.drained.isEmpty && self.notUndone.isEmpty && self.cleanup.isEmpty
+        self.stopped.isEmpty && self.drained.isEmpty && self.down.isEmpty && self.notUndone.isEmpty
+            && self.cleanup.isEmpty
     }
 
     package var lines: [String] {
         let steps = [("not cleaned up", self.cleanup), ("not undone", self.notUndone)].filter { !$0.1.isEmpty }
-        return Self.limited(self.stopped.map { $0.text(naming: self.names[$0.step]) })
-            + Self.limited(self.drained.map { $0.text(naming: self.names[$0.step]) })
+        var lines = Self.limited(self.stopped.map { $0.text(naming: self.names[$0.step]) })
+        lines += Self.limited(self.drained.map { $0.text(naming: self.names[$0.step]) })
+        lines += Self.limited(self.down.map { "\($0) no longer serves" })
+        lines += Self.limited(self.emptiedRoles.map { "no node of the role '\($0)' is in service" })
+        return lines
             + steps.map { "\($0.0): \(Self.limited($0.1.map { self.names[$0] ?? $0.text }).joined(separator: ", "))" }
     }
 
@@ -59,6 +67,8 @@ extension RunContext {
             notUndone: outcome?.isEarly ?? true ? notUndone : [],
             cleanup: self.inheritedCleanups + self.undoneCleanup
         )
+        let account = self.account
+        (leftovers.down, leftovers.emptiedRoles) = (account.down, account.emptiedRoles)
         var listed: Set<NodeName> = []
         leftovers.drained = self.stopped.drained.filter { listed.insert($0.node).inserted }
         let keys =
@@ -75,7 +85,7 @@ extension RunContext {
     mutating func conclude(_ verdict: RunOutcome) -> RunOutcome {
         var outcome = verdict
         if !verdict.isEarly, !self.stopped.names.isEmpty {
-            self.forgetRunningNodes()
+            self.track(.succeeding)
             let failed = self.stopped.all.filter { $0.state == .startFailed }
             if let first = failed.first, !self.binding.followsFirstRules {
                 outcome = .escalated
@@ -83,8 +93,7 @@ extension RunContext {
                 self.note(.cleanupStopped(first.step, reason: self.reason, channels: self.plan.failureChannels))
             }
         }
-        if !outcome.isEarly, self.returns != nil, let reason = self.closeReturns() {
-            let step = self.step(thatTookDown: self.awaitedNodes)
+        if case (let step, let reason)?? = self.consult({ $0.close(as: outcome, &$1) }) {
             (outcome, self.reason, self.failedStep) = (.escalated, reason, step.text)
             self.note(.cleanupStopped(step, reason: reason, channels: self.plan.failureChannels))
         }
@@ -104,14 +113,13 @@ extension RunContext {
         return outcome
     }
 
-    /// Returns the step that has taken down the first of these nodes.
-    func step(thatTookDown nodes: [NodeName]) -> StepKey {
-        self.stopped.all.first { nodes.contains($0.node) }?.step ?? StepKey("")
-    }
-
-    /// Adds the nodes that were left out or not verified to the reason of a successful run.
+    /// Adds the nodes that were left out or excused to the reason of a successful run.
     mutating func reportOmissions() {
-        let lists = [("left out", self.binding.leftOut), ("not verified", self.returns?.value.unverified.sorted())]
+        let account = self.account
+        let lists: [(String, [NodeName]?)] = [
+            ("left out", self.binding.leftOut), ("not verified", account.unverified),
+            ("down beforehand", account.downBeforehand),
+        ]
         let remark = lists.compactMap { label, nodes in
             nodes?.isEmpty == false ? "\(label): \(nodes?.abbreviatedList ?? "")" : nil
         }

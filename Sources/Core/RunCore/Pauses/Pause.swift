@@ -34,11 +34,6 @@ package struct Pause: Hashable, Sendable {
     package var isQuestion: Bool {
         self.cause == .question || self.cause == .changed || self.cause == .unconfirmed
     }
-
-    /// Whether the run waits for something else than an answer about the cluster's present state.
-    var isDelay: Bool {
-        [.request, .freeze, .hold, .restore].contains(self.cause)
-    }
 }
 
 /// The end of a pause.

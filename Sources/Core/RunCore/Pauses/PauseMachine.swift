@@ -58,13 +58,16 @@ struct PauseMachine: Hashable, Sendable {
     }
 
     mutating func add(_ pause: Pause, _ context: inout RunContext) {
-        if pause.isDelay {
-            context.standing.delay(isPause: true)
-        }
+        context.track(.paused(pause.cause))
         if pause.isAboutOneCommand || !self.pauses.contains(where: { $0.cause == pause.cause }) {
             self.pauses.append(pause)
             self.note(.began, &context)
         }
+    }
+
+    /// Takes back a question that needs no answer any more.
+    mutating func withdraw(_ cause: PauseCause) {
+        self.pauses.removeAll { $0.cause == cause }
     }
 
     /// Handles an event, and returns the ending once the run may continue.
@@ -96,12 +99,10 @@ struct PauseMachine: Hashable, Sendable {
     private mutating func lift(by continuation: Continuation, _ context: inout RunContext) {
         let kind = continuation.kind
         for pause in self.pauses where kind.lifts(pause.cause) {
-            switch pause.cause {
-            case .step, .question: self.answer = kind
-            case .changed: context.standing.accept()
-            case .unconfirmed: context.confirmRestarts()
-            case .request, .freeze, .restore, .approval, .hold, .obsolete: break
+            if pause.isAboutOneCommand {
+                self.answer = kind
             }
+            context.track(.lifted(pause.cause))
         }
         self.pauses.removeAll { kind.lifts($0.cause) }
         self.note(.repeated, &context)

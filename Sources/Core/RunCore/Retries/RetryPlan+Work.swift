@@ -75,8 +75,9 @@ extension RetryPlan {
         let reached = Set(self.commands.compactMap(\.target?.text))
         work.trace?.changedNodes = (self.log.earlier?.trace?.changedNodes ?? [:])
             .merging(changedNodes.map { ($0.text, $1) }) { $1 }.filter { !reached.contains($0.key) }
-        let missing = self.machine.leftovers.stopped.filter { $0.state == .returning }.map(\.node)
-        work.trace?.missingNodes = missing.isEmpty ? nil : missing
+        let account = self.machine.knowledge.account
+        work.trace?.missingNodes = account.missing.isEmpty ? nil : account.missing
+        work.trace?.postponedNodes = account.postponed.isEmpty ? nil : account.postponed
         work.outputs = self.log.outputs.filter { self.finished.contains($0.key) }
         work.dropOutputs(beyond: Self.outputLimit)
         return work

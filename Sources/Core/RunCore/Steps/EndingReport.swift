@@ -27,15 +27,18 @@ extension RunContext {
             return nil
         }
         var message = finish?.reason.isEmpty == false || self.isTerse ? self.reason : self.summary(of: outcome)
-        let leftovers = self.leftovers(after: outcome)
-        if prefix.isEmpty, outcome.isEarly, !leftovers.isEmpty {
+        var severity = declared ?? (outcome == .failed || outcome == .escalated ? .critical : .info)
+        if prefix.isEmpty, case let leftovers = self.leftovers(after: outcome), !leftovers.isEmpty {
+            if severity == .info, !leftovers.emptiedRoles.isEmpty {
+                severity = .warning
+            }
             message += (message.last == "." ? "" : ".") + " Left behind: \(leftovers.text)."
         }
         return Notice(
             id: self.nextNotice(),
             step: StepKey("\(prefix)report_to"),
             channels: channels,
-            severity: declared ?? (outcome == .failed || outcome == .escalated ? .critical : .info),
+            severity: severity,
             message: message
         )
     }

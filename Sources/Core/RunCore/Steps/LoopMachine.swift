@@ -156,6 +156,7 @@ struct LoopMachine: Hashable, Sendable {
         case .failed(let key, let outcome, let reason):
             self.outcomes[index] = outcome
             self.failures += 1
+            context.track(.iterationFailed(prefix: "\(step.key)[\(index)]/"))
             self.hasGraveFailure = self.hasGraveFailure || hasMetGuardRail || outcome == .inDoubt
             if !self.hasRequestedStop || outcome == .inDoubt {
                 self.lastFailure = context.reason(ofIteration: index, of: step.key, failedAt: key, because: reason)

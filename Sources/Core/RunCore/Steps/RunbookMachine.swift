@@ -15,7 +15,7 @@ import RunVocabulary
 /// *Undoing* is skipped unless `on_failure` has `undo: true`. A cancel with an undo passes through it, and not through
 /// `on_failure`. `finally` runs at every end and cannot be stopped. A caller never undoes these cleanup actions.
 /// The undos that must precede a cleanup have already run in *main* (``RollbackCauses``).
-/// Before it reports, a run waits for the nodes that it has restarted (``ReturnWatch``).
+/// Before it reports, a run waits for the nodes that it has restarted (``Obligations``).
 /// *Reporting* is skipped without `report_to`. It comes last, so that it sends the final outcome.
 struct RunbookMachine: Hashable, Sendable {
     enum Move: Hashable, Sendable {
@@ -243,7 +243,7 @@ struct RunbookMachine: Hashable, Sendable {
             self.stage = .finally(sequence)
             return ending.flatMap { self.endFinally($0, &context) }
         case .awaitingReturns:
-            return context.verdict(onReturnOf: context.awaitedNodes) == .pending ? nil : self.report(&context)
+            return self.awaitReturns(&context)
         case .reporting(let notice):
             if case .resume = move {
                 context.ask(for: .notify(notice))
@@ -445,14 +445,17 @@ struct RunbookMachine: Hashable, Sendable {
         if context.reportUndoneCleanup(under: self.prefix) {
             self.verdict = .escalated
         }
-        guard self.prefix.isEmpty, context.beginsLastWait(after: self.verdict) else {
-            return self.report(&context)
+        return self.prefix.isEmpty ? self.awaitReturns(&context) : self.report(&context)
+    }
+
+    private mutating func awaitReturns(_ context: inout RunContext) -> Ending? {
+        let (outcome, isNew) = (self.verdict, !self.awaitsReturns)
+        switch context.consult({ $0.clearance(toEndAs: outcome, isNew: isNew, &$1) }) {
+        case nil, .clear, .refuse: return self.report(&context)
+        case .ask(let question): context.add(question)
+        case .wait: break
         }
         self.stage = .awaitingReturns
-        let nodes = context.awaitedNodes
-        context.note(
-            .waiting(context.step(thatTookDown: nodes), nil, reason: "\(nodes.abbreviatedList) must be back first")
-        )
         return nil
     }
 

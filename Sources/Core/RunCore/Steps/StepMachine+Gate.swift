@@ -80,11 +80,8 @@ extension StepMachine {
             context.note(.voteCounted(self.key, vote, have: people.count, needed: gate.gate.needed))
             context.approve(gate.gate.touches)
             context.keepGrant(of: gate, at: self.planned)
-            if case .approve(let action) = self.planned.state.action,
-                context.now + action.timeout > gate.gate.deadline + context.fresh
-            {
-                // The gate has been open for longer than facts stay fresh.
-                context.standing.delay(isPause: false)
+            if case .approve(let action) = self.planned.state.action {
+                context.track(.approved(after: (context.now + action.timeout).elapsed(since: gate.gate.deadline)))
             }
             return self.closeGate(.granted(Approval(people: people, inputs: gate.agreed)), &context)
         case .denied(let person): return self.closeGate(.denied(by: person, comment: vote.comment), &context)

@@ -122,7 +122,7 @@ extension StepMachine {
         context.ask(for: .closeGate(self.key))
         // The operator has probably changed something.
         context.invalidateFacts()
-        context.standing.dropGuards()
+        context.track(.manualStepEnded)
         let answer = vote.decision.text(by: vote.person.text) + (vote.comment.isEmpty ? "" : " (\(vote.comment))")
         guard var completion = self.failure?.value.adding(answer) else {
             var completion = StepCompletion(vote.decision == .done ? .succeeded : .failed, reason: answer)

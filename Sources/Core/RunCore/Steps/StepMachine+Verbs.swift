@@ -195,7 +195,7 @@ extension StepMachine {
             completion.reason = context.values(of: branch.when)
             context.note(.chose(self.key, branch: self.planned.choices[0]))
             if action.form == .ensure {
-                context.keepGuard(branch.when, of: self)
+                context.track(.passedGuard(branch.when, self))
             }
         case .fails:
             if action.form == .ensure {

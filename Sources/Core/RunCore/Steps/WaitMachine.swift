@@ -134,7 +134,7 @@ struct WaitMachine: Hashable, Sendable {
         case .fails, .unknown: self.streak = 0
         }
         guard self.streak < action.consecutive else {
-            context.trustWait(for: self.order.targets)
+            context.track(.passedWait(on: self.order.targets))
             var completion = StepCompletion(.succeeded)
             completion.results = results
             return completion

@@ -4,13 +4,13 @@
 import RunVocabulary
 
 extension Plan {
-    /// Names the engine's own checks that would apply to this plan, and that no preview models; `nil` if none would.
+    /// Names the engine's own checks that would apply to this plan, and that neither a proof nor a dry run models; `nil` if none would.
     package var liveOnlyChecks: String? {
         let actions = self.states.map(\.state.action)
         let effects = actions.compactMap(\.acting)
         let waits =
             effects.contains { $0.effect.takesDown }
-            && effects.contains { ($0.effect == .restarts || $0.effect == .starts) && $0.verify == nil }
+            && effects.contains { $0.effect == .restarts || $0.effect == .starts }
         let repeats = effects.contains { $0.effect.isMutating } && actions.contains { $0.verb == "approve" }
         let checks = [
             waits ? "the wait until a restarted node is back" : nil,

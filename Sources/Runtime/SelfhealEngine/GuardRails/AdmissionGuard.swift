@@ -23,8 +23,8 @@ final class AdmissionGuard: ActionStage {
     private let awaitsResume: @Sendable () async -> Bool
     private let lease: Lease?
     private let clock: any WallClock
-    /// The latest check of premises, which the commands of one batch share.
-    private let premiseCheck = Mutex<(premises: Premises, lapse: Task<String?, Never>)?>(nil)
+    /// `nil` unless version 0.3.0 started the run.
+    private let thirdRules: ThirdRulesProbes?
 
     init(
         _ admission: Admission,
@@ -38,6 +38,7 @@ final class AdmissionGuard: ActionStage {
         clock: any WallClock = SystemWallClock()
     ) {
         self.admission = Mutex(admission)
+        self.thirdRules = ThirdRulesProbes(for: admission.holdRules.binding, probes)
         self.records = records
         self.probes = probes
         self.limits = limits
@@ -50,9 +51,13 @@ final class AdmissionGuard: ActionStage {
 
     func perform(_ call: ActionCall, next: @escaping Next) async -> CommandReport {
         guard call.maySend else {
-            // The engine that sent it knew which nodes were serving, and any of them may have been.
             var report = await next(call)
-            let nodes = self.admission.withLock { $0.nodesToSeeBack(after: call.act) }
+            let nodes = self.update { admission, records in
+                // Under the third rules only the engine that sent it knew which nodes were serving.
+                admission.nodesToSeeBack(after: call.act).filter {
+                    self.thirdRules != nil || admission.inheritsOutage(of: $0, in: records, at: self.clock.now)
+                }
+            }
             report.servingBefore = nodes.isEmpty ? nil : nodes
             return report
         }
@@ -78,8 +83,9 @@ final class AdmissionGuard: ActionStage {
         }
         var ticket = self.update { $1.announce(act, in: $0.inventory, at: self.clock.now) }
         let watched = self.admission.withLock { $0.nodesToSeeBack(after: act) }
-        let lapse = await self.lapse(of: act.premises)
-        let (evidence, freeze) = await self.evidence(for: act, watching: watched)
+        let lapse = await self.thirdRules?.lapse(before: act)
+        let serving = await self.thirdRules?.serving(among: watched)
+        let (evidence, freeze) = await self.evidence(for: act)
         await self.lease?.enforceAfterHandover()
         let objection = self.update { admission, records in
             admission.deferral(of: act, at: evidence.now, records: &records)
@@ -89,7 +95,6 @@ final class AdmissionGuard: ActionStage {
         var report = if let objection { objection } else { await body() }
         self.update { $0.finish(ticket, wasSent: !report.wasNeverSent, at: self.clock.now, records: &$1) }
         guard report.wasNeverSent else {
-            let serving = evidence.observations?.monitored.filter { $0.facts["serving"] == .bool(true) }.map(\.target)
             let isTakedown = act.target != nil && act.effectClass.takesDown
             let owed = self.update { admission, records in
                 watched.filter {
@@ -105,24 +110,6 @@ final class AdmissionGuard: ActionStage {
             return CommandReport(deferredBy: .freeze, reason: blocking.text)
         }
         return objection ?? self.update { $0.deferral(of: act, at: self.clock.now, records: &$1) } ?? report
-    }
-
-    /// Probes the premises of a change after a delay, and describes those that no longer hold.
-    private func lapse(of premises: Premises?) async -> String? {
-        guard let premises else {
-            return nil
-        }
-        let check = self.premiseCheck.withLock { [probes = self.probes] check in
-            if let check, check.premises == premises {
-                return check.lapse
-            }
-            let lapse = Task {
-                premises.lapse(given: await probes.runner.observe(premises.nodes, in: probes.inventory))
-            }
-            check = (premises, lapse)
-            return lapse
-        }
-        return await check.value
     }
 
     /// Counts an action that was already sent as a change, while `body` finds its result.
@@ -143,22 +130,11 @@ final class AdmissionGuard: ActionStage {
     /// The probes and the first health checks can take seconds, so the freeze is read last.
     ///
     /// A freeze that cannot be read applies.
-    private func evidence(for act: Action, watching nodes: [NodeName]) async -> (Admission.Evidence, Freeze?) {
-        var (checks, dependsOnConnectivity) = self.admission.withLock {
+    private func evidence(for act: Action) async -> (Admission.Evidence, Freeze?) {
+        let (checks, dependsOnConnectivity) = self.admission.withLock {
             ($0.checks(for: act), $0.dependsOnConnectivity(act.effectClass))
         }
-        checks.monitored = Set(checks.monitored).union(nodes).sorted()
-        var observations = await self.probes.run(checks)
-        // One lost probe must not excuse the run from waiting for a node.
-        let silent = observations.monitored.filter { $0.facts["serving"] == nil }.compactMap(\.target).filter(
-            nodes.contains
-        )
-        if !silent.isEmpty {
-            let again = await self.probes.runner.observe(silent, in: self.probes.inventory)
-            observations.monitored = observations.monitored.map { first in
-                again.first { $0.target == first.target } ?? first
-            }
-        }
+        let observations = await self.probes.run(checks)
         let connectivityProblem = dependsOnConnectivity ? await self.connectivityProblem?() : nil
         var evidence = Admission.Evidence(now: self.clock.now, limits: self.limits(), observations: observations)
         evidence.connectivityProblem = connectivityProblem

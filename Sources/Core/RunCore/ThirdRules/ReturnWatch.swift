@@ -59,7 +59,7 @@ struct ReturnWatch: Hashable, Sendable {
     /// The interval once no outage is left to be seen, and the settling time is over.
     fileprivate static let slowInterval = Milliseconds.seconds(3)
 
-    /// It has exactly the nodes of which ``StoppedNodes`` has an awaited entry.
+    /// It has exactly the nodes that have an awaited ``FlaggedStop``.
     fileprivate var sightings: [NodeName: Sighting] = [:]
     fileprivate var phase = Phase.resting(until: nil)
     /// The restarted nodes that no monitor saw serving before, and no `verify` or `wait` afterwards.
@@ -89,10 +89,10 @@ struct ReturnWatch: Hashable, Sendable {
 
 extension RunContext {
     private var watch: ReturnWatch {
-        _read { yield self.returns?.value ?? ReturnWatch() }
+        _read { yield self.third.returns?.value ?? ReturnWatch() }
         _modify {
-            var watch = self.returns.take()?.value ?? ReturnWatch()
-            defer { self.returns = CopyOnWriteBox(watch) }
+            var watch = self.third.returns.take()?.value ?? ReturnWatch()
+            defer { self.third.returns = CopyOnWriteBox(watch) }
             yield &watch
         }
     }
@@ -136,7 +136,7 @@ extension RunContext {
 
     /// Records that the author's `wait` has passed for these nodes.
     mutating func trustWait(for nodes: [NodeName]) {
-        for node in self.returns == nil ? [] : nodes {
+        for node in self.third.returns == nil ? [] : nodes {
             self.watch.unverified.remove(node)
             self.seeBack(node, byMonitor: false)
         }
@@ -188,7 +188,7 @@ extension RunContext {
 
     /// Returns `true` once after each change that a waiting step must see.
     mutating func takeReturnNews() -> Bool {
-        guard self.returns?.value.hasNews == true else {
+        guard self.third.returns?.value.hasNews == true else {
             return false
         }
         self.watch.hasNews = false
@@ -272,14 +272,14 @@ extension RunContext {
 extension RunContext {
     /// Returns the restarted nodes that must be back before a step takes a target down: those with one of its roles.
     func awaitedPeers(of target: NodeName?, _ step: StepMachine) -> [NodeName] {
-        guard let watch = self.returns?.value, !watch.sightings.isEmpty,
+        guard let watch = self.third.returns?.value, !watch.sightings.isEmpty,
             step.planned.effect(on: target, self)?.takesDown == true
         else {
             return []
         }
         let affected = self.nodes(affectedOn: target, by: step)
         // A node that is already out costs no more capacity, and two missing ones must not block each other's repair.
-        let serving = affected.filter { !self.keepsDown($0) && watch.sightings[$0] == nil }
+        let serving = affected.filter { !self.stopped.keepsDown($0) && watch.sightings[$0] == nil }
         let roles = Set(serving.flatMap { self.inventory[$0]?.roles ?? [] })
         return watch.sightings.filter { node, sighting in
             !sighting.isTolerated && !affected.contains(node)
@@ -289,7 +289,7 @@ extension RunContext {
 
     /// All nodes that the run has meant to start and has not seen back.
     var awaitedNodes: [NodeName] {
-        self.returns?.value.sightings.filter { !$0.value.isOptional }.keys.sorted() ?? []
+        self.third.returns?.value.sightings.filter { !$0.value.isOptional }.keys.sorted() ?? []
     }
 
     /// Gives the overdue nodes among these one more probe.
@@ -337,7 +337,7 @@ extension RunContext {
 
     /// Ends the watch of a run that would succeed, and returns the reason that it must not.
     mutating func closeReturns() -> String? {
-        for (node, sighting) in self.returns?.value.sightings.sorted(by: { $0.key < $1.key }) ?? []
+        for (node, sighting) in self.third.returns?.value.sightings.sorted(by: { $0.key < $1.key }) ?? []
         where sighting.state == .unconfirmed || sighting.isOptional {
             self.seeBack(node, byMonitor: true)
             self.noteUnverified(node)
@@ -346,16 +346,5 @@ extension RunContext {
             return reason
         }
         return nil
-    }
-}
-
-extension Action {
-    /// Whether systemd, a container engine or Kubernetes completes it only once a new process has replaced the old one.
-    fileprivate func awaitsNewProcess(in inventory: Inventory) -> Bool {
-        guard case .arguments(let words) = self.command else {
-            return false
-        }
-        return ServiceDriver(command: words) != nil
-            || self.target.flatMap { inventory[$0]?.pod?.command(.restart) } == words
     }
 }

@@ -27,7 +27,6 @@ struct StandingFacts: Hashable, Sendable {
     fileprivate var delays = 0
     /// The number of delays after which the facts have been checked or accepted.
     fileprivate var checked = 0
-    fileprivate var hasChanged = false
     /// Whether the run was paused, and no operator has accepted its facts since.
     fileprivate var wasPaused = false
 
@@ -50,7 +49,6 @@ struct StandingFacts: Hashable, Sendable {
         guard act.effectClass.isMutating else {
             return
         }
-        self.hasChanged = true
         self.checked = max(self.checked, act.premises?.delay ?? 0)
         if act.effectClass != .changes {
             self.dropGuards()
@@ -62,14 +60,14 @@ struct StandingFacts: Hashable, Sendable {
 private struct PremiseCheck: Sendable {
     let nodes: [NodeName]
     private let guards: [StandingFacts.Guard]
-    private let stops: [StoppedNode]
+    private let stops: [FlaggedStop]
     /// Whether a pause has outdated the evidence on which the run began without an approval.
     private let lacksEvidence: Bool
     /// The run's context, without any facts of nodes.
     private let context: RunContext
 
     init?(of step: StepKey, in context: RunContext) {
-        let standing = context.standing
+        let standing = context.third.standing
         let guards = standing.guards.filter { $0.delays < standing.delays && step.text.hasPrefix($0.step.list) }
         let stops = context.stoppedServices
         self.lacksEvidence = context.binding.onEvidence != nil && standing.wasPaused
@@ -111,9 +109,9 @@ private struct PremiseCheck: Sendable {
 }
 
 extension RunContext {
-    /// Remembers an `ensure` that has passed; the verifier has no pauses, and needs none.
+    /// Remembers an `ensure` that has passed.
     mutating func keepGuard(_ condition: Expression, of step: StepMachine) {
-        guard !self.isTerse, !condition.reads.isEmpty, self.binding.followsThirdRules else {
+        guard !condition.reads.isEmpty else {
             return
         }
         let passed = StandingFacts.Guard(
@@ -121,15 +119,15 @@ extension RunContext {
             name: step.planned.state.title ?? step.key.text,
             condition: condition,
             scopes: self.scopes,
-            delays: self.standing.delays
+            delays: self.third.standing.delays
         )
-        self.standing.guards = self.standing.guards.suffix(StandingFacts.guardLimit - 1) + [passed]
+        self.third.standing.guards = self.third.standing.guards.suffix(StandingFacts.guardLimit - 1) + [passed]
     }
 
     /// Whether a step's command is a change after a delay that is not needed to finish or reverse begun work.
     private func isDelayedChange(_ step: StepMachine) -> Bool {
-        self.standing.checked < self.standing.delays && step.planned.isMutating && !self.isTerse
-            && self.binding.followsThirdRules && !self.wasCancelled && !step.key.isFailureHandling
+        self.third.standing.checked < self.third.standing.delays && step.planned.isMutating
+            && !self.wasCancelled && !step.key.isFailureHandling
             && !step.planned.isReversal(in: self.plan)
             && !(step.planned.acting?.effect == .starts && !self.stopped.names.isEmpty)
     }
@@ -140,28 +138,9 @@ extension RunContext {
             return nil
         }
         guard let check = PremiseCheck(of: step.key, in: self) else {
-            self.standing.checked = self.standing.delays
+            self.third.standing.checked = self.third.standing.delays
             return nil
         }
-        return Premises(nodes: check.nodes, delay: self.standing.delays, step: step.key, findings: check.findings)
-    }
-
-    /// Whether the run has no reason to go on once its trigger has resolved during a delay.
-    ///
-    /// A runbook that reads `run.trigger_resolved` decides that itself. So does one for a mass failure or a failover, whose
-    /// trigger resolves when a single node answers for a moment.
-    var dependsOnTrigger: Bool {
-        self.binding.followsThirdRules && !self.isTerse && !self.standing.hasChanged && self.actionInProgress == nil
-            && !self.plan.isForMassFailure && !self.plan.spansClusters && !self.plan.readsTriggerResolved
-    }
-}
-
-extension Plan {
-    fileprivate var readsTriggerResolved: Bool {
-        self.states.contains { _, state in
-            (state.preparedExpressions + [state.when, state.require].compactMap { $0 }).contains { expression in
-                expression.cel.referencedPaths.contains { $0.path == ["run", "trigger_resolved"] }
-            }
-        }
+        return Premises(nodes: check.nodes, delay: self.third.standing.delays, step: step.key, findings: check.findings)
     }
 }

@@ -3,7 +3,7 @@
 
 package import RunVocabulary
 
-/// The guards and stops that must still hold for the first change after a delay.
+/// The guards and stops that must still hold for the first change after a delay, in a run of version 0.3.0.
 ///
 /// The engine probes ``nodes`` right before it sends the change, and pauses the run if there is a ``lapse(given:)``.
 package final class Premises: Hashable, Sendable {

@@ -1,0 +1,71 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// A step's mutating command for one target, in the terms of the run's obligations.
+struct Change: Hashable, Sendable {
+    let lane: FactFreshness.Lane
+    let effect: EffectClass
+    let traffic: Action.Traffic
+    /// The nodes on which it has its effect. Those of a local command or a request are the nodes that it is about.
+    let affected: [NodeName]
+    /// The affected nodes, those that it drains or returns, and those that its loops or its run are about.
+    let concerned: Set<NodeName>
+    /// Whether it finishes or reverses begun work, and so needs no reason of its own.
+    let isCompletion: Bool
+
+    /// Returns `nil` if the command only reads.
+    init?(on target: NodeName?, by step: StepMachine, _ context: RunContext) {
+        guard let effect = step.planned.effect(on: target, context), effect.isMutating else {
+            return nil
+        }
+        let subjects = context.subjects
+        let affected = target == nil ? subjects : context.nodes(affectedOn: target, by: step)
+        // A command whose nodes are unknown is refused when it is rendered.
+        let traffic = context.traffic(of: step.planned.state, on: target) ?? Action.Traffic()
+        self.lane = FactFreshness.Lane(step: step.key, target: target)
+        (self.effect, self.traffic, self.affected) = (effect, traffic, affected)
+        self.concerned = Set([affected, subjects, traffic.drained, traffic.returned].joined())
+        let bringsBack =
+            switch effect {
+            case .starts: !context.stopped.names.isEmpty
+            case .restarts: affected.contains(where: context.stopped.keepsDown)
+            default: !effect.takesDown && traffic.drained.isEmpty && !traffic.returned.isEmpty
+            }
+        self.isCompletion =
+            bringsBack || context.wasCancelled || step.key.isFailureHandling
+            || step.planned.isReversal(in: context.plan)
+    }
+
+    /// The nodes that it takes down or drains.
+    var removed: [NodeName] {
+        (self.effect.takesDown ? self.affected : []) + self.traffic.drained
+    }
+
+    /// The nodes that it starts, restarts or returns.
+    var restored: [NodeName] {
+        (self.effect == .starts || self.effect == .restarts ? self.affected : []) + self.traffic.returned
+    }
+}
+
+extension StepKey {
+    /// The prefix that all steps of its innermost iteration share, or `nil` outside loops.
+    var iteration: Substring? {
+        self.text.lastIndex(of: "]").map { self.text[...$0] }
+    }
+
+    /// Whether both steps are in one loop, and this one in an earlier iteration.
+    func isInIteration(before other: StepKey) -> Bool {
+        let (own, others) = (self.text.utf8, other.text.utf8)
+        let common = zip(own, others).prefix { $0 == $1 }.count
+        guard let bracket = Array(own.prefix(common)).lastIndex(of: UInt8(ascii: "[")) else {
+            return false
+        }
+        let first = own.dropFirst(bracket).prefix { $0 != UInt8(ascii: "]") }
+        let second = others.dropFirst(bracket).prefix { $0 != UInt8(ascii: "]") }
+        return first.count < second.count || first.count == second.count && first.lexicographicallyPrecedes(second)
+    }
+}

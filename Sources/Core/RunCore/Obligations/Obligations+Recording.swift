@@ -1,0 +1,113 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// Adds and ends obligations as the run goes on.
+extension Obligations {
+    mutating func record(_ progress: RunProgress, _ context: inout RunContext) {
+        switch progress {
+        case .started:
+            self.hasTakedowns = context.plan.states.contains {
+                $0.state.action.acting?.effect.takesDown == true || $0.state.drains != nil
+            }
+            self.conditions.begin(context)
+            self.returns.begin(&self.rounds, &context)
+        case .received(let event): self.receive(event, &context)
+        case .handledEvent(let awaitsOperator):
+            self.rounds.want(awaitsOperator ? self.conditions.requestAltered(in: self.rounds.next) : [])
+            self.sendProbes(&context)
+        case .passedGuard(let condition, let step): self.conditions.add(guard: condition, of: step, context)
+        case .passedWait(let nodes):
+            self.conditions.record(waitOn: nodes)
+            self.returns.passCheck(on: nodes, context)
+        case .approved: self.conditions.dropEvidence()
+        case .manualStepEnded: self.conditions.dropGuards()
+        case .paused: break
+        case .lifted(let cause): self.lift(cause, &context)
+        case .sending(let act, let step):
+            if let change = Change(on: act.target, by: step, context) {
+                self.checks[change.lane] = nil
+                self.conditions.begin(change)
+                self.returns.begin(change, as: act, of: step, round: self.rounds.next, context)
+            }
+            context.beginStops(on: act.target, by: step)
+        case .notSent(let target, let step):
+            context.withdrawStops(on: target, by: step)
+            if let change = Change(on: target, by: step, context) {
+                self.conditions.end(change.lane)
+                self.returns.withdraw(change)
+            }
+        case .ran(let act, let report, let step):
+            if self.hasTakedowns, act.effectClass.isMutating, let iteration = step.key.iteration {
+                self.begunIterations.insert(iteration)
+            }
+            self.returns.record(act, report, on: context.nodes(affectedOn: act.target, by: step), &self.rounds, context)
+        case .ended(let lane, let step, let outcome): self.end(lane, of: step, as: outcome, &context)
+        case .iterationFailed(let prefix):
+            let stops = context.stopped.all.filter { $0.isInForce && $0.step.text.hasPrefix(prefix) }
+            let drains = context.stopped.drained.filter { $0.step.text.hasPrefix(prefix) }
+            self.returns.failToReverse(stops.map(\.node) + drains.map(\.node), because: "its iteration failed")
+        case .succeeding: context.releaseRunningNodes(except: Set(self.returns.missing.map(\.name)))
+        case .lastWaitCancelled(let person):
+            for node in self.returns.missing where node.state == .awaited || node.state == .unchecked {
+                self.returns.update(node.name) { ($0.state, $0.problem) = (.overdue, "\(person) cancelled the wait") }
+            }
+            (self.checks[Self.ending], self.hasNews) = (Check(round: 0), true)
+        }
+    }
+
+    private mutating func lift(_ cause: PauseCause, _ context: inout RunContext) {
+        if cause == .changed {
+            self.conditions.acceptLapses()
+        } else if cause == .unconfirmed, case .open(let nodes, _) = self.question {
+            self.returns.confirm(nodes, &context)
+            self.question = .none
+        }
+        // The cluster may have been changed manually during the pause, however short it was.
+        self.conditions.outdate()
+        self.checks = [:]
+        self.hasNews = true
+    }
+
+    private mutating func end(
+        _ lane: TargetCommandMachine,
+        of step: StepMachine,
+        as outcome: Outcome,
+        _ context: inout RunContext
+    ) {
+        guard let change = Change(on: lane.target, by: step, context) else {
+            return
+        }
+        context.settleStops(lane, of: step, as: outcome)
+        self.checks[change.lane] = nil
+        self.conditions.end(change.lane)
+        // This may postpone the node that another command waits for.
+        self.hasNews = !self.checks.isEmpty
+        if !lane.mayHaveRun {
+            self.returns.withdraw(change)
+        }
+        if lane.mayHaveRun || lane.wasDone {
+            self.conditions.record(change, context)
+            self.returns.end(change, in: lane, &self.rounds, &context)
+        }
+        guard outcome == .succeeded else {
+            let stopped = change.restored.filter { context.stopped[$0].contains { $0.state == .startFailed } }
+            let drained = context.stopped.drained.map(\.node).filter(change.traffic.returned.contains)
+            return self.returns.failToReverse(
+                stopped + drained,
+                because: "\(context.name(of: step.key)) did not succeed"
+            )
+        }
+        guard let node = lane.target.flatMap({ context.inventory[$0] }) else {
+            return
+        }
+        if change.effect == .stops, self.returns.nodes[node.name]?.before == .serving {
+            self.conditions.add(stopOf: step.planned.service, on: node, context)
+        } else if step.planned.acting?.verify != nil {
+            self.returns.passCheck(on: [node.name], context)
+        }
+    }
+}

@@ -1,0 +1,194 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// Everything that a run relies on: the guards that it has passed, the stops that must hold, and the nodes that must serve again.
+///
+/// Each change and the run's ending need its clearance, for which it probes the nodes' own monitors:
+///
+/// ```
+///     probe ──▶ a peer is missing? ──no──▶ a condition has lapsed? ──no──▶ clear
+///       ▲            │ yes                          └ yes ──▶ ask
+///       └── back ◀── wait ──its time is up──▶ refuse, or ask if the author's check has passed
+/// ```
+struct Obligations: ObligationRules {
+    /// The progress of one clearance.
+    struct Check: Hashable, Sendable {
+        /// The round whose answer it needs.
+        var round: Int
+        /// Whether it has waited since that round, which must then be repeated.
+        var hasWaited = false
+        /// Whether that round has left out the earlier nodes, because a wait was likely.
+        var isPartial = false
+        var isRepeated = false
+    }
+
+    enum Question: Hashable, Sendable {
+        case none
+        case open(about: [NodeName], until: Instant)
+        case unanswered
+    }
+
+    /// The time that an operator has to say whether a node is back.
+    private static let answerTime = Milliseconds.minutes(30)
+    static let ending = FactFreshness.Lane(step: StepKey(""), target: nil)
+
+    var conditions = Conditions()
+    var returns = Returns()
+    var rounds = ProbeRounds()
+    var checks: [FactFreshness.Lane: Check] = [:]
+    /// The iterations whose first change has been sent.
+    var begunIterations: Set<Substring> = []
+    var question = Question.none
+    /// Whether a step of the plan takes nodes down or drains them. Other runs watch no node.
+    var hasTakedowns = false
+    var lastEventAt = Instant(milliseconds: 0)
+    var hasNews = false
+
+    mutating func clearance(
+        on target: NodeName?,
+        _ step: StepMachine,
+        isNew: Bool,
+        _ context: inout RunContext
+    ) -> Clearance {
+        guard let change = Change(on: target, by: step, context) else {
+            return .clear
+        }
+        var check = (isNew ? nil : self.checks[change.lane]) ?? self.probe(for: change, isRepeated: false, context)
+        defer { self.checks[change.lane] = check }
+        while self.rounds.answered >= check.round {
+            let missing = self.needsPeers(change) ? self.returns.missing(before: change, context) : []
+            if !missing.isEmpty {
+                return self.clearance(awaiting: missing, in: &check, at: change.lane, &context)
+            }
+            if self.conditions.reassessedAt != nil, !change.isCompletion {
+                let reason = "the daemon is checking whether the trigger still fires"
+                return self.wait(reason, in: &check, at: change.lane, &context)
+            }
+            // One lost probe must not excuse a node.
+            let hasLostProbe = self.returns.machines(of: change.removed).contains { $0.before == .unknown }
+            guard check.hasWaited || check.isPartial || hasLostProbe && !check.isRepeated else {
+                self.returns.clear(change, context)
+                return .clear
+            }
+            check = self.probe(for: change, isRepeated: true, context)
+        }
+        return .wait
+    }
+
+    func question(before act: inout Action, of step: StepMachine, _ context: inout RunContext) -> Pause? {
+        Change(on: act.target, by: step, context).flatMap { self.conditions.question(before: $0, context) }
+    }
+
+    /// Whether a change can cost capacity, which a start or a return cannot.
+    func mayHarm(_ change: Change) -> Bool {
+        self.hasTakedowns && (!change.removed.isEmpty || change.restored.isEmpty)
+    }
+
+    /// Whether a change waits for the peers of its nodes: a takedown, a drain, or the first change of an iteration.
+    func needsPeers(_ change: Change) -> Bool {
+        let beginsIteration = change.lane.step.iteration.map { !self.begunIterations.contains($0) } == true
+        return self.mayHarm(change) && (!change.removed.isEmpty || beginsIteration)
+    }
+
+    mutating func clearance(toEndAs outcome: RunOutcome, isNew: Bool, _ context: inout RunContext) -> Clearance {
+        if case .open = self.question, context.isPaused, !outcome.isEarly {
+            return .wait
+        }
+        guard outcome != .cancelled || context.isRollingBack else {
+            return .clear
+        }
+        var check = self.checks[Self.ending] ?? self.probe(toEndAs: outcome, context)
+        defer { self.checks[Self.ending] = check }
+        while self.rounds.answered >= check.round {
+            let missing = self.returns.missing.filter {
+                outcome.isEarly ? $0.state == .awaited : $0.state != .unconfirmed
+            }
+            if let first = missing.first {
+                return self.clearance(
+                    awaiting: missing,
+                    in: &check,
+                    at: .init(step: first.takedown.step, target: nil),
+                    &context
+                )
+            }
+            guard check.hasWaited, !outcome.isEarly else {
+                return .clear
+            }
+            check = self.probe(toEndAs: outcome, context)
+        }
+        return .wait
+    }
+
+    private mutating func clearance(
+        awaiting missing: [WatchedNode],
+        in check: inout Check,
+        at lane: FactFreshness.Lane,
+        _ context: inout RunContext
+    ) -> Clearance {
+        let names = missing.map(\.name)
+        let pending = missing.filter { $0.state == .awaited || $0.state == .unchecked }
+        guard pending.isEmpty || missing.contains(where: { $0.state == .unreversed }) else {
+            for node in pending where node.state == .unchecked {
+                self.returns.update(node.name) { $0.extendWait(by: WatchedNode.settlingTime, at: context.now) }
+                self.rounds.want([node.name])
+            }
+            return self.wait("\(names.abbreviatedList) must be back first", in: &check, at: lane, &context)
+        }
+        let complaint = self.complaint(about: missing, context)
+        guard missing.allSatisfy(\.isQuestion), self.question != .unanswered, !context.wasCancelled else {
+            return .refuse(complaint)
+        }
+        self.question = .open(about: names, until: context.now + Self.answerTime)
+        check.hasWaited = true
+        return .ask(
+            Pause(.unconfirmed, reason: "\(complaint). Without an answer within \(Self.answerTime), the run escalates")
+        )
+    }
+
+    private func wait(
+        _ reason: String,
+        in check: inout Check,
+        at lane: FactFreshness.Lane,
+        _ context: inout RunContext
+    ) -> Clearance {
+        if !check.hasWaited {
+            context.note(.waiting(lane.step, lane.target, reason: reason))
+        }
+        check.hasWaited = true
+        return .wait
+    }
+
+    /// Describes the first of some missing nodes, and names the others.
+    private func complaint(about missing: [WatchedNode], _ context: RunContext) -> String {
+        let first = missing.first { $0.state == .unreversed } ?? missing[0]
+        let others = missing.map(\.name).filter { $0 != first.name }
+        return first.complaint(at: context.now) + (others.isEmpty ? "" : "; also missing: \(others.abbreviatedList)")
+    }
+
+    mutating func close(as outcome: RunOutcome, _ context: inout RunContext) -> (step: StepKey, reason: String)? {
+        for name in self.returns.open.sorted() {
+            self.returns.update(name) { node in
+                // No further takedown depends on the last voter's restart, so it is only named.
+                node.state = node.state == .unconfirmed && !outcome.isEarly ? .unverifiable : node.state
+                if !node.isMissing {
+                    context.releaseStarted(name)
+                }
+            }
+        }
+        if outcome == .failed, self.question == .unanswered {
+            return (StepKey(context.failedStep), context.reason)
+        }
+        guard !outcome.isEarly, case let missing = self.returns.missing, let first = missing.first else {
+            return nil
+        }
+        return (first.takedown.step, self.complaint(about: missing, context))
+    }
+
+    func account(_ context: RunContext) -> NodeAccount {
+        self.returns.account(context)
+    }
+}
