@@ -78,6 +78,10 @@ package struct Action: Hashable, Sendable {
     package var requestedAt: Instant
     /// Whether its effect applies to every node on the target's machine.
     package var affectsMachine = false
+    /// The nodes whose units systemd takes down with those of the command, once the engine has asked.
+    package var dependents: [NodeName] = []
+    /// Whether its step has a `verify`.
+    package var hasVerify = false
     /// The nodes that a local command or a request is known to be about.
     package var subjects: [NodeName] = []
     /// The nodes that it takes out of service, and those that it puts back.

@@ -45,6 +45,8 @@ package struct CommandReport: Hashable, Sendable {
     ///
     /// It is `nil` if they were not probed, as in previews and in the journals of released versions.
     package var servingBefore: [NodeName]?
+    /// A flaw of a successful service command, such as a stop that ended in a kill; it does not name the node.
+    package var remark: String?
     /// Set by a dry run, which sends nothing: expressions then see the output and the status as unknown.
     ///
     /// It is never journaled.

@@ -309,6 +309,9 @@ extension CommandReport {
         if let fingerprints = self.fingerprints {
             writer.field("fingerprints", JSON.object(fingerprints.sorted(by: <).map { JSONMember($0, .string($1)) }))
         }
+        if let remark = self.remark {
+            writer.field("remark", remark)
+        }
         if let headers = self.headers {
             writer.field("headers", JSON.array(headers.map { .string($0) }))
         }
@@ -335,6 +338,7 @@ extension CommandReport {
             isOutputCut: reader.body["cut"]?.boolValue ?? false,
             headers: reader.body["headers"]?.arrayValue?.compactMap(\.stringValue)
         )
+        self.remark = reader.optionalText("remark")
         self.fingerprints = reader.body["fingerprints"]?.members.map { members in
             Dictionary(members.map { ($0.name, $0.value.stringValue ?? "") }) { $1 }
         }

@@ -98,6 +98,11 @@ package struct RunBinding: Hashable, Sendable, Codable {
         (self.ruleVersion?.rawValue ?? 1) >= RuleVersion.third.rawValue
     }
 
+    /// Whether version 0.4.0 or a later one started the run.
+    package var followsFourthRules: Bool {
+        (self.ruleVersion?.rawValue ?? 1) >= RuleVersion.fourth.rawValue
+    }
+
     /// `sha256:…` of the canonical JSON.
     package var digest: String {
         ContentDigest.text(of: self)

@@ -336,6 +336,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         guard !self.asksBeforeSending(act, step, &context) else {
             return
         }
+        act.hasVerify = step.planned.acting?.verify != nil
         act.affectsMachine = step.planned.state.action.affectsMachine
         act.subjects = self.target == nil && step.planned.isMutating ? context.subjects : []
         act.premises = context.premises(of: step)
@@ -407,6 +408,7 @@ struct TargetCommandMachine: Hashable, Sendable {
     ) {
         self.report = CopyOnWriteBox(report)
         self.mayHaveRun = self.mayHaveRun || !report.wasNeverSent
+        context.remarks.record(report, on: self.target)
         context.guardRailRefusals += report.isRefusedByGuardRail ? 1 : 0
         self.released = report.isDeferred ? self.released : nil
         let act = held.value
@@ -558,6 +560,6 @@ struct TargetCommandMachine: Hashable, Sendable {
         }
         context.settle(self, of: step, as: outcome)
         self.recordWork(step, &context)
-        context.note(.targetEnded(step.key, self.target, outcome, reason: reason))
+        context.note(.targetEnded(step.key, self.target, outcome, reason: reason ?? self.report?.value.remark))
     }
 }

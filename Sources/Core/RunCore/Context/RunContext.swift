@@ -53,6 +53,7 @@ struct RunContext: Hashable, Sendable {
     var standing = StandingFacts()
     /// The loops that had no elements, at most one for each step of the plan.
     var emptyLoops: [EmptyLoop] = []
+    var remarks = CommandRemarks()
     /// The number of commands that a guard rail has refused, by which a loop notices one in any nested step.
     var guardRailRefusals = 0
     /// `nil` unless the run is paused.

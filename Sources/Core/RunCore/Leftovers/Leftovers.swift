@@ -112,7 +112,7 @@ extension RunContext {
     /// Adds the nodes that were left out or not verified to the reason of a successful run.
     mutating func reportOmissions() {
         let lists = [("left out", self.binding.leftOut), ("not verified", self.returns?.value.unverified.sorted())]
-        let remark = lists.compactMap { label, nodes in
+        let remark = (lists + self.remarks.lists).compactMap { label, nodes in
             nodes?.isEmpty == false ? "\(label): \(nodes?.abbreviatedList ?? "")" : nil
         }
         .joined(separator: "; ")
