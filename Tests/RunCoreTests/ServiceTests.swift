@@ -14,6 +14,7 @@ import Testing
             "runbook: job\ntargets: { web: { role: web } }\nsteps:\n  - run: { targets: web, \(keys) }\n"
         ).binding
         var node = Node(name: "web1", host: "a", roles: ["web"])
+        node.dataDir = "/home/ops/shop"
         node.ssh = SSHAccess(address: "a", port: 22, user: "ops", hostKeys: [], identityFile: "")
         let services = [
             Service(name: "web", driver: .systemd(unit: "nginx")),
@@ -35,7 +36,11 @@ import Testing
             ("systemctl stop nginx.service", .stops), ("systemctl stop exporter nginx", .stops),
             ("systemctl stop $UNIT", .stops), ("systemctl stop ng*", .stops),
             ("systemctl stop multi-user.target", .stops),
-            ("systemctl stop exporter; kill 42", .stops),
+            ("systemctl stop exporter; kill 42", .stops), ("systemctl disable --now nginx.timer", .changes),
+            ("service php8.2-fpm stop 2>/dev/null", .changes), ("find logs -mtime +7 -delete", .changes),
+            ("rm -rf /var/log/old; systemctl stop backup.timer", .changes),
+            ("rm -rf /var/log/old; systemctl stop nginx", .stops), ("rm -rf /var/log/old; mkfs /dev/sdb", .wipes),
+            ("ssh db1 rm -rf /srv/old", .wipes), ("rm -rf shop/orders", .wipes), ("cd $HOME; rm -rf logs", .changes),
         ] as [(String, EffectClass)]
     )
     func `a takedown is inferred unless the command is known to spare the service`(
@@ -45,19 +50,51 @@ import Testing
         var run = try self.run("script: '\(script)', effect: changes")
         try run.execute()
         #expect(run.acts.map(\.effectClass) == [effect])
-        #expect(run.machine.leftovers.stopped.isEmpty == (effect == .changes))
+        #expect(run.machine.leftovers.stopped.isEmpty == (effect != .stops))
     }
 
-    @Test func `another unit is a takedown if that is declared, if a neighbour runs it, or if the own unit is unknown`()
+    @Test func `another unit is a takedown if that is declared, if a neighbour runs it, or if a broker's is unknown`()
         throws
     {
         let stop = "command: [systemctl, stop, postgresql], effect: "
         let runs = [
             try self.run(stop + "stops"),
             try self.run(stop + "changes") { $0.inventory.nodes.append(Node(name: "db1", host: "a", roles: ["db"])) },
-            try self.run(stop + "changes") { $0.inventory.services[0].driver = nil },
+            try self.run(stop + "changes") { $0.inventory.nodes[0].roles.append("kafka_broker") },
         ]
         #expect(runs.flatMap(\.acts).map(\.effectClass) == [.stops, .stops, .stops])
+    }
+
+    @Test(
+        arguments: [
+            ("find /var/log/kafka -name *.gz -delete 2>/dev/null", .changes), ("rm -rf /data/bb /data/old*", .changes),
+            ("cd /var/log; rm -rf a", .changes), ("rm -rf version-2", .wipes), ("rm -rf /data", .wipes),
+            ("rm -rf /data//b/topic-0", .wipes), ("rm -rf /d*/a", .wipes),
+            ("find /var/log /txn -delete", .wipes), ("cd /data; rm -rf a", .wipes), ("rm -rf /data/$DISK", .wipes),
+            ("rm -rf /var/../data", .wipes), ("find /snapshots | xargs rm -rf", .wipes),
+        ] as [(String, EffectClass)]
+    )
+    func `a deletion is a wipe if it may reach the data of a node on the machine`(
+        script: String,
+        effect: EffectClass
+    ) throws {
+        var (broker, member) = (
+            Node(name: "b1", host: "a", roles: ["kafka_broker"]), Node(name: "zk1", host: "a", roles: ["zookeeper"])
+        )
+        let keys = "script: '\(script)', effect: changes"
+        for unknown in [broker, member] {
+            #expect(try self.run(keys) { $0.inventory.nodes.append(unknown) }.acts.map(\.effectClass) == [.wipes])
+        }
+        broker.labels["log_dirs"] = "/data/a,/data/b/"
+        (member.dataDir, member.logDir) = ("/snapshots", "/txn")
+        #expect(try self.run(keys) { $0.inventory.nodes += [broker, member] }.acts.map(\.effectClass) == [effect])
+    }
+
+    @Test func `a timer is no takedown even on a broker whose unit is unknown`() throws {
+        let run = try self.run("command: [systemctl, stop, backup.timer], effect: changes") {
+            $0.inventory.nodes[0].roles.append("kafka_broker")
+        }
+        #expect(run.acts.map(\.effectClass) == [.changes])
     }
 
     @Test func `a reload is a plain change, and needs the third plan format`() throws {

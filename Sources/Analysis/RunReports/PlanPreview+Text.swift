@@ -13,7 +13,10 @@ extension PlanPreview.Step {
         switch self.state.action {
         case .run, .request:
             let kind = self.state.action.acting?.effect ?? .changes
-            effect = kind.isMutating ? "  CHANGES: \(kind.rawValue)" : "  reads"
+            let guessed = self.state.action.guess.map {
+                "\($0.otherwise.rawValue) (\(kind.rawValue) if it reaches a node)"
+            }
+            effect = kind.isMutating ? "  CHANGES: \(guessed ?? kind.rawValue)" : "  reads"
         case .probe, .wait: effect = "  reads"
         case .call(let action): effect = "  of \(action.runbook)"
         case .parallel(let action):

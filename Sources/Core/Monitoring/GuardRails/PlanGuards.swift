@@ -17,7 +17,9 @@ package enum PlanGuards {
                 continue
             }
             let (names, isCertain) = self.targets(of: step)
-            let nodes = names.compactMap { inventory[$0] }
+            let nodes = names.compactMap { inventory[$0] }.filter {
+                step.state.action.guess?.effect(on: $0, in: inventory).takesDown ?? true
+            }
             var roles: Set<RoleTraits> = []
             for margin in nodes.flatMap({ QuorumMargin.all(taking: $0, in: inventory) })
             where margin.hasListedMargin && roles.insert(margin.role).inserted {

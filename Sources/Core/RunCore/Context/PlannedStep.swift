@@ -24,7 +24,8 @@ final class PlannedStep: Hashable, Sendable {
     let choices: [String]
     /// Whether its record has ``DeclaredFields``.
     let hasDeclaredFields: Bool
-    /// The units from which a takedown is inferred, and the step's effect where they serve no role.
+    private let guess: EffectGuess?
+    /// In a plan of version 0.3.0, the units from which a takedown is inferred, and the effect where they serve no role.
     private let otherUnits: (names: [String], effect: EffectClass)?
     private let lazyReach = AtomicLazyReference<Reach>()
 
@@ -45,6 +46,7 @@ final class PlannedStep: Hashable, Sendable {
         self.isMutating = state.action.effect?.isMutating ?? false
         self.readsAtEntry = state.preparedExpressions.filter { !$0.reads.isEmpty }
         if case .run(let action) = state.action { self.batch = action.batch } else { self.batch = .oneByOne }
+        self.guess = state.action.guess
         if case .run(let action) = state.action, let units = action.knownUnits {
             self.otherUnits = (units, action.effect)
         } else {
@@ -75,8 +77,11 @@ final class PlannedStep: Hashable, Sendable {
 
     /// Returns its action's effect on a target.
     ///
-    /// No takedown is inferred from a unit that is known to be another.
+    /// No wipe or takedown is inferred from a path or a unit that no node uses.
     func effect(on target: NodeName?, _ context: RunContext) -> EffectClass? {
+        if let guess = self.guess {
+            return guess.effect(on: target.flatMap { context.inventory[$0] }, in: context.inventory)
+        }
         guard let other = self.otherUnits, let node = target.flatMap({ context.inventory[$0] }),
             context.inventory.areOtherUnits(other.names, on: node)
         else {

@@ -45,20 +45,9 @@ extension Inventory {
         return service.commands[Service.logsKey] ?? (service.driver ?? recognized.first)?.logsCommand
     }
 
-    /// Whether these systemd units are known to differ from every unit that serves a role on the node's host.
-    ///
-    /// The service's name, or a part of its unit's name, may be an alias.
-    package func areOtherUnits(_ units: [String], on node: Node) -> Bool {
-        guard node.pod == nil, !self.ownServices(of: node).isEmpty else {
-            return false
-        }
-        return self.nodes.lazy.filter { $0.host == node.host }.allSatisfy { neighbor in
-            self.ownServices(of: neighbor).allSatisfy { name in
-                guard let own = self.service(name, on: neighbor)?.driver(for: .stop)?.unit else {
-                    return false
-                }
-                return !units.contains { $0 == name || own.contains($0) }
-            }
-        }
+    /// Returns the node's own services, or if none of them is defined, all that it could run.
+    func possibleServices(of node: Node) -> [Service] {
+        let own = self.ownServices(of: node).compactMap { self.service($0, on: node) }
+        return own.isEmpty ? node.services + self.services : own
     }
 }

@@ -44,6 +44,12 @@ package struct Service: Hashable, Sendable, Codable {
         self.driver.flatMap { $0.command(verb) == self.commands[verb.rawValue] ? $0 : nil }
     }
 
+    /// The systemd unit of its driver or of its stop command, without `.service`.
+    package var unit: String? {
+        let driver = self.driver ?? self.commands[ServiceVerb.stop.rawValue].flatMap { ServiceDriver(command: $0) }
+        return driver?.unit.map { $0.hasSuffix(".service") ? String($0.dropLast(".service".count)) : $0 }
+    }
+
     package func privilege(for verb: ServiceVerb, on node: Node) -> Privilege {
         let isSystemd = self.driver(for: verb)?.unit != nil
         // systemd shows a unit's state to every user.

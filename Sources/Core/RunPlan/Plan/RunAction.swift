@@ -15,7 +15,9 @@ package struct RunAction: Hashable, Sendable, Codable {
     package var effect: EffectClass
     /// The effect that the command is known to have, if it is stronger than the declared one.
     package var knownEffect: EffectClass?
-    /// The systemd units that the command stops or restarts, if they are the only reason for ``knownEffect``.
+    /// Set if ``knownEffect`` depends on which paths and units a node uses.
+    package var guess: EffectGuess?
+    /// In plans of version 0.3.0, the systemd units that are the only reason for ``knownEffect``.
     package var knownUnits: [String]?
     package var repeating: RepeatPolicy
     /// Per target and attempt.
@@ -59,6 +61,7 @@ package struct RunAction: Hashable, Sendable, Codable {
         case command = "command"
         case effect = "effect"
         case knownEffect = "knownEffect"
+        case guess = "guess"
         case knownUnits = "knownUnits"
         case repeating = "repeating"
         case timeout = "timeout"

@@ -209,7 +209,7 @@ extension RunbookCompiler {
         action.file = syntax.file == nil ? nil : .write
         scope.commands = syntax.knownCommands
         action.knownEffect = syntax.knownEffect(of: scope.commands)
-        action.knownUnits = syntax.knownUnits(of: scope.commands)
+        action.guess = action.knownEffect == nil ? nil : syntax.guess(about: scope.commands)
         let affectsMachine = syntax.affectsMachine || scope.commands.contains { $0.known?.affectsMachine == true }
         action.affectsMachine = affectsMachine && !isLocal ? true : nil
         action.become = self.become(syntax.become, isLocal: isLocal)

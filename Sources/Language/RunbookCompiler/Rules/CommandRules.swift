@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunPlan
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
@@ -43,6 +44,7 @@ enum CommandRules {
                     at: declared.span,
                     notes: [Diagnostic.Note(message: "the command is here", span: command.span)],
                     help: "write effect: \(known.effect.rawValue)"
+                        + (known.paths == nil ? "" : " if this is a node's data; otherwise allow this warning")
                 )
             ]
         }
@@ -283,23 +285,49 @@ extension RunSyntax {
         guard let declared = self.effect?.value, declared != .wipes else {
             return nil
         }
-        var effect = declared
-        for index in commands.indices {
-            if let needed = commands[index].known?.effect, !effect.covers(needed) {
-                effect = needed.covers(effect) ? needed : .wipes
-            }
-        }
+        let effect = declared.raised(toCover: commands.compactMap { $0.known?.effect })
         return effect == declared ? nil : effect
     }
 
-    /// Returns the systemd units of a step that declares a plain change, if only they make it a takedown.
-    func knownUnits(of commands: [RuleRegion.Command]) -> [String]? {
-        guard self.effect?.value == .changes else {
+    /// Returns the part of the known effect that rests on paths and units, or `nil` if none does.
+    func guess(about commands: [RuleRegion.Command]) -> EffectGuess? {
+        // The paths of another host cannot be compared with those of the target.
+        let isRemote = commands.contains { $0.program == "ssh" && $0.inside.contains { $0.known?.paths != nil } }
+        guard let declared = self.effect?.value, !isRemote else {
             return nil
         }
-        let stronger = commands.compactMap(\.known).filter { !EffectClass.changes.covers($0.effect) }
-        let units = stronger.compactMap(\.units)
-        return !units.isEmpty && units.count == stronger.count ? units.flatMap { $0 } : nil
+        let known = commands.compactMap(\.known)
+        let others = known.filter { $0.paths == nil }
+        let guess = EffectGuess(
+            paths: self.paths(deletedBy: commands),
+            units: known.flatMap { $0.units ?? [] },
+            withUnits: declared.raised(toCover: others.map(\.effect) + [.changes]),
+            otherwise: declared.raised(toCover: others.filter { $0.units == nil }.map(\.effect) + [.changes])
+        )
+        return guess.otherwise == self.knownEffect(of: commands) ? nil : guess
+    }
+
+    /// Returns the deleted paths, a relative one under each directory that the step has entered before.
+    private func paths(deletedBy commands: [RuleRegion.Command]) -> [String] {
+        var entered: [String] = []
+        var paths: [String] = []
+        for command in commands {
+            if command.program == "cd" || command.program == "pushd" {
+                entered.append(command.bare.dropFirst().first?.text ?? "~")
+            }
+            let bases = entered.isEmpty ? [self.directory?.text ?? "~"] : entered
+            for path in command.known?.paths ?? [] {
+                paths += path.first.map("/~$`".contains) == true ? [path] : bases.map { "\($0)/\(path)" }
+            }
+        }
+        return paths.map { $0.replacing("${HOME}/", with: "~/").replacing("$HOME/", with: "~/") }
+    }
+}
+
+extension EffectClass {
+    fileprivate func raised(toCover others: [EffectClass]) -> EffectClass {
+        others.reduce(self) { effect, needed in effect.covers(needed) ? effect : needed.covers(effect) ? needed : .wipes
+        }
     }
 }
 

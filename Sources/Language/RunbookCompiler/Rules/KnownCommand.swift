@@ -10,8 +10,10 @@ struct KnownCommand: Hashable, Sendable {
     var effect: EffectClass
     /// The service that a service manager controls, without `.service`, if the command waits for completion.
     let service: String?
-    /// The systemd services that it controls, without `.service`; `nil` if it may affect anything else.
+    /// The systemd services and timers that it controls, without `.service`; `nil` if it may affect anything else.
     let units: [String]?
+    /// The paths that `rm` or `find` deletes; `nil` for other programs.
+    let paths: [String]?
 
     /// The name for messages, such as `systemctl stop`.
     var name: String {
@@ -40,7 +42,8 @@ struct KnownCommand: Hashable, Sendable {
         self.argument = found.argument
         self.effect = found.effect
         self.service = Self.service(of: program, rest)
-        self.units = program == "systemctl" ? Self.units(in: rest) : nil
+        self.units = Self.units(of: program, rest)
+        self.paths = Self.paths(of: program, rest)
     }
 
     /// The last part of a path, without `.sh`.
@@ -194,11 +197,20 @@ struct KnownCommand: Hashable, Sendable {
         return name.map { $0.hasSuffix(".service") ? String($0.dropLast(".service".count)) : $0 }
     }
 
-    private static func units(in rest: [String]) -> [String]? {
-        let words = rest.filter { !["--now", "--quiet", "-q", "--no-block"].contains($0) }
+    /// The kinds of units whose stop reaches processes that they do not name.
+    private static let groupingUnits = [".target", ".slice", ".scope", ".socket", ".mount", ".automount", ".device"]
+
+    private static func units(of program: String, _ rest: [String]) -> [String]? {
+        var words = rest.filter { !["--now", "--quiet", "-q", "--no-block"].contains($0) && !self.isRedirection($0) }
+        if program == "service", words.count == 2 {
+            words.reverse()
+        } else if program != "systemctl" {
+            return nil
+        }
         let units = words.dropFirst().map { $0.hasSuffix(".service") ? String($0.dropLast(".service".count)) : $0 }
         let areLiteral = units.allSatisfy { unit in
-            unit.first?.isLetter == true && unit.allSatisfy { $0.isLetter || $0.isNumber || "-_@".contains($0) }
+            unit.first?.isLetter == true && unit.allSatisfy { $0.isLetter || $0.isNumber || "-_@.".contains($0) }
+                && !self.groupingUnits.contains { unit.hasSuffix($0) }
         }
         let verbs = ["stop", "restart", "try-restart", "reload-or-restart", "disable", "mask", "kill"]
         return areLiteral && !units.isEmpty && verbs.contains(words[0]) ? units : nil
@@ -265,6 +277,22 @@ struct KnownCommand: Hashable, Sendable {
             return removes && rest.first.map { !self.isScratch($0) } ?? false ? (.wipes, "-delete") : nil
         default: return nil
         }
+    }
+
+    private static func paths(of program: String, _ rest: [String]) -> [String]? {
+        let words = rest.filter { !self.isRedirection($0) }
+        switch program {
+        case "rm": return words.filter { !$0.hasPrefix("-") }
+        case "find":
+            let roots = words.prefix { !$0.hasPrefix("-") && $0 != "(" && $0 != "!" }
+            let others = words.drop { $0 != "rm" }.filter { $0.hasPrefix("/") }
+            return (roots.isEmpty ? ["."] : Array(roots)) + others
+        default: return nil
+        }
+    }
+
+    private static func isRedirection(_ word: String) -> Bool {
+        word.drop(while: \.isNumber).hasPrefix(">")
     }
 
     /// Whether a path may contain a service's data.
