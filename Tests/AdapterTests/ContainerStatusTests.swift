@@ -22,6 +22,13 @@ import Testing
         #expect(command.contains("--until=-1s"))
     }
 
+    @Test(arguments: [(true, ServiceState.stopped), (false, .crashed)])
+    func `an engine that records stops needs no events`(wasStopped: Bool, state: ServiceState) throws {
+        var status = try #require(ContainerStatus(line: Self.killed[...]))
+        status.wasStoppedByUser = wasStopped
+        #expect(status.reading(at: "2026-12-31T13:21:00Z", events: [])?.state == state)
+    }
+
     @Test(arguments: [
         ("create start kill kill die stop", "is stopped (exit status 137)"),
         ("create start kill kill die stop start kill die", "crashed (exit status 137)"),

@@ -28,6 +28,15 @@ import Testing
         #expect(words.map { finding.objection?.contains($0) == true } ?? (finding.objection == nil))
     }
 
+    @Test func `no request is claimed that was not seen, and the cause is kept`() throws {
+        var observations = TrueCluster([.crashed, .up, .up]).observations
+        observations.servers[0].service = .stopped
+        observations.servers[0].cause = "\(ProblemPhrase.noStopRequest); its log ends: Dependency failed"
+        let facts = KafkaAssessment(observations).facts(of: "b0")
+        #expect(facts["evidence"]?.text == "b0 is not running: \(observations.servers[0].cause)")
+        #expect(facts["objection"]?.text == "b0 is not running, but was not seen to crash")
+    }
+
     @Test func `whatever is unknown is an objection`() {
         let changes: [(inout KafkaObservations) -> Void] = [
             { $0.servers[0].storage = .unconfigured }, { ($0.partitions, $0.topics) = (nil, nil) },

@@ -30,6 +30,9 @@ class UnitCase(HostCase):
     def show(self, name: str) -> str:
         return self.host.unit_property(self.name, name)
 
+    def program(self) -> str:
+        return self.host.attempt("cat", f"/proc/{self.show('MainPID')}/comm").stdout
+
     def reach(self, name: str, value: str) -> None:
         wait_until(f"{name} is {value}", lambda: self.show(name) == value)
 
@@ -78,9 +81,24 @@ class States(UnitCase):
         self.unit(FAIL, "Restart=on-failure")
         self.systemctl("start")
         wait_until("three restarts", lambda: int(self.show("NRestarts")) >= 3)
-        self.assertEqual(self.probe()["state"], "crash_loop")
+        wait_until("the probe comes between two processes", lambda: str(self.probe()["state"]) == "crash_loop")
+        self.host.run("touch", f"/run/{self.name}.fixed")
+        wait_until("a process stays", lambda: "sleep" in self.program())
+        self.assertEqual(self.probe()["state"], "running")
         self.systemctl("stop")
         self.assertEqual(self.probe()["state"], "stopped")
+
+    def test_only_a_stop_counts_as_a_request(self) -> None:
+        self.unit("Type=notify", SLEEP, "TimeoutStartSec=50ms")
+        self.assertIn("no stop request was seen", self.probe()["cause"])
+        self.host.attempt("systemctl", "start", self.name)
+        self.assertEqual(self.show("Result"), "timeout")
+        self.assertIn("no stop request was seen", self.probe()["cause"])
+        # systemd forgets a stopped unit that is not enabled.
+        self.unit(SLEEP, "[Install]", "WantedBy=multi-user.target")
+        self.systemctl("enable", "--now")
+        self.systemctl("stop")
+        self.assertIn("'web' is stopped;", self.probe()["cause"])
 
     def test_a_unit_is_missing(self) -> None:
         self.configure({"systemctl": "nothing"})

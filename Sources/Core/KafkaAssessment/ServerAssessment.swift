@@ -15,6 +15,7 @@ struct ServerAssessment {
 
     private var name: NodeName { self.server.name }
     private var replicas: ReplicaSurvey.Broker { self.survey[self.server.id] }
+    private var wasAskedToStop: Bool { !ProblemPhrase.noStopRequest.occurs(in: self.server.cause) }
 
     var finding: KafkaFinding? {
         guard !self.server.isUp else {
@@ -52,7 +53,12 @@ struct ServerAssessment {
             case _ where server.usedPercent ?? 0 >= Self.fullDisk:
                 KafkaFinding(.fullDisk, "\(name) is down, and its disk is full", repair: .freeSpace)
             case .crashed, .startLimit: KafkaFinding(.crashed, "\(name) is down\(cause)", repair: .start)
-            case .stopped: KafkaFinding(.stopped, "\(name) was stopped on request", repair: .start)
+            case .stopped:
+                KafkaFinding(
+                    .stopped,
+                    "\(name) \(self.wasAskedToStop ? "was stopped on request" : "is not running")\(cause)",
+                    repair: .start
+                )
             default: KafkaFinding(.down, "\(name) is down\(cause)", repair: .start)
             }
         finding.objection = self.objectionToStart
@@ -102,7 +108,9 @@ struct ServerAssessment {
     private var objectionToStart: String? {
         switch self.server.service {
         case .crashed: break
-        case .stopped: return "\(self.name) was stopped on request, so an operator may be working on it"
+        case .stopped where self.wasAskedToStop:
+            return "\(self.name) was stopped on request, so an operator may be working on it"
+        case .stopped: return "\(self.name) is not running, but was not seen to crash"
         case .startLimit: return "\(self.name) has crashed so often that its service manager has given up"
         default: return "the service manager of \(self.name) does not say whether it crashed or was stopped"
         }

@@ -12,12 +12,19 @@ struct ContainerStatus {
         [engine.rawValue, "container", "inspect", "--format=[{{json .State}},{{.RestartCount}},{{json .ID}}]", name]
     }
 
+    /// Podman's JSON omits this field if it is false, and this command fails in versions without it.
+    static func command(askingWhoStopped name: String) -> [String] {
+        [ContainerEngine.podman.rawValue, "container", "inspect", "--format={{.State.StoppedByUser}}", name]
+    }
+
     /// The seconds before an exit in which a signal counts as its cause.
     private static let signalLead: Int64 = 5
 
     private let state: JSON
     private let restarts: Int64?
     private let id: String?
+    /// `nil` unless the engine records it, as newer versions of Podman do.
+    var wasStoppedByUser: Bool?
 
     init?(line: Substring) {
         guard let json = try? JSON(parsing: Array(line.utf8)), let state = json[0] else {
@@ -65,13 +72,14 @@ struct ContainerStatus {
     private func current(at now: String) -> ServiceReading? {
         switch self.status {
         case "running":
-            return ServiceReading(uptime: ServiceReading.time(from: self.start, to: now), restarts: self.restarts)
+            return ServiceReading(uptime: ServiceReading.time(from: self.start, to: now))
         case "restarting":
             let life = ServiceReading.time(from: self.start, to: self.state["FinishedAt"]?.stringValue)
             return ServiceReading(awaitingRestartAfter: self.exit, life: life, restarts: self.restarts)
         case "stopping", "removing": return ServiceReading(.stopping, "is stopping")
         case "paused": return ServiceReading(.stopped, "is paused")
-        case "created", "configured", "initialized": return ServiceReading(.stopped, "has not been started")
+        case "created", "configured", "initialized":
+            return ServiceReading(stoppedOnRequest: false, "it has not been started")
         default: return nil
         }
     }
@@ -79,11 +87,14 @@ struct ContainerStatus {
     private func ending(_ recent: [Substring]) -> ServiceReading {
         let events = recent.reversed().prefix { $0 != "start" }
         if ServiceReading.stopStatuses.contains(self.exitCode) || events.contains("stop") {
-            return ServiceReading(.stopped, "is stopped (\(self.exit))")
+            return ServiceReading(stoppedOnRequest: true, self.exit)
         }
         // Podman omits the event of some stops, so only Docker's `die` shows that there was none.
         let wasKilled = self.exitCode == 137 && events.contains("kill") || self.state["OOMKilled"] == .bool(true)
-        guard events.contains("die") || wasKilled else {
+        if self.exitCode == 0 || self.wasStoppedByUser == true && !wasKilled {
+            return ServiceReading(stoppedOnRequest: self.wasStoppedByUser == true, self.exit)
+        }
+        guard events.contains("die") || wasKilled || self.wasStoppedByUser == false else {
             return ServiceReading(
                 isRunning: false,
                 "has exited (\(self.exit)), and no event shows whether it was stopped"

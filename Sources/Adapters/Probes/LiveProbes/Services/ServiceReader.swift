@@ -78,7 +78,14 @@ package struct ServiceReader: Sendable {
                 return "\(text); give it a 'logs' command to see its log here"
             }
             let excerpt = LogExcerpt.text(of: log)
-            return excerpt.isEmpty ? "\(text); its log is empty" : "\(text); its log ends: \(excerpt)"
+            let isJournal = self.logsCommand?.first == "journalctl"
+            guard !excerpt.isEmpty else {
+                // The journal hides the lines that a user may not read.
+                return "\(text); its log is empty" + (isJournal ? ", or needs sudo or the group 'systemd-journal'" : "")
+            }
+            let lacksOutput = isJournal && reading.unit?.logsElsewhere == true
+            let advice = lacksOutput ? "; give it a 'logs' command to see its own output" : ""
+            return "\(text)\(advice); its log ends: \(excerpt)"
         } catch {
             return "\(text); its log cannot be read: \(error.problem)"
         }
@@ -87,6 +94,24 @@ package struct ServiceReader: Sendable {
     /// Returns the line of the log that best explains a failed start, or `nil` if there is none.
     package func causeInLog() async -> String? {
         (try? await self.log()).flatMap(LogExcerpt.cause)
+    }
+
+    /// Returns systemd's description of the unit, also if the service has its own status command.
+    package func unit() async -> SystemdUnit? {
+        guard let name = self.service.driver?.unit else {
+            return nil
+        }
+        let reply = try? await self.run(SystemdUnit.command(showing: name), on: self.node.becoming(BecomeChoice.none))
+        return reply.map { SystemdUnit(lines: $0.lines) }
+    }
+
+    /// Returns whether a socket unit listens, whose next client starts the service.
+    package func hasActiveSocket(_ unit: SystemdUnit) async -> Bool {
+        guard !unit.sockets.isEmpty else {
+            return false
+        }
+        let command = ["systemctl", "is-active", "--"] + unit.sockets
+        return (try? await self.run(command, on: self.node.becoming(BecomeChoice.none)))?.status == 0
     }
 
     // MARK: State
@@ -103,13 +128,17 @@ package struct ServiceReader: Sendable {
             Self.dated + prefix + ContainerStatus.command(inspecting: name, with: engine),
             on: login
         )
-        guard let status = reply.lines.last.flatMap(ContainerStatus.init) else {
+        guard var status = reply.lines.last.flatMap(ContainerStatus.init) else {
             return reply.errors.lowercased().contains("no such container")
                 ? ServiceReading(.missing, "is missing: \(engine.rawValue) has no container '\(name)'") : nil
         }
         var events: [Substring] = []
         if let command = status.eventsCommand(of: name, with: engine) {
             events = (try? await self.run(prefix + command, on: login))?.lines ?? []
+            if engine == .podman {
+                let answer = try? await self.run(prefix + ContainerStatus.command(askingWhoStopped: name), on: login)
+                status.wasStoppedByUser = answer?.lines.last.flatMap { Bool(String($0)) }
+            }
         }
         return status.reading(at: String(reply.lines[0]), events: events)
     }

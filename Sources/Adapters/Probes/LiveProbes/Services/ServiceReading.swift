@@ -7,11 +7,11 @@ import RunVocabulary
 
 /// One observation of a service.
 package struct ServiceReading: Sendable {
-    /// A service is in a crash loop after this many exits, until a process lives for ``stableAge``.
+    /// A service is in a crash loop after this many exits, if the last process did not live for ``stableAge``.
     static let loopExits: Int64 = 3
     static let stableAge = Milliseconds.minutes(1)
-    /// The exit statuses of a process that ends without an error, or on SIGINT or SIGTERM.
-    static let stopStatuses: [Int64] = [0, 130, 143]
+    /// The exit statuses of a process that ends on SIGINT or SIGTERM, which are requests to stop.
+    static let stopStatuses: [Int64] = [130, 143]
 
     package var state: ServiceState?
     /// `nil` if nothing could be read.
@@ -21,7 +21,9 @@ package struct ServiceReading: Sendable {
     /// Whether the manager is still starting, stopping or reloading it; `nil` if that is unknown.
     package var hasJob: Bool?
     var uptime: Milliseconds?
-    var restarts: Int64?
+    package var restarts: Int64?
+    /// Set if systemd has described it.
+    package var unit: SystemdUnit?
     /// Whether the host ran a command.
     var isAnswered = true
 
@@ -37,13 +39,18 @@ package struct ServiceReading: Sendable {
     }
 
     /// Creates the reading of a live process.
-    init(uptime: Milliseconds?, restarts: Int64?) {
-        if let uptime, let restarts, restarts >= Self.loopExits, uptime < Self.stableAge {
-            self.init(.crashLoop, "is restarting in a loop (\(restarts) restarts, the last one \(uptime) ago)")
-        } else {
-            self.init(.running, "is running")
-        }
+    init(uptime: Milliseconds?) {
+        self.init(.running, "is running")
         self.uptime = uptime
+    }
+
+    /// Creates the reading of a service that is not running and has not crashed.
+    init(stoppedOnRequest isRequested: Bool, _ detail: String?) {
+        let detail = detail.map { " (\($0))" } ?? ""
+        self.init(
+            .stopped,
+            isRequested ? "is stopped\(detail)" : "is not running\(detail), and \(ProblemPhrase.noStopRequest)"
+        )
     }
 
     /// Creates the reading of a service that its manager will restart, after a process that lived for `life`.

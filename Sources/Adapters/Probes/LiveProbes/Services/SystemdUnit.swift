@@ -5,11 +5,13 @@ import RunPlan
 import RunVocabulary
 
 /// Derives a service's state from the output of `systemctl show`.
-struct SystemdUnit {
+package struct SystemdUnit: Sendable {
     private static let names = [
         "LoadState", "ActiveState", "SubState", "Result", "NRestarts", "Job", "Restart", "RestartPreventExitStatus",
         "ExecMainCode", "ExecMainStatus", "ExecMainStartTimestamp", "ExecMainStartTimestampMonotonic",
-        "ExecMainExitTimestampMonotonic", "ActiveExitTimestampMonotonic",
+        "ExecMainExitTimestampMonotonic", "ActiveExitTimestampMonotonic", "InactiveEnterTimestampMonotonic",
+        "InactiveExitTimestampMonotonic", "Type", "RemainAfterExit", "NeedDaemonReload", "TimeoutStopUSec",
+        "TriggeredBy", "StandardOutput",
     ]
 
     static func command(showing unit: String) -> [String] {
@@ -37,6 +39,7 @@ struct SystemdUnit {
         var reading = self.state(of: unit, at: now)
         reading?.restarts = self.number("NRestarts")
         reading?.hasJob = !["", "0"].contains(self["Job"])
+        reading?.unit = self
         return reading
     }
 
@@ -44,12 +47,14 @@ struct SystemdUnit {
         let restarts = self.number("NRestarts")
         switch (self["ActiveState"], self["LoadState"]) {
         // The unit of an init script stays active after its daemon has died.
-        case ("active", _) where self["SubState"] == "exited": return nil
+        case ("active", _) where self.isActiveWithoutProcess && self["Type"] == "forking":
+            return ServiceReading(isRunning: false, "has no process, although its unit is active")
+        case ("active", _) where self.isActiveWithoutProcess: return ServiceReading(uptime: nil)
         case ("active", _), ("reloading", _), ("refreshing", _):
             // Such as "Thu 2026-01-15 09:00:00 UTC".
             let words = self["ExecMainStartTimestamp"].split(separator: " ")
             let start = words.count == 4 ? "\(words[1])T\(words[2])Z" : nil
-            return ServiceReading(uptime: ServiceReading.time(from: start, to: now), restarts: restarts)
+            return ServiceReading(uptime: ServiceReading.time(from: start, to: now))
         case ("activating", _) where self["SubState"].hasPrefix("auto-restart"):
             let life = Milliseconds((self.exitTime - self.startTime) / 1_000)
             return ServiceReading(awaitingRestartAfter: self.exit, life: life, restarts: restarts)
@@ -59,7 +64,7 @@ struct SystemdUnit {
         case (_, "bad-setting"), (_, "error"):
             return ServiceReading(.missing, "is missing: the file of the unit '\(unit)' is invalid")
         case (_, "masked"): return ServiceReading(.stopped, "is stopped, and its unit is masked")
-        case ("inactive", _): return ServiceReading(.stopped, "is stopped")
+        case ("inactive", _): return ServiceReading(stoppedOnRequest: self.wasAskedToStop, nil)
         case ("failed", _): return self.failure
         default: return nil
         }
@@ -69,8 +74,9 @@ struct SystemdUnit {
         if self["Result"].hasPrefix("start-limit") {
             return ServiceReading(.startLimit, "is at systemd's start limit")
         }
-        if self.wasStopped {
-            return ServiceReading(.stopped, "is stopped (\(self.exit))")
+        let hasNoError = self.status == 0 && !self.wasEndedByFault
+        if self.wasAskedToStop || self["Result"] == "timeout" || hasNoError {
+            return ServiceReading(stoppedOnRequest: self.wasAskedToStop, self.exit)
         }
         // At the limit, systemd keeps the result of the last crash. Nothing else ends these restarts.
         if ["always", "on-failure"].contains(self["Restart"]), self["RestartPreventExitStatus"].isEmpty {
@@ -79,22 +85,25 @@ struct SystemdUnit {
         return ServiceReading(.crashed, "crashed (\(self.exit))")
     }
 
-    /// Whether a failed unit was asked to stop.
+    /// Whether a request to stop has left a trace.
     ///
     /// A JVM exits with 143 on SIGTERM, which systemd counts as a failure.
-    private var wasStopped: Bool {
-        guard !["oom-kill", "watchdog"].contains(self["Result"]) else {
+    private var wasAskedToStop: Bool {
+        // A unit that has not been active since its last start has failed to start.
+        let began = max(self.startTime, self.activationTime)
+        guard !self.wasEndedByFault, began < self.deactivationTime || self["Result"] != "timeout" else {
             return false
         }
         // In a crash the process exits first. In a stop the unit leaves the active state first.
-        let left = self.number("ActiveExitTimestampMonotonic") ?? 0
-        if self["Result"] == "timeout" || self.startTime < left && left < self.exitTime {
-            return true
-        }
-        let status = (self.number("ExecMainStatus") ?? 0) + (self.wasSignalled ? 128 : 0)
-        return ServiceReading.stopStatuses.contains(status)
+        let outlivesProcess = self["RemainAfterExit"] == "yes" && self["Result"] == "success"
+        let leftFirst = began < self.deactivationTime && (self.deactivationTime < self.exitTime || outlivesProcess)
+        return leftFirst || self["Result"] == "timeout" || ServiceReading.stopStatuses.contains(self.status)
     }
 
+    private var wasEndedByFault: Bool { ["oom-kill", "watchdog"].contains(self["Result"]) }
+    private var status: Int64 { (self.number("ExecMainStatus") ?? 0) + (self.wasSignalled ? 128 : 0) }
+    private var activationTime: Int64 { self.number("InactiveExitTimestampMonotonic") ?? 0 }
+    private var deactivationTime: Int64 { self.number("ActiveExitTimestampMonotonic") ?? 0 }
     private var startTime: Int64 { self.number("ExecMainStartTimestampMonotonic") ?? 0 }
     private var exitTime: Int64 { self.number("ExecMainExitTimestampMonotonic") ?? 0 }
     /// Whether the code is `CLD_KILLED` or `CLD_DUMPED`.
@@ -109,5 +118,44 @@ struct SystemdUnit {
             "\(self.wasSignalled ? "signal" : "exit status") \(self["ExecMainStatus"])"
         case let result: "result '\(result)'"
         }
+    }
+}
+
+/// The properties by which the result of a command is judged.
+extension SystemdUnit {
+    private static let microseconds: [Substring: Double] = ["us": 1, "ms": 1e3, "s": 1e6, "min": 6e7, "h": 3.6e9]
+    /// A stop belongs to a restart if the start follows within this many microseconds.
+    private static let restartGap: Int64 = 5_000_000
+
+    /// Whether systemd ignores a start although nothing runs.
+    package var isActiveWithoutProcess: Bool { self["ActiveState"] == "active" && self["SubState"] == "exited" }
+    /// Whether it is meant to exit, and has done so without an error.
+    package var hasCompleted: Bool { self["Type"] == "oneshot" && self["Result"] == "success" }
+    /// Whether its file has changed since systemd read it.
+    package var isOutdated: Bool { self["NeedDaemonReload"] == "yes" }
+    /// Whether it is stopped, and that took a kill.
+    package var wasKilled: Bool { self.wasAskedToStop && self.status == 137 }
+
+    /// Whether its stop has lasted until the time at which systemd kills; a restart leaves no other trace of that.
+    package var hasStopTimedOut: Bool {
+        // Such as "1min 30s" or "infinity".
+        let parts = self["TimeoutStopUSec"].split(separator: " ").map { part -> Double in
+            let number = part.prefix { !$0.isLetter }
+            return (Double(number) ?? 1) * (Self.microseconds[part.dropFirst(number.count)] ?? .infinity)
+        }
+        let (limit, end) = (parts.reduce(0, +), self.number("InactiveEnterTimestampMonotonic") ?? 0)
+        return limit > 0 && self.deactivationTime > 0 && Double(end - self.deactivationTime) >= limit
+            && (self["Result"] == "timeout" && self.wasAskedToStop
+                || (0..<Self.restartGap).contains(self.activationTime - end))
+    }
+
+    /// The socket units that start it.
+    var sockets: [String] {
+        self["TriggeredBy"].split(separator: " ").filter { $0.hasSuffix(".socket") }.map(String.init)
+    }
+
+    /// Whether the journal is likely to have only systemd's own lines.
+    var logsElsewhere: Bool {
+        self["Type"] == "forking" || ["null", "file", "append", "truncate"].contains(self["StandardOutput"])
     }
 }

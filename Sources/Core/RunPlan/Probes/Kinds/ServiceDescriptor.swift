@@ -7,7 +7,7 @@ import RunVocabulary
 /// The state of a service, as its manager knows it.
 package enum ServiceState: String, Sendable, CaseIterable {
     case running
-    /// It was stopped on request, or ended without an error.
+    /// It is not running and has not crashed; its cause has ``ProblemPhrase/noStopRequest`` unless a stop was requested.
     case stopped
     /// It ended with an error, and no stop was requested.
     case crashed
