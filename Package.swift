@@ -287,8 +287,8 @@ let package = Package(
                 "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "MonitorProbes",
                 "Monitoring", "Notifications", "Outbox", "PostgresStorage", "Probes", "RootCauses", "RunActions",
                 "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing",
-                "RunVocabulary", "RunbookSource", "SQLiteStorage", "SSHClient", "SecretMasking", "SecretSources",
-                "SelfhealConfiguration", "SystemIO", "WatchSettings",
+                "RunVocabulary", "RunbookCompiler", "RunbookSource", "SQLiteStorage", "SSHClient", "SecretMasking",
+                "SecretSources", "SelfhealConfiguration", "SystemIO", "WatchSettings",
             ]
         ),
         module(
@@ -697,7 +697,8 @@ let package = Package(
         tests(
             "SelfhealEngineTests",
             [
-                "ControlAPI", "ControlService", "ControlSocket", "Monitoring", "Outbox", "ProjectFiles", "RunActions",
+                "ControlAPI", "ControlService", "ControlSocket", "LiveProbes", "Monitoring", "Outbox", "ProjectFiles",
+                "RunActions",
                 "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTestSupport",
                 "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration",
                 "SelfhealEngine", "ServerFixtures", "SocketAPI", "SystemIO", "TestSupport", "WatchSettings",

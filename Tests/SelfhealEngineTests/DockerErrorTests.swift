@@ -17,6 +17,16 @@ import Testing
         #expect(ServiceCommands.engineError(in: Self.missing) == "Error response from daemon: No such container: none")
     }
 
+    @Test(arguments: [
+        ("permission denied while trying to connect to the docker API at unix:///var/run/docker.sock", "'sudo: true'"),
+        ("sudo-rs: interactive authentication is required", "sudoers line"),
+        ("sudo: I'm sorry ops. I'm afraid I can't do that", "sudoers line"),
+        ("Failed to stop web.service: Interactive authentication required.", "'sudo: true'"),
+    ])
+    func `the refusals of Docker 29, sudo-rs and polkit get their own advice`(line: String, advice: String) {
+        #expect(ServiceCommands.refusal(in: line, line: line[...], isUnit: true)?.contains(advice) == true)
+    }
+
     @Test func `only a denied socket is a refusal`() {
         let denied = """
             permission denied while trying to connect to the Docker daemon socket at unix:///var/run/docker.sock: \

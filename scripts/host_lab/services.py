@@ -123,7 +123,7 @@ class Container(Service):
     def define(self, *words: str, restarts: bool = False) -> None:
         self.host.path(self.VOLUMES).chmod(0o700)
         self.host.import_image()
-        options = [f"--name={self.name}", f"--restart={'on-failure' if restarts else 'no'}", "--stop-timeout=90"]
+        options = [f"--name={self.name}", f"--restart={'on-failure' if restarts else 'no'}"]
         self.host.run("podman", "create", *options, *self._options(), IMAGE, *words)
 
     def run_beside(self, *words: str) -> str:

@@ -50,8 +50,13 @@ class HostCase(Case):
         self.write("job.yaml", {"runbook": "job", "targets": {"web": {"role": "web"}}, "steps": steps})
         return " ".join(self.selfheal("run", "job.yaml", status=status).split())
 
-    def do(self, verb: str, status: int = 0) -> str:
-        return self.run_steps({"run": {"targets": "web", "service": "web", "do": verb}}, status=status)
+    def do(self, verb: str, status: int = 0, **keys: object) -> str:
+        return self.run_steps({"run": {"targets": "web", "service": "web", "do": verb}} | keys, status=status)
+
+    def ending(self) -> str:
+        """Returns the end of the last run's timeline, which is replayed from its journal."""
+        run_id = json.loads(self.selfheal("runs", "--format=json"))[0]["run"]
+        return " ".join(self.selfheal("show", run_id).split()).rpartition("succeeded")[2]
 
     def do_until_doubt(self, verb: str, command: list[str] | None = None) -> None:
         """Sends a command that does not end, and fails unless its timeout leaves it in doubt."""

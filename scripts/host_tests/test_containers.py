@@ -29,6 +29,30 @@ class Containers(HostCase):
         self.host.run("kill", "-KILL", first)
         wait_until("a new process runs", lambda: inspect("Status") == "running" and inspect("Pid") != first)
 
+    def test_a_stop_gets_the_longer_of_the_step_s_time_and_its_own(self) -> None:
+        self.configure({"podman": "tidy", "sudo": True})
+        self.host.set_sudoers("selfheal ALL=(root) NOPASSWD: /usr/bin/podman")
+        script = "trap 'sleep 1; echo clean; exit' TERM; echo ready; sleep 86400 & wait"
+
+        def create(seconds: int) -> None:
+            words = ["--replace", f"--stop-timeout={seconds}", "--name=tidy", IMAGE, "sh", "-c", script]
+            self.host.run("podman", "run", "--detach", *words)
+            wait_until("it handles SIGTERM", lambda: "ready" in self.host.run("podman", "logs", "tidy"))
+
+        for own, command in ((3600, "podman stop tidy"), (0, "podman stop -t 48 tidy")):
+            create(own)
+            self.assertNotIn("kill", self.do("stop"))
+            self.assertIn("clean", self.host.run("podman", "logs", "tidy"))
+            self.host.run("journalctl", "--sync")
+            self.assertIn(command, self.host.run("journalctl", "--identifier=sudo"))
+
+        allowed = "/usr/bin/podman restart tidy, /usr/bin/podman container inspect *"
+        self.host.set_sudoers(f"selfheal ALL=(root) NOPASSWD: {allowed}")
+        create(0)
+        self.do("restart")
+        self.assertNotIn("clean", self.host.run("podman", "logs", "tidy"))
+        self.assertIn("ended in a kill: web1", self.ending())
+
     def test_a_kill_is_a_crash_and_a_stop_is_not(self) -> None:
         self.configure({"podman": "web", "sudo": True})
         self.host.set_sudoers(self.probe("--arg=rights=true")["sudoers"])
@@ -46,7 +70,8 @@ class Containers(HostCase):
         facts = self.probe()
         self.assertIs(facts["running"], False)
         # Podman records only some stops.
-        was_recorded = self.host.run("podman", "events", "--stream=false", "--filter=event=stop")
+        filters = ["--filter=event=stop", "--filter=container=web"]
+        was_recorded = self.host.run("podman", "events", "--stream=false", *filters)
         self.assertEqual(facts.get("state"), "stopped" if was_recorded else None)
         self.do("start")
         self.assertTrue(self.is_running())

@@ -45,6 +45,7 @@ LONG_JOBS = """
     deploy_tests.test_awx
     EngineSimulationTests
     host_tests.test_systemd
+    host_tests.test_results
     DiagnosisTests
     BackupTests
     ProbeZooKeeperTests

@@ -9,6 +9,8 @@ struct Need: Hashable, Sendable {
     /// The kinds, in the order in which they are checked.
     enum Kind: Hashable, Sendable, Comparable {
         case service(String, Access)
+        /// The nodes that systemd takes down with this service.
+        case dependents(String)
         /// The right to become ``Need/user``.
         case user
         case program(String)
@@ -44,7 +46,7 @@ struct Need: Hashable, Sendable {
 
     var title: String {
         switch self.kind {
-        case .service(let name, _): "the service '\(name)'"
+        case .service(let name, _), .dependents(let name): "the service '\(name)'"
         case .user, .ownSudo: "sudo"
         case .program: "programs"
         case .destination: "files"

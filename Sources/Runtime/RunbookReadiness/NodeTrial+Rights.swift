@@ -45,6 +45,28 @@ extension NodeTrial {
         return .flawed(flaw)
     }
 
+    func dependents(of name: String) async -> Verdict {
+        guard let unit = self.inventory.service(name, on: self.node)?.unit,
+            let query = UnitDependents(of: [unit], on: self.node.name, in: self.inventory)
+        else {
+            return .passed
+        }
+        let reply = await self.shell(UnitDependents.script, unit)
+        guard reply.status == 0 else {
+            return .untried(reply.status == nil ? reply.problem : "too many units depend on it")
+        }
+        let found = query.found(in: reply.facts["stdout"]?.text ?? "")
+        let units = Set(found.map { "'\($0.unit)'" }).sorted()
+        let flaw = Verdict.Flaw(
+            grade: .note,
+            summary: "a stop or restart of the service '\(name)' also takes down \(units.joined(separator: ", "))",
+            cause: found.filter { $0.node != self.node.name }.map { "\($0.node) depends on \(self.node.name)" }
+                .joined(separator: ", "),
+            remedy: "if that is not intended, use Wants= instead of Requires=, BindsTo= or PartOf= in those units"
+        )
+        return found.isEmpty ? .passed : .flawed(flaw)
+    }
+
     func user(of need: Need) async -> Verdict {
         let reply = await self.shell("true", for: need)
         guard reply.status != 0, let user = need.user else {

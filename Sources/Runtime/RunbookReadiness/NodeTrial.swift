@@ -84,6 +84,7 @@ struct NodeTrial {
     private mutating func attempt(_ need: Need) async -> Verdict {
         switch need.kind {
         case .service(let name, let access): await self.service(name, access)
+        case .dependents(let name): await self.dependents(of: name)
         case .user: await self.user(of: need)
         case .ownSudo:
             .flawed(.init(grade: .unknown, summary: "the rights of steps that call sudo themselves were not checked"))

@@ -62,13 +62,15 @@ struct StepNeeds {
             return []
         }
         if case .service(let name, let verb) = action.command {
+            let dependents = verb.effect.takesDown ? self.dependents(of: name, on: node) : []
             // The step's own user replaces the rights that the service is configured with.
             guard case .user(let become)? = action.become else {
-                return self.service(name, verb == .status ? .read : .change, on: node)
+                return self.service(name, verb == .status ? .read : .change, on: node) + dependents
             }
-            return self.service(name, .read, on: node).flatMap {
-                [$0, Need(node: $0.node, kind: .user, user: become.user)]
-            }
+            return dependents
+                + self.service(name, .read, on: node).flatMap {
+                    [$0, Need(node: $0.node, kind: .user, user: become.user)]
+                }
         }
         let kinds = commands.flatMap { command, setting -> [Need.Kind] in
             if let file = setting.file {
@@ -104,6 +106,11 @@ struct StepNeeds {
             return [Need(node: node.name, kind: kind, user: self.user(nil, .files, on: node), tools: .files)]
         default: return []
         }
+    }
+
+    private func dependents(of name: String, on node: Node) -> [Need] {
+        let hasUnit = self.inventory.cluster(of: node).service(name, on: node)?.unit != nil
+        return hasUnit ? self.service(name, .read, on: node).map { Need(node: $0.node, kind: .dependents(name)) } : []
     }
 
     /// The preflight checks report a missing definition or missing SSH access, and pods have their own check.

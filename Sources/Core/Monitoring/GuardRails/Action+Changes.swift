@@ -28,7 +28,8 @@ extension Action {
             guard let target = self.changedTarget(in: inventory) else {
                 return []
             }
-            return self.affectsMachine ? inventory.nodes(onMachineOf: target) : inventory[target].map { [$0] } ?? []
+            let names = [target] + self.dependents.filter { $0 != target }
+            return self.affectsMachine ? inventory.nodes(onMachineOf: target) : names.compactMap { inventory[$0] }
         }
         var kinds: Set<[String?]> = []
         let host = request.host

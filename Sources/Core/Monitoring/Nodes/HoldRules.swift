@@ -10,7 +10,7 @@ package import RunVocabulary
 ///
 /// No run changes a node that an operator or another run holds. There are two exceptions for manual runs: the holds
 /// that `--force` has overridden, and the requester's own, because holding a node and then running a runbook on it is
-/// the usual way to maintain it.
+/// the usual way to maintain it. Neither covers a hold that the run meets only through systemd's dependencies.
 package struct HoldRules: Sendable {
     /// A hold that is in the way of a command.
     package struct Obstacle: Sendable {
@@ -53,7 +53,11 @@ package struct HoldRules: Sendable {
             let holds = records.holds(on: node, for: self.binding, at: moment).filter { hold in
                 hold.isActive(at: moment) || claimedAt.map { hold.since <= $0 } ?? true
             }
-            if let hold = holds.first(where: { self.isObstacle($0, at: moment) && !self.overrides($0) }) {
+            let hold = holds.first { hold in
+                self.isObstacle(hold, at: moment) && !self.overrides(hold)
+                    || act.dependents.contains(node) && self.isUnforeseen(hold, at: moment)
+            }
+            if let hold {
                 return self.obstacle(hold, on: node, at: moment)
             }
         }
@@ -83,6 +87,12 @@ package struct HoldRules: Sendable {
         return hold.isActive(at: moment)
             ? self.isTriggered || hold.run != nil || hold.by != self.binding.requestedBy
             : self.isTriggered && !self.binding.plan.hasEntryGate
+    }
+
+    /// Whether a hold names no node that the runbook itself may change, so that the requester has not considered it.
+    private func isUnforeseen(_ hold: Hold, at moment: Instant) -> Bool {
+        hold.runbook == nil && hold.run != self.binding.run && hold.isActive(at: moment)
+            && !self.binding.mayChange(anyOf: hold.nodes)
     }
 
     private func overrides(_ hold: Hold) -> Bool {

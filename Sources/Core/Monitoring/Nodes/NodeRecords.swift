@@ -356,7 +356,8 @@ package struct NodeRecords: Sendable {
         for node in nodes where act.effectClass.takesDown {
             self.inProgress[node.name, default: 0] += 1
         }
-        let absent = inProgress.union(self.stopped.keys).union(act.affectsMachine ? nodes.map(\.name) : [])
+        let together = act.affectsMachine || !act.dependents.isEmpty ? nodes.map(\.name) : []
+        let absent = inProgress.union(self.stopped.keys).union(together)
         return Ticket(act: act, nodes: nodes, inProgress: inProgress, absent: absent)
     }
 

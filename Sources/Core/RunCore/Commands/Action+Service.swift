@@ -50,6 +50,6 @@ extension Action {
     }
 
     package func effectOnNode(in inventory: Inventory) -> EffectClass {
-        self.controlsOtherService(in: inventory) ? .changes : self.effectClass
+        self.dependents.isEmpty && self.controlsOtherService(in: inventory) ? .changes : self.effectClass
     }
 }

@@ -110,7 +110,7 @@ struct RuleRegion {
         }
 
         /// The maximum depth of nested commands.
-        private static let depthLimit = 3
+        static let depthLimit = 3
 
         /// The nested commands, such as the one that `ssh` runs on another host.
         var inside: [Command] { self.inside(Self.depthLimit) }

@@ -25,6 +25,7 @@ struct DryRunGuardRails {
 
     private let clusters: RunClusters
     private let probes: AdmissionProbes
+    private let dependents: DependentUnits
     /// The fixed current time, so that a node that the dry run would have stopped stays unavailable.
     private let now: Instant
     private var hasTakenDown = false
@@ -43,6 +44,7 @@ struct DryRunGuardRails {
         self.records = await store.nodeRecords()
         self.clusters = RunClusters(of: binding)
         self.probes = probes
+        self.dependents = DependentUnits(binding: binding, probes: probes.runner)
         self.now = now
         if let window = watch.touch.together?.window {
             self.records.add(await store.lastChanges(within: window, before: now))
@@ -72,6 +74,7 @@ struct DryRunGuardRails {
             return .admitted
         }
         let isKnown = act.target?.isPlaceholder != true
+        let act = await self.dependents.completing(act)
         var rails = self
         let verdict = isKnown ? await rails.admit(act) : .undetermined
         if isCertain, isKnown {
@@ -98,7 +101,7 @@ struct DryRunGuardRails {
         let refusal = self.admission.admit(&ticket, given: evidence, records: &self.records)
         self.admission.finish(ticket, wasSent: refusal == nil, at: self.now, records: &self.records)
         if let refusal {
-            return .refused(refusal)
+            return .refused(DependentUnits.explaining(refusal, of: act))
         }
         let isDetermined = checks.isEmpty || !self.hasTakenDown && !self.hasStarted
         self.hasTakenDown = self.hasTakenDown || act.effectClass.takesDown

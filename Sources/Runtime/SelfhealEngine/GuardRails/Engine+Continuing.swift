@@ -38,8 +38,12 @@ extension Engine {
         else {
             return
         }
+        var acts: [Action] = []
+        for act in machine.heldActions {
+            acts.append(await DependentUnits(binding: machine.binding, probes: self.probes).completing(act))
+        }
         let (rules, records) = (machine.binding.holdRules, self.holds.records.current)
-        if machine.heldActions.allSatisfy({ rules.isReleased($0, in: records, at: self.clock.now) }) {
+        if acts.allSatisfy({ rules.isReleased($0, in: records, at: self.clock.now) }) {
             _ = await handle.submit { .continued(Continuation(.release, by: Self.daemonName), at: $0) }
         }
     }

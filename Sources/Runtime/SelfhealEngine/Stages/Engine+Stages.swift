@@ -6,6 +6,7 @@ import HostCommands
 import KubernetesAPI
 import Leadership
 import LiveProbes
+import MonitorProbes
 import Monitoring
 import RunActions
 import RunPlan
@@ -49,13 +50,14 @@ extension Engine {
         let stages: [(any ActionStage)?] = [
             MeasuredActions(run: run, controls: self.debugControls),
             history.map { Reconciliation(history: $0, guardRails: guardRails, receipts: receipts) },
+            DependentUnits(binding: binding, probes: probes),
             guardRails,
             EngineActions(registered: actions),
             lock,
             kubernetes.map {
                 PodCommands(client: $0, run: run, store: self.store, clock: self.clock, objection: objection)
             },
-            ServiceCommands(inventory: inventory, probes: probes),
+            ServiceCommands(binding: binding, probes: probes, clock: self.clock),
         ]
         let requests = CurlRequestRunner(transfer: self.transfer, inventory: inventory, secrets: secrets)
         return (ActionPipeline(stages.compactMap { $0 }, commands: receipts, requests: requests), receipts)

@@ -1,0 +1,68 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunPlan
+import RunPorts
+import RunVocabulary
+import RunbookCompiler
+
+/// Adds to a command the nodes that systemd would take down with it, so that holds and guard rails count them.
+struct DependentUnits: ActionStage {
+    private static let timeout = Milliseconds.seconds(20)
+
+    let binding: RunBinding
+    let probes: any ProbeRunner
+
+    func perform(_ call: ActionCall, next: @escaping Next) async -> CommandReport {
+        var call = call
+        call.act = call.maySend ? await self.completing(call.act) : call.act
+        var report = await next(call)
+        if case .notSent(let reason) = report.ending, report.isRefusedByGuardRail || report.deferredBy == .hold {
+            report.ending = .notSent(reason: Self.explaining(reason, of: call.act))
+        }
+        return report
+    }
+
+    /// Adds to a refusal why it concerns other nodes than the target.
+    static func explaining(_ refusal: String, of act: Action) -> String {
+        act.dependents.isEmpty
+            ? refusal : "\(refusal); systemd may pass '\(act.summary)' on to \(act.dependents.abbreviatedList)"
+    }
+
+    /// Returns the action with its dependents, which make even a plain change a takedown.
+    func completing(_ act: Action) async -> Action {
+        guard self.binding.followsFourthRules, act.effectClass.isMutating, !act.affectsMachine, !act.isLocal,
+            let target = act.target, let takedown = self.takedown(by: act)
+        else {
+            return act
+        }
+        var act = act
+        act.dependents = await self.nodes(dependingOn: takedown.units, on: target)
+        if !act.dependents.isEmpty, !act.effectClass.takesDown {
+            act.effectClass = takedown.effect
+        }
+        return act
+    }
+
+    /// Asks the host, unless no node of its machine has another unit; without an answer, all such nodes count.
+    func nodes(dependingOn units: [String], on target: NodeName) async -> [NodeName] {
+        guard let query = UnitDependents(of: units, on: target, in: self.binding.inventory) else {
+            return []
+        }
+        let words = ["sh", "-c", UnitDependents.script, "dependents"] + query.units
+        var request = ProbeRequest(question: .ssh(words), targets: [target], timeout: Self.timeout)
+        request.become = BecomeChoice.none
+        let facts = await self.probes.probe(request, in: self.binding.inventory).first?.facts ?? [:]
+        return facts["exit_status"] == .int(0)
+            ? query.found(in: facts["stdout"]?.text ?? "").map(\.node) : query.possibleNodes
+    }
+
+    private func takedown(by act: Action) -> UnitTakedown? {
+        switch act.command {
+        case .arguments(let words): UnitTakedown(arguments: words)
+        case .script(let text, _): UnitTakedown(script: text)
+        case .request: nil
+        }
+    }
+}

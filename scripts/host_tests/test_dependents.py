@@ -1,0 +1,47 @@
+"""Holds, guard rails and 'doctor' count the units that systemd takes down with another."""
+
+from deploy_tests.support import TIME_LIMIT, wait_until
+
+from .fleet import FleetCase
+
+RESTART = {"run": {"targets": "keepers", "service": "keeper", "do": "restart"}}
+QUORUM = {"broker": {"service": "broker", "quorum": True, "monitor": {"tcp": {"port": "main"}}}}
+
+
+class Dependents(FleetCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.boot(1)
+        self.add_role("keeper")
+        self.hosts[0].add_unit("between", "[Unit]\nPartOf=keeper.service\n[Service]\nExecStart=/bin/sleep infinity\n")
+        self.add_role("broker", "Requires=between.service")
+        self.before = self.processes("broker")
+        self.write_job(RESTART)
+
+    def test_a_held_dependent_pauses_the_run_until_its_release(self) -> None:
+        self.configure()
+        self.selfheal("maintenance", "start", "broker1", "--for=1h", "--reason=heap dump")
+        job = self.begin()
+        self.wait_for(job, "run.log", "the run pauses", lambda: "on to broker1" in self.output())
+        self.assertEqual(self.processes("broker"), self.before)
+        self.selfheal("maintenance", "end", "broker1")
+        self.assertEqual(job.wait(TIME_LIMIT), 0, self.output())
+        wait_until("the broker is restarted", lambda: self.processes("broker") != self.before)
+        self.assertEqual(self.output().count("paused:"), 1, self.output())
+
+    def test_the_quorum_of_a_dependent_refuses_the_run_and_its_dry_run(self) -> None:
+        # Two more voters, which are down.
+        self.nodes += [{"name": f"broker{n}", "host": "operator", "port": n, "roles": ["broker"]} for n in (2, 3)]
+        self.configure(roles=QUORUM)
+        script = {"run": {"targets": "keepers", "script": "sudo -n systemctl stop between", "effect": "changes"}}
+        for step in (RESTART, script):
+            self.write_job(step)
+            self.assertIn("without broker1", self.selfheal("run", "job.yaml", "--dry-run"))
+            self.assertIn("without broker1", self.selfheal("run", "job.yaml", status=1))
+        self.assertEqual(self.processes("broker"), self.before)
+
+    def test_doctor_names_a_running_dependent(self) -> None:
+        self.configure(watch={"manual": ["job.yaml"]})
+        self.assertRegex(self.selfheal("doctor"), "also takes down 'broker'.* broker1 depends on keeper1")
+        self.hosts[0].run("systemctl", "stop", "broker")
+        self.assertNotIn("also takes down", self.selfheal("doctor"))
