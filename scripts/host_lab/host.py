@@ -12,6 +12,8 @@ from .support import Failure, attempt, run, wait_until
 BRIDGE = "lab"
 IMAGE = "localhost/busybox"
 STOP_SECONDS = 60
+# With this exit status, systemd-nspawn leaves a reboot to its caller.
+REBOOT_STATUS = 133
 
 
 def as_root_in(process: int) -> list[str]:
@@ -106,8 +108,17 @@ class Host:
     def unblock(self) -> None:
         self.run("nft", "add table inet lab; delete table inet lab")
 
-    def remove(self) -> None:
-        """Kills the host, and releases its cgroups and mounts."""
+    def complete_reboot(self) -> bool:
+        """Boots the host again if it has shut down for a reboot, and returns whether it had."""
+        if self._container is None or self._container.poll() != REBOOT_STATUS:
+            return False
+        self._power_off()
+        attempt("ip", "link", "delete", self._link)
+        self.power_on()
+        self.await_boot()
+        return True
+
+    def _power_off(self) -> None:
         if self._container:
             (self._cgroup / "cgroup.kill").write_text("1")
             self._container.wait(STOP_SECONDS)
@@ -118,6 +129,10 @@ class Host:
             for directory, _, _ in os.walk(self._cgroup, topdown=False):
                 os.rmdir(directory)
             self._container = None
+
+    def remove(self) -> None:
+        """Kills the host, and releases its cgroups and mounts."""
+        self._power_off()
         while self._mounts:
             run("umount", "--no-mtab", "--lazy", self._mounts.pop())
         run("rm", "--recursive", "--one-file-system", self._directory)
