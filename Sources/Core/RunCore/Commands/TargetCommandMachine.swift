@@ -337,6 +337,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         guard !self.asksBeforeSending(act, step, &context) else {
             return
         }
+        act.hasVerify = step.planned.acting?.verify != nil
         act.affectsMachine = step.planned.state.action.affectsMachine
         act.subjects = self.target == nil && step.planned.isMutating ? context.subjects : []
         if case let question?? = context.consult({ $0.question(before: &act, of: step, &$1) }) {
@@ -411,6 +412,7 @@ struct TargetCommandMachine: Hashable, Sendable {
     ) {
         self.report = CopyOnWriteBox(report)
         self.mayHaveRun = self.mayHaveRun || !report.wasNeverSent
+        context.remarks.record(report, on: self.target)
         context.guardRailRefusals += report.isRefusedByGuardRail ? 1 : 0
         self.released = report.isDeferred ? self.released : nil
         let act = held.value
@@ -565,6 +567,6 @@ struct TargetCommandMachine: Hashable, Sendable {
         }
         context.track(.ended(self, step, outcome))
         self.recordWork(step, &context)
-        context.note(.targetEnded(step.key, self.target, outcome, reason: reason))
+        context.note(.targetEnded(step.key, self.target, outcome, reason: reason ?? self.report?.value.remark))
     }
 }

@@ -120,7 +120,7 @@ extension RunContext {
             ("left out", self.binding.leftOut), ("not verified", account.unverified),
             ("down beforehand", account.downBeforehand),
         ]
-        let remark = lists.compactMap { label, nodes in
+        let remark = (lists + self.remarks.lists).compactMap { label, nodes in
             nodes?.isEmpty == false ? "\(label): \(nodes?.abbreviatedList ?? "")" : nil
         }
         .joined(separator: "; ")

@@ -10,8 +10,8 @@ extension Obligations {
     mutating func record(_ progress: RunProgress, _ context: inout RunContext) {
         switch progress {
         case .started:
-            self.hasTakedowns = context.plan.states.contains {
-                $0.state.action.acting?.effect.takesDown == true || $0.state.drains != nil
+            self.hasTakedowns = context.plan.states.contains { id, state in
+                context.step(id).effect(on: nil, context)?.takesDown == true || state.drains != nil
             }
             self.conditions.begin(context)
             self.returns.begin(&self.rounds, &context)
