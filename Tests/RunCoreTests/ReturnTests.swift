@@ -7,7 +7,9 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Tests that a node which served before a takedown must serve again. web1 and zk1 share a machine.
+/// Tests that a node which served before a takedown must serve again.
+///
+/// web1 and zk1 share a machine.
 @Suite struct ReturnTests {
     private static let verify = ", verify: { tcp: { port: 22 }, expect: result.open }"
 

@@ -64,7 +64,9 @@ extension Transcript {
     @discardableResult
     mutating func look(down: [NodeName] = [], silent: [NodeName] = []) throws -> [String] {
         let names = self.binding.inventory.nodes.map(\.name).filter { !silent.contains($0) }
-        let facts = Dictionary(uniqueKeysWithValues: names.flatMap { down.contains($0) ? serving(down: [$0]) : serving($0) })
+        let facts = Dictionary(
+            uniqueKeysWithValues: names.flatMap { down.contains($0) ? serving(down: [$0]) : serving($0) }
+        )
         var effects: [String] = []
         while self.openLines.contains(where: { $0.hasPrefix("observe") }) {
             effects += try self.observed(facts).filter { !$0.hasPrefix("observe") }

@@ -73,7 +73,9 @@ struct ModelFleet {
         self.isUp(node, at: self.now) && !(self.drainFailsHealth && self.processes[node]?.isDrained == true)
     }
 
-    /// Drives the run until it ends or has waited for a day. No operator answers it.
+    /// Drives the run until it ends or has waited for a day.
+    ///
+    /// No operator answers it.
     mutating func run() throws {
         self.queue = self.crashAt.map { [($0, .crash)] } ?? []
         try self.handle(.started(at: self.now))

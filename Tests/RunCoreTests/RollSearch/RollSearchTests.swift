@@ -9,10 +9,13 @@ import Testing
 
 /// Runs generated rolls over model hosts, and judges them by what the hosts have seen.
 @Suite struct RollSearchTests {
+    /// `SELFHEAL_ROLLS` sets their number for a longer search.
     private static let seeds = 1...(ProcessInfo.processInfo.environment["SELFHEAL_ROLLS"].flatMap { Int($0) } ?? 400)
     private static let takedowns = ["stop", "restart", "bounce", "reboot"]
 
-    /// Returns what is wrong with the roll of a seed. Every second fleet is healthy.
+    /// Returns what is wrong with the roll of a seed.
+    ///
+    /// Every second fleet is healthy.
     private static func violation(seed: Int, rules: RunBinding.RuleVersion) throws -> String? {
         var dice = Dice(seed: seed)
         let roll = GeneratedRoll(&dice)

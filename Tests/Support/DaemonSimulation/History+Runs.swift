@@ -227,7 +227,8 @@ extension History {
             let delay = self.span(upTo: .seconds(1))
             self.schedule(work: .monitor(.runEnded(run.id, outcome, run.remarks, at: self.now + delay)), after: delay)
         case .observe(let request, let nodes):
-            let reports = nodes.map { ProbeReport(target: $0, facts: self.truth.facts(of: $0)) }
+            let isBlind = self.fault == .trustsExitStatus && run.machine.checksObligations(with: request)
+            let reports = nodes.map { ProbeReport(target: $0, facts: isBlind ? [:] : self.truth.facts(of: $0)) }
             self.schedule(work: .run(run.id) { .observed(request, reports: reports, at: $0) })
         case .note(.paused(let report)):
             self.schedule(work: .monitor(.runWaits(run.id, true, at: self.now)))
@@ -266,10 +267,9 @@ extension History {
         case ("drain", _) where succeeds && self.chance(70): run.concerns.first.map { self.endAlert($0) }
         default: break
         }
-        var report = CommandReport(.exited(status: succeeds ? 0 : 1))
-        report.servingBefore = self.fault == .trustsExitStatus ? nil : run.servingBefore[action.effect]
+        let report = CommandReport(.exited(status: succeeds ? 0 : 1))
         run.receipts[action.effect] = report
-        self.schedule(work: .run(id) { [report] in .ended(action.effect, report, at: $0) })
+        self.schedule(work: .run(id) { .ended(action.effect, report, at: $0) })
     }
 
     mutating func vote(at gate: Gate, of id: RunID) {

@@ -144,7 +144,9 @@ extension Simulation {
         }
     }
 
-    /// Lets a person who grants approvals continue a run whose guard has lapsed. No one says that a node is back.
+    /// Lets a person who grants approvals continue a run whose guard has lapsed.
+    ///
+    /// No one says that a node is back.
     private mutating func answer(_ pause: PauseReport) {
         self.note(.gate, "paused: \(pause.text)")
         guard pause.pauses.allSatisfy({ $0.cause == .changed }),

@@ -10,7 +10,9 @@ struct Change: Hashable, Sendable {
     let lane: FactFreshness.Lane
     let effect: EffectClass
     let traffic: Action.Traffic
-    /// The nodes on which it has its effect. Those of a local command or a request are the nodes that it is about.
+    /// The nodes on which it has its effect.
+    ///
+    /// Those of a local command or a request are the nodes that it is about.
     let affected: [NodeName]
     /// The affected nodes, those that it drains or returns, and those that its loops or its run are about.
     let concerned: Set<NodeName>

@@ -32,7 +32,9 @@ struct Conditions: Hashable, Sendable {
         var facts: [ProbeReport] = []
         /// The time of that, or `nil` if the run has been paused or interrupted since.
         var checkedAt: Instant?
-        /// The nodes whose facts the run itself may have altered since. They cannot make it false.
+        /// The nodes whose facts the run itself may have altered since.
+        ///
+        /// They cannot make it false.
         var altered: Set<NodeName> = []
         /// The last round that was asked to check it, or `nil` if it has been altered since.
         var round: Int?
@@ -97,7 +99,9 @@ struct Conditions: Hashable, Sendable {
         self.entries.append(Entry(subject: .passed(passed), step: step.key, facts: facts, checkedAt: context.now))
     }
 
-    /// Adds a stop. Unless it is that of the node's only service, it counts once the node has been seen down.
+    /// Adds a stop.
+    ///
+    /// Unless it is that of the node's only service, it counts once the node has been seen down.
     mutating func add(stopOf service: String?, on node: Node, _ context: RunContext) {
         let traits = context.inventory.traits(of: node)
         let isOnlyService =

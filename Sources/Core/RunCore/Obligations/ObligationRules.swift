@@ -38,7 +38,9 @@ enum Clearance {
     case refuse(String)
 }
 
-/// The state of the nodes that a run has affected, for its reports and its retry. Each list is sorted.
+/// The state of the nodes that a run has affected, for its reports and its retry.
+///
+/// Each list is sorted.
 struct NodeAccount {
     /// The run's ending waits for these.
     var awaited: [NodeName] = []
@@ -114,7 +116,9 @@ extension RunContext {
         return body(&obligations.value.rules, &self)
     }
 
-    /// Reports progress to the run's rules. Without any, a node is back as soon as its start has succeeded.
+    /// Reports progress to the run's rules.
+    ///
+    /// Without any, a node is back as soon as its start has succeeded.
     mutating func track(_ progress: RunProgress) {
         guard self.consult({ $0.record(progress, &$1) }) == nil else {
             return

@@ -43,7 +43,9 @@ struct Obligations: ObligationRules {
     /// The iterations whose first change has been sent.
     var begunIterations: Set<Substring> = []
     var question = Question.none
-    /// Whether a step of the plan takes nodes down or drains them. Other runs watch no node.
+    /// Whether a step of the plan takes nodes down or drains them.
+    ///
+    /// Other runs watch no node.
     var hasTakedowns = false
     var lastEventAt = Instant(milliseconds: 0)
     var hasNews = false

@@ -88,7 +88,14 @@ extension Returns {
 
     func account(_ context: RunContext) -> NodeAccount {
         var account = NodeAccount()
-        var out = Set(context.stopped.drained.map(\.node))
+        // A node without a monitor is out of service if the run has stopped its own service.
+        let unseen = context.stopped.all.filter { stop in
+            guard stop.isInForce, let service = stop.service, let node = context.inventory[stop.node] else {
+                return false
+            }
+            return node.allMonitors.isEmpty && context.inventory.ownServices(of: node).contains(service)
+        }
+        var out = Set(context.stopped.drained.map(\.node) + unseen.map(\.node))
         for node in self.nodes.values.filter({ $0.state != .untouched }).sorted(by: { $0.name < $1.name }) {
             switch node.state {
             case .unchecked, .awaited, .overdue, .unconfirmed: account.missing.append(node.name)

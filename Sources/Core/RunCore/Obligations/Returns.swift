@@ -8,7 +8,9 @@ import RunVocabulary
 /// The obligations to serve again: each node that served before a takedown on its machine has one.
 struct Returns: Hashable, Sendable {
     private(set) var nodes: [NodeName: WatchedNode] = [:]
-    /// The nodes that are missing or excused. This index keeps a wait from reading every node of a long roll.
+    /// The nodes that are missing or excused.
+    ///
+    /// This index keeps a wait from reading every node of a long roll.
     private(set) var open: Set<NodeName> = []
     /// The nodes whose takedown is in progress, each with the first round after it was sent.
     private(set) var changing: [NodeName: Int] = [:]

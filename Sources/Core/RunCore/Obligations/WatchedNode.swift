@@ -72,7 +72,9 @@ struct WatchedNode: Hashable, Sendable {
     let isBroker: Bool
     private let hasKafkaMonitor: Bool
 
-    /// Its health before the run's changes, or `nil` until it is probed. It becomes `serving` once it is seen to serve.
+    /// Its health before the run's changes, or `nil` until it is probed.
+    ///
+    /// It becomes `serving` once it is seen to serve.
     var before: ProbeReport.Health?
     private(set) var health = ProbeReport.Health.unknown
     private(set) var checkedAt = Instant(milliseconds: 0)
