@@ -76,6 +76,23 @@ import Testing
         #expect(try run.look(down: ["web1"]) == (isOwnWork ? ["act stop web on web1"] : []))
     }
 
+    @Test func `a command that a crash has kept from being sent checks its guard again`() throws {
+        var run = try Self.started(Self.ensure + Self.stop)
+        try run.restart(after: .minutes(1))
+        #expect(try run.look(down: ["web2"]).isEmpty && run.machine.pause?.text.contains("now fails") == true)
+    }
+
+    @Test func `a trigger that has resolved before the run is resumed ends it`() throws {
+        let stop =
+            "  - { id: stop, run: { targets: first, service: web, do: stop }, require: 'web.exists(n, n.serving)' }"
+        var run = try Self.started(Self.dump + stop) { $0.incident = "i1" }
+        let act = try run.begin()
+        try run.send(.triggerCleared(what: "web1 has recovered", at: run.now + .minutes(1)))
+        try run.restart()
+        try run.ended(act, .exited(status: 0))
+        #expect(try run.work().isEmpty && run.finish?.outcome == .cancelled)
+    }
+
     @Test func `a pause outdates the evidence of a run that needed no approval`() throws {
         var run = try Self.started(Self.install) { ($0.onEvidence, $0.incident) = (.unattendedRepairs, "i1") }
         try Self.deferNext(in: &run, by: .freeze)

@@ -253,6 +253,15 @@ import Testing
         #expect(fleet.nodes(given: "restart") == ["web1", "web2"])
     }
 
+    @Test func `an earlier node is probed again in the configured interval`() throws {
+        var binding = try GeneratedRoll().binding()
+        binding.monitorInterval = .seconds(1)
+        var fleet = ModelFleet(binding)
+        fleet.faults = ["web1": .diesLater(.seconds(2))]
+        try fleet.run()
+        #expect(fleet.nodes(given: "restart") == ["web1", "web2"])
+    }
+
     @Test func `a reboot holds every node on its machine until each is back`() throws {
         var run = try Self.afterFirstCommand(Self.roll("first", command: "systemctl, reboot"))
         try run.look(down: ["web1", "zk1"])

@@ -119,4 +119,4 @@ class Units(UnitCase):
     def test_a_state_that_cannot_be_read_is_not_verified(self) -> None:
         self.configure({"start": ["true"]})
         self.do("start")
-        self.assertIn("the start of 'web' is not verified: web1", self.ending())
+        self.assertIn("'web' is not verified without a working 'status' command: web1", self.ending())

@@ -67,6 +67,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var headline: String?
     /// The commit of its runbook, or `nil` if that is not in a git checkout.
     package var revision: ProjectRevision?
+    /// The interval of the monitors that have none of their own, or `nil` for the default.
+    package var monitorInterval: Milliseconds?
 
     package init(
         run: RunID,
@@ -130,7 +132,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
             isScheduled: self.isScheduled,
             onEvidence: self.onEvidence,
             headline: self.headline,
-            revision: self.revision
+            revision: self.revision,
+            monitorInterval: self.monitorInterval
         )
         let values = try JSONEncoding.encode(rest).members ?? []
         var members = values.map { (name: $0.name, bytes: $0.value.canonicalBytes) }
@@ -166,6 +169,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let onEvidence: EvidenceStart?
         let headline: String?
         let revision: ProjectRevision?
+        let monitorInterval: Milliseconds?
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -185,6 +189,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case onEvidence = "onEvidence"
             case headline = "headline"
             case revision = "revision"
+            case monitorInterval = "monitorInterval"
         }
     }
 
@@ -216,6 +221,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case onEvidence = "onEvidence"
         case headline = "headline"
         case revision = "revision"
+        case monitorInterval = "monitorInterval"
     }
 }
 

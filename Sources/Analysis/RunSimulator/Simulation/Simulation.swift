@@ -395,6 +395,7 @@ package struct Simulation {
             requestedBy: "selfheal"
         )
         binding.onEvidence = onEvidence
+        binding.monitorInterval = self.scenario.monitors.every
         binding.incident = self.scenario.start == .onTrigger ? run.text : nil
         self.machine = RunMachine(binding: binding, wording: self.wording)
         self.narration = Narration()

@@ -130,7 +130,7 @@ struct Conditions: Hashable, Sendable {
 
     /// Records a change that may have reached its target.
     mutating func record(_ change: Change, _ context: RunContext) {
-        self.lastChangeAt = context.now
+        (self.lastChangeAt, self.reassessedAt) = (context.now, nil)
         self.entries.removeAll { entry in
             switch entry.subject {
             // The effects of a stop, a start or a promotion spread to other nodes, and take their time.
@@ -187,7 +187,7 @@ struct Conditions: Hashable, Sendable {
         for index in self.entries.indices where !hasBegun || self.entries[index].subject != .evidence {
             self.entries[index].checkedAt = nil
         }
-        if self.entries.contains(where: { $0.subject == .trigger }), context.dependsOnTrigger {
+        if self.entries.contains(where: { $0.subject == .trigger }), context.plan.needsFiringTrigger {
             self.reassessedAt = context.now + Self.reassessmentTime
         }
     }
@@ -289,7 +289,9 @@ struct Conditions: Hashable, Sendable {
     func question(before change: Change, _ context: RunContext) -> Pause? {
         let lapses = self.due(for: change, context).map { self.entries[$0] }.compactMap { entry -> String? in
             switch entry.subject {
-            case .trigger where context.isTriggerResolved && context.dependsOnTrigger: "its trigger has resolved"
+            case .trigger
+            where context.isTriggerResolved && self.changesInProgress.isEmpty && context.plan.needsFiringTrigger:
+                "its trigger has resolved"
             case .evidence where entry.checkedAt == nil: "the evidence for a repair without an approval is out of date"
             default: entry.lapse
             }

@@ -12,6 +12,8 @@ extension Obligations {
     private static let slowInterval = Milliseconds.seconds(3)
 
     mutating func probe(for change: Change, isRepeated: Bool, _ context: RunContext) -> Check {
+        // An attempt that a crash has kept from being sent alters nothing.
+        self.conditions.end(change.lane)
         var nodes = self.conditions.request(for: change, in: self.rounds.next, context)
         let missing = self.needsPeers(change) ? self.returns.missing : []
         let isPartial = !missing.isEmpty && !isRepeated
@@ -73,12 +75,16 @@ extension Obligations {
         case .resumed:
             self.checks = [:]
             self.closeRound()
-            if context.now.elapsed(since: self.lastEventAt) > context.fresh {
+            if context.now.elapsed(since: self.lastDrivenAt) > context.fresh {
                 self.conditions.recordOutage(context)
             }
         default: break
         }
-        self.lastEventAt = context.now
+        switch event {
+        // These can be journaled while no engine drives the run.
+        case .voted, .settled, .triggerCleared, .pauseRequested, .continued: break
+        default: self.lastDrivenAt = context.now
+        }
         if case .open(let nodes, let deadline) = self.question {
             let isNeeded = context.isPaused && nodes.contains { self.returns.nodes[$0]?.isQuestion == true }
             if !isNeeded || context.now >= deadline {

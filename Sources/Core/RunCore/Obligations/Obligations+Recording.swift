@@ -41,10 +41,14 @@ extension Obligations {
                 self.returns.withdraw(change)
             }
         case .ran(let act, let report, let step):
-            if self.hasTakedowns, act.effectClass.isMutating, let iteration = step.key.iteration {
+            guard let change = Change(on: act.target, by: step, context) else {
+                break
+            }
+            if self.hasTakedowns, let iteration = step.key.iteration {
                 self.begunIterations.insert(iteration)
             }
-            self.returns.record(act, report, on: context.nodes(affectedOn: act.target, by: step), &self.rounds, context)
+            self.conditions.record(change, context)
+            self.returns.record(act, report, on: act.target == nil ? [] : change.affected, &self.rounds, context)
         case .ended(let lane, let step, let outcome): self.end(lane, of: step, as: outcome, &context)
         case .iterationFailed(let prefix):
             let stops = context.stopped.all.filter { $0.isInForce && $0.step.text.hasPrefix(prefix) }

@@ -34,7 +34,7 @@ struct Obligations: ObligationRules {
 
     /// The time that an operator has to say whether a node is back.
     private static let answerTime = Milliseconds.minutes(30)
-    static let ending = FactFreshness.Lane(step: StepKey(""), target: nil)
+    static let ending = FactFreshness.Lane(step: StepKey("the run"), target: nil)
 
     var conditions = Conditions()
     var returns = Returns()
@@ -47,7 +47,7 @@ struct Obligations: ObligationRules {
     ///
     /// Other runs watch no node.
     var hasTakedowns = false
-    var lastEventAt = Instant(milliseconds: 0)
+    var lastDrivenAt = Instant(milliseconds: 0)
     var hasNews = false
 
     mutating func clearance(
@@ -109,11 +109,11 @@ struct Obligations: ObligationRules {
             let missing = self.returns.missing.filter {
                 outcome.isEarly ? $0.state == .awaited : $0.state != .unconfirmed
             }
-            if let first = missing.first {
+            if !missing.isEmpty {
                 return self.clearance(
                     awaiting: missing,
                     in: &check,
-                    at: .init(step: first.takedown.step, target: nil),
+                    at: Self.ending,
                     &context
                 )
             }
@@ -138,7 +138,9 @@ struct Obligations: ObligationRules {
                 self.returns.update(node.name) { $0.extendWait(by: WatchedNode.settlingTime, at: context.now) }
                 self.rounds.want([node.name])
             }
-            return self.wait("\(names.abbreviatedList) must be back first", in: &check, at: lane, &context)
+            let first = pending[0]
+            let problem = names.count == 1 ? first.problem : "\(first.name): \(first.problem)"
+            return self.wait("\(names.abbreviatedList) must be back first (\(problem))", in: &check, at: lane, &context)
         }
         let complaint = self.complaint(about: missing, context)
         guard missing.allSatisfy(\.isQuestion), self.question != .unanswered, !context.wasCancelled else {

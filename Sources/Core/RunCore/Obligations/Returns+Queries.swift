@@ -53,7 +53,7 @@ extension Returns {
         (change.removed.isEmpty ? change.concerned.sorted() : change.removed).compactMap { self.nodes[$0] }
     }
 
-    /// Returns whether a node, or the node whose takedown it has suffered, has the role of one that the change puts at risk.
+    /// Returns whether a node, or the neighbour that was taken down with it, has the role of one that the change puts at risk.
     private func peerTest(for change: Change, atRisk: [WatchedNode]) -> (WatchedNode) -> Bool {
         let subjects = Set(self.subjects(of: change).map(\.name))
         let roles = Set(atRisk.filter { subjects.contains($0.name) }.flatMap(\.roles))
@@ -68,7 +68,7 @@ extension Returns {
             guard !(isFullStop && node.hasPassedCheck && self.fullStop.contains(node.name)) else {
                 return false
             }
-            // A retry does not know which takedown an inherited node has suffered, so it is any on its machine.
+            // A retry does not know which neighbour that was.
             let causes = node.takedown.node.map { [$0] } ?? node.machine
             return atRisk.contains { $0.name != node.name && !$0.roles.isDisjoint(with: node.roles) }
                 || causes.contains { !subjects.contains($0) && self.nodes[$0]?.roles.isDisjoint(with: roles) == false }

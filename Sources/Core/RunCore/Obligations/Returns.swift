@@ -36,7 +36,7 @@ struct Returns: Hashable, Sendable {
             let machine = context.inventory.nodes(onMachineOf: name)
             let names = machine.map(\.name)
             for node in machine where self.nodes[node.name] == nil {
-                self.nodes[node.name] = WatchedNode(node, machine: names, in: context.inventory)
+                self.nodes[node.name] = WatchedNode(node, machine: names, in: context.binding)
             }
         }
     }

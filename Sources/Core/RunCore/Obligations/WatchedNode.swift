@@ -58,7 +58,7 @@ struct WatchedNode: Hashable, Sendable {
     static let patience = Milliseconds.minutes(5)
     /// The time for which a command that returns early may leave the old process running.
     static let settlingTime = Milliseconds.seconds(15)
-    /// The interval of a monitor that has none of its own.
+    /// The interval of a monitor if the configuration gives none.
     private static let defaultInterval = Milliseconds.seconds(10)
 
     let name: NodeName
@@ -94,13 +94,13 @@ struct WatchedNode: Hashable, Sendable {
     var mustCatchUp = false
     /// Whether the author's `verify` or `wait` has passed since its start.
     var hasPassedCheck = false
-    var problem = "it was not probed"
+    var problem = ""
 
-    init(_ node: Node, machine: [NodeName], in inventory: Inventory) {
+    init(_ node: Node, machine: [NodeName], in binding: RunBinding) {
         (self.name, self.machine) = (node.name, machine)
         self.roles = node.roles.isEmpty ? [""] : Set(node.roles)
-        self.interval = node.allMonitors.map { $0.every ?? Self.defaultInterval }.min()
-        self.isVoter = !inventory.quorums(of: node).isEmpty
+        self.interval = node.allMonitors.map { $0.every ?? binding.monitorInterval ?? Self.defaultInterval }.min()
+        self.isVoter = !binding.inventory.quorums(of: node).isEmpty
         self.isBroker = node.has(.kafkaBroker)
         self.hasKafkaMonitor = node.allMonitors.contains { if case .kafka = $0.probe { true } else { false } }
     }
@@ -127,7 +127,7 @@ struct WatchedNode: Hashable, Sendable {
     /// Begins to wait for it, unless it is excused.
     mutating func expect(within time: Milliseconds, from round: Int, at now: Instant) {
         self.deadline = self.state == .awaited ? max(self.deadline, now + time) : now + time
-        (self.firstRound, self.since) = (round, now)
+        (self.firstRound, self.since, self.problem) = (round, now, "it has not been probed yet")
         switch self.before {
         case nil: self.state = .unverifiable
         case .down: self.state = .excused

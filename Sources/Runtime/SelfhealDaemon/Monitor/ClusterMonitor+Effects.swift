@@ -44,7 +44,7 @@ extension ClusterMonitor {
             self.metrics.noted(note)
             switch note {
             case .cleared(let run, let what):
-                work.addTask { _ = await self.engine.notifyTriggerCleared(run, what: what) }
+                work.addTask { await self.notify(run, ofResolution: what) }
             case .withdrawn(let run, let reason): work.addTask { await self.withdraw(run, because: reason) }
             case .expired(let alerts, _, _): work.addTask { await self.answer { try await $0.expire(alerts) } }
             case .backInService(let nodes): work.addTask { await self.forgetLapsedHolds(on: nodes) }
@@ -94,6 +94,15 @@ extension ClusterMonitor {
             try await self.engine.holds.forgetLapsedHolds(on: nodes)
         } catch {
             self.log(.error, "store", "cannot store the holds: \(EngineError(describing: error))")
+        }
+    }
+
+    private func notify(_ run: RunID, ofResolution what: String) async {
+        do {
+            try await self.engine.notifyTriggerCleared(run, what: what)
+        } catch {
+            let message = "run \(run) was not notified that its trigger has resolved: \(EngineError(describing: error))"
+            self.log(.warning, "store", message, self.about(run.text))
         }
     }
 

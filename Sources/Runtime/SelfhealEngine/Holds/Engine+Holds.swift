@@ -7,6 +7,7 @@ package import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
+import WatchSettings
 
 /// Connects the holds to runs, monitors and Alertmanager.
 extension Engine {
@@ -23,8 +24,10 @@ extension Engine {
         return binding.holdRules.refusalToStart(under: holds, at: self.clock.now)
     }
 
-    /// Applies an operator's choices about held nodes to a run that is about to be created.
+    /// Applies an operator's choices about held nodes, and the monitors' interval, to a run that is about to be created.
     package func binding(_ binding: RunBinding, under choices: HoldChoices) async throws -> RunBinding {
+        var binding = binding
+        binding.monitorInterval = self.configuration.watch.every
         let needsHolds = choices.skipsHeld || binding.plan.skipsHeld == true
         return try await choices.applied(to: binding, under: needsHolds ? self.holds.current() : [], at: self.clock.now)
     }

@@ -59,7 +59,10 @@ extension ServiceCommands {
         }
         var remarks = await self.remarks(on: report, unit, subject)
         if result == .unverified, !act.hasVerify {
-            remarks.append("the \(subject.verb.rawValue) of '\(subject.service.name)' is not verified")
+            let cause =
+                subject.service.driver(for: .status) == nil
+                ? "without a working 'status' command" : "because it could not be read"
+            remarks.append("the state of '\(subject.service.name)' is not verified \(cause)")
         }
         report.remark = remarks.isEmpty ? nil : remarks.joined(separator: ", and ")
         return report
