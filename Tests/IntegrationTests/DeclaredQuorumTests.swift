@@ -130,10 +130,10 @@ import Testing
         #expect(test.status == status && test.output.contains("no quorum") == (status == 1), "\(test)")
     }
 
-    @Test func `a restarted member needs time to rejoin`() async throws {
+    @Test func `a simulated roll waits until a restarted member has rejoined`() async throws {
         let hasty = "{ id: a, run: { targets: members, service: etcd, do: restart }, timeout: 1m }"
         let outcome = try await Self.simulate(hasty, in: Self.cluster())
-        #expect(outcome.status == 1 && outcome.output.contains("etcd1 is not serving"), "\(outcome)")
+        #expect(outcome.status == 0 && outcome.output.contains("etcd1 must be back first"), "\(outcome)")
     }
 
     @Test(arguments: [("", "kill", 0), ("", "cut", 0), ("observer: true", "kill", 1)])

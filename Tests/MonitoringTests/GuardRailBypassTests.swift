@@ -237,7 +237,8 @@ import WatchSettings
         let asked = try #require(watching.launches.first).plan
         let inventory = MonitorFixture.inventory(nodes: 3)
         var machine = RunMachine(
-            binding: RunBinding(run: "r", plan: asked, parameters: [:], inventory: inventory, requestedBy: "selfheal")
+            binding: RunBinding(run: "r", plan: asked, parameters: [:], inventory: inventory, requestedBy: "selfheal"),
+            hasObligations: false
         )
         _ = try machine.handle(.started(at: watching.now))
         let gate = try #require(machine.openGates.first?.gate)

@@ -272,7 +272,7 @@ import WatchSettings
         )
         let binding = RunBinding(run: "run", plan: plan, parameters: [:], inventory: inventory, requestedBy: person)
         let now = Instant(milliseconds: 0)
-        var machine = RunMachine(binding: binding)
+        var machine = RunMachine(binding: binding, hasObligations: false)
         let acts = try machine.handle(.started(at: now)).compactMap { if case .act(let act) = $0 { act } else { nil } }
         var (admission, records) = (
             Admission(binding, isUnattended: false, panicThreshold: 40), NodeRecords(stored: [Self.hold(["n1"])])

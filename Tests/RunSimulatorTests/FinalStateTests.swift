@@ -53,7 +53,7 @@ import Testing
             mass_failure: true
             targets: { brokers: { role: kafka_broker } }
             steps:
-              - { id: restart, run: { targets: brokers, service: kafka, do: restart, batch: { size: 1 } }, timeout: 5m }
+              - { id: stop, run: { targets: brokers, service: kafka, do: stop, batch: { size: 1 } }, timeout: 5m }
             """,
             """
             scenario: no_quorum

@@ -106,7 +106,7 @@ import Testing
             """
         )
         let binding = RunBinding(run: "r", plan: plan, parameters: [:], inventory: inventory, requestedBy: "ada")
-        var machine = RunMachine(binding: binding)
+        var machine = RunMachine(binding: binding, hasObligations: false)
         let effects = try machine.handle(.started(at: Instant(milliseconds: 0)))
         return try #require(effects.compactMap { if case .act(let act) = $0 { act } else { nil } }.first)
     }

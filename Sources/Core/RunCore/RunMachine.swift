@@ -28,9 +28,10 @@ package struct RunMachine: Hashable, Sendable {
     ///
     /// Pass `digest` if it is known or irrelevant. Otherwise it is computed when the first gate opens.
     /// A run that a released version started quotes expressions, whatever the `wording`.
-    package init(binding: RunBinding, digest: String? = nil, wording: Wording = .values) {
+    /// Without ``Obligations`` it shows what the runbook would do unguarded.
+    package init(binding: RunBinding, digest: String? = nil, wording: Wording = .values, hasObligations: Bool = true) {
         self.context = RunContext(binding: binding, digest: digest, wording: wording)
-        self.context.obligations = AnyObligationRules(of: binding).map { CopyOnWriteBox($0) }
+        self.context.obligations = hasObligations ? AnyObligationRules(of: binding).map { CopyOnWriteBox($0) } : nil
     }
 
     /// Creates the machine of a proof, which shows what the runbook's own steps guarantee and so has no ``Obligations``.

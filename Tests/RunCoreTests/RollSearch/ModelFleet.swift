@@ -14,7 +14,7 @@ struct ModelFleet {
         case takesNeighbour
     }
 
-    struct Process {
+    struct Server {
         var outages: [Range<Instant>] = []
         var isDrained = false
         /// The time from which a fault keeps it down.
@@ -45,7 +45,7 @@ struct ModelFleet {
     var drainFailsHealth = false
     /// The time at which the engine is killed, to be replaced half a minute later.
     var crashAt: Instant?
-    var processes: [NodeName: Process] = [:]
+    var processes: [NodeName: Server] = [:]
     private(set) var commands: [Command] = []
     private(set) var probeCount = 0
     private(set) var hasAsked = false
@@ -61,7 +61,7 @@ struct ModelFleet {
     }
 
     func isUp(_ node: NodeName, at moment: Instant) -> Bool {
-        let process = self.processes[node, default: Process()]
+        let process = self.processes[node, default: Server()]
         return !process.outages.contains { $0.contains(moment) } && moment < process.lostAt ?? Self.never
     }
 
@@ -161,7 +161,7 @@ struct ModelFleet {
     }
 
     private mutating func apply(_ verb: String, to node: NodeName, beside neighbour: NodeName) {
-        var process = self.processes[node, default: Process()]
+        var process = self.processes[node, default: Server()]
         // A script and a reboot return before the old process has gone.
         let from = self.now + .seconds(["bounce", "reboot"].contains(verb) ? 3 : 0)
         let back = from + self.startTime
@@ -173,14 +173,14 @@ struct ModelFleet {
         default: break
         }
         if verb == "reboot" {
-            self.processes[neighbour, default: Process()].outages.append(from..<back + .seconds(2))
+            self.processes[neighbour, default: Server()].outages.append(from..<back + .seconds(2))
         }
         let restarts = ["restart", "bounce", "reboot"].contains(verb)
         switch self.faults[node] {
         case .neverReturns where restarts || verb == "start": process.lostAt = from
         case .diesLater(let life) where restarts || verb == "start": process.lostAt = back + life
         case .takesNeighbour where restarts || verb == "stop":
-            self.processes[neighbour, default: Process()].lostAt = from
+            self.processes[neighbour, default: Server()].lostAt = from
         default: break
         }
         self.processes[node] = process

@@ -397,7 +397,11 @@ package struct Simulation {
         binding.onEvidence = onEvidence
         binding.monitorInterval = self.scenario.monitors.every
         binding.incident = self.scenario.start == .onTrigger ? run.text : nil
-        self.machine = RunMachine(binding: binding, wording: self.wording)
+        self.machine = RunMachine(
+            binding: binding,
+            wording: self.wording,
+            hasObligations: self.scenario.guardRails.areApplied
+        )
         self.narration = Narration()
         self.guesses = Guesses()
         self.admission = self.makeAdmission(for: binding)
