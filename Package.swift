@@ -664,7 +664,8 @@ let package = Package(
         tests(
             "RunbookTestingTests",
             [
-                "Escalations", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookLanguage",
+                "Escalations", "RunPlan", "RunSimulator", "RunTestSupport", "RunVocabulary", "RunbookCompiler",
+                "RunbookLanguage",
                 "RunbookSource", "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "TestSupport",
             ]
         ),

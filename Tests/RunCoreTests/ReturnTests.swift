@@ -262,6 +262,14 @@ import Testing
         #expect(fleet.nodes(given: "restart") == ["web1", "web2"])
     }
 
+    @Test func `the restart of a unit that no node is known to use stops at the node that it takes down`() throws {
+        let step = "{ id: roll, run: { targets: web, command: [systemctl, restart, other], effect: changes } }"
+        var fleet = ModelFleet(try GeneratedRoll().binding(steps: [step]))
+        fleet.faults = ["web2": .neverReturns]
+        try fleet.run()
+        #expect(fleet.nodes(given: "restart") == ["web1", "web2"] && fleet.machine.outcome == .failed)
+    }
+
     @Test func `a reboot holds every node on its machine until each is back`() throws {
         var run = try Self.afterFirstCommand(Self.roll("first", command: "systemctl, reboot"))
         try run.look(down: ["web1", "zk1"])

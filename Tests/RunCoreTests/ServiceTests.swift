@@ -40,6 +40,8 @@ import Testing
             ("service php8.2-fpm stop 2>/dev/null", .changes), ("find logs -mtime +7 -delete", .changes),
             ("rm -rf /var/log/old; systemctl stop backup.timer", .changes),
             ("rm -rf /var/log/old; systemctl stop nginx", .stops), ("rm -rf /var/log/old; mkfs /dev/sdb", .wipes),
+            ("systemctl --no-pager stop backup.timer", .changes), ("find -L /var/log/old -delete", .changes),
+            ("cd /var/log; cd old; find . -delete", .changes),
             ("ssh db1 rm -rf /srv/old", .wipes), ("rm -rf shop/orders", .wipes), ("cd $HOME; rm -rf logs", .changes),
         ] as [(String, EffectClass)]
     )

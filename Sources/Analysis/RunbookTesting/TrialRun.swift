@@ -69,6 +69,7 @@ package enum TrialRun {
         scenario.until = self.limit
         scenario.cluster.name = inventory.clusterName
         scenario.cluster.id = inventory.clusterID.isEmpty ? scenario.cluster.id : inventory.clusterID
+        scenario.cluster.originals = [inventory]
         scenario.cluster.roles = inventory.roles ?? []
         let named = Set(plan.selections.flatMap { $0.nodes ?? [] })
             .union(

@@ -353,6 +353,7 @@ extension Scenario.Cluster {
                 return Service(name: service, commands: Dictionary(uniqueKeysWithValues: verbs))
             }
         )
+        inventory.originals = self.originals
         inventory.roles = self.roles.isEmpty ? nil : self.roles
         return inventory
     }

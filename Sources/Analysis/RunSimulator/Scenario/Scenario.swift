@@ -85,6 +85,8 @@ extension Scenario {
         package var brokers: [Broker] = []
         package var hosts: [Host] = []
         package var attributes: [NodeName: NodeAttributes] = [:]
+        /// The configured inventory that it stands for; a scenario file has none.
+        package var originals: [Inventory]? = []
         /// The declared roles, as in a configuration.
         package var roles: [RoleTraits] = []
         /// The services that no node or role names.

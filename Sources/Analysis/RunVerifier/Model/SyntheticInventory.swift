@@ -93,6 +93,7 @@ package enum SyntheticInventory {
             services: self.services(of: plan)
         )
         inventory.roles = self.roles(of: plan, configured: [])
+        inventory.originals = []
         return inventory.withPlaceholderClusters(of: plan)
     }
 
@@ -186,6 +187,7 @@ package enum SyntheticInventory {
             (modelled.home, modelled.roles) = (member.home, self.roles(of: plan, configured: member.roles ?? []))
             return modelled
         }
+        inventory.originals = [configured]
         return inventory.withPlaceholderClusters(of: plan)
     }
 

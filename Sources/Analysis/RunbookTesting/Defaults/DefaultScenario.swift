@@ -112,6 +112,7 @@ package struct DefaultScenario {
     package func read() -> (scenario: Scenario?, diagnostics: [Diagnostic], document: YAMLDocument) {
         let document = YAMLDocument.parse(path: Self.path, bytes: Array(self.text.utf8))
         var (scenario, mistakes) = document.root.map { ScenarioReader.read($0) } ?? (nil, [])
+        scenario?.cluster.originals = self.cluster.inventory.originals
         let stated = self.chosen.filter { !self.isTriggered || !self.plan.everyTriggerSupplies($0.key) }
         scenario?.hasGeneratedFaults = true
         scenario?.choices =

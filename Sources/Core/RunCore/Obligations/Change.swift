@@ -10,6 +10,10 @@ struct Change: Hashable, Sendable {
     let lane: FactFreshness.Lane
     let effect: EffectClass
     let traffic: Action.Traffic
+    /// The stop or restart of a unit that no node is known to use, if the target has a monitor.
+    ///
+    /// The run holds nothing for it, but checks that the nodes of the machine still serve.
+    let suspectedEffect: EffectClass?
     /// The nodes on which it has its effect.
     ///
     /// Those of a local command or a request are the nodes that it is about.
@@ -30,6 +34,9 @@ struct Change: Hashable, Sendable {
         let traffic = context.traffic(of: step.planned.state, on: target) ?? Action.Traffic()
         self.lane = FactFreshness.Lane(step: step.key, target: target)
         (self.effect, self.traffic, self.affected) = (effect, traffic, affected)
+        let isMonitored = target.flatMap { context.inventory[$0] }?.allMonitors.isEmpty == false
+        self.suspectedEffect =
+            isMonitored && !effect.takesDown ? step.planned.state.action.guess?.possibleTakedown : nil
         self.concerned = Set([affected, subjects, traffic.drained, traffic.returned].joined())
         let bringsBack =
             switch effect {
@@ -42,9 +49,9 @@ struct Change: Hashable, Sendable {
             || step.planned.isReversal(in: context.plan)
     }
 
-    /// The nodes that it takes down or drains.
+    /// The nodes that it may take down, and those that it drains.
     var removed: [NodeName] {
-        (self.effect.takesDown ? self.affected : []) + self.traffic.drained
+        (self.effect.takesDown || self.suspectedEffect != nil ? self.affected : []) + self.traffic.drained
     }
 
     /// The nodes that it starts, restarts or returns.

@@ -12,6 +12,7 @@ extension Obligations {
         case .started:
             self.hasTakedowns = context.plan.states.contains { id, state in
                 context.step(id).effect(on: nil, context)?.takesDown == true || state.drains != nil
+                    || state.action.guess?.possibleTakedown != nil
             }
             self.conditions.begin(context)
             self.returns.begin(&self.rounds, &context)

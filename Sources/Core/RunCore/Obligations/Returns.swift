@@ -146,7 +146,9 @@ struct Returns: Hashable, Sendable {
         let hasSucceeded = lane.outcome == .succeeded
         for node in renewed.compactMap({ self.nodes[$0] })
         where node.state != .unreversed || hasSucceeded && change.restored.contains(node.name) {
-            let isPostponed = isLocalStop || !self.absences(around: node, context).isSubset(of: node.servesDespite)
+            let mayBeStopped = change.suspectedEffect == .stops && [.untouched, .postponed].contains(node.state)
+            let isPostponed =
+                isLocalStop || mayBeStopped || !self.absences(around: node, context).isSubset(of: node.servesDespite)
             self.update(node.name) { node in
                 if isPostponed {
                     node.postpone(from: rounds.next)

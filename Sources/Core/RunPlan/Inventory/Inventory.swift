@@ -43,6 +43,10 @@ package struct Inventory: Hashable, Sendable, Codable {
     package var members: [Inventory]?
     /// The vantage nodes that belong to other clusters; `nil` if there are none.
     package var outsideVantage: [Node]?
+    /// Set if a simulation or a proof has invented its units and directories.
+    ///
+    /// It has the inventory that this one stands for, or is empty if no configuration is known.
+    package var originals: [Inventory]?
 
     package init(clusterName: String, clusterID: String, nodes: [Node], services: [Service]) {
         self.clusterName = clusterName
@@ -95,6 +99,7 @@ package struct Inventory: Hashable, Sendable, Codable {
         case home = "home"
         case members = "members"
         case outsideVantage = "outsideVantage"
+        case originals = "originals"
     }
 }
 

@@ -8,12 +8,12 @@ package struct UnitDependents: Sendable {
     /// The number of units that are followed.
     private static let unitLimit = 200
 
-    /// Prints the names of the running units to which a stop of its arguments spreads, or fails at the limit.
+    /// Prints all names of the running units that a stop of its arguments reaches, or fails at the limit.
     ///
     /// It prints nothing on a host without systemd.
     package static let script = #"""
         set -f
-        seen=' ' count=0 named=$#
+        seen=' ' count=0
         links=RequiredBy,RequisiteOf,BoundBy,ConsistsOf,PropagatesStopTo
         while [ $# -gt 0 ]; do
             unit=$1 names=$1 state=
@@ -26,7 +26,7 @@ package struct UnitDependents: Sendable {
                 case ,$links, in *",$key,"*) set -- "$@" $word ;; esac
                 case $key in Names) names="$names $word" ;; ActiveState) state=$word ;; esac
             done
-            case $state in inactive | failed) ;; *) [ "$count" -le "$named" ] || printf '%s\n' $names ;; esac
+            case $state in inactive | failed) ;; *) printf '%s\n' $names ;; esac
         done
         """#
 

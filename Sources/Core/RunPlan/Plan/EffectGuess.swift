@@ -23,6 +23,9 @@ package struct EffectGuess: Hashable, Sendable, Codable {
 
     /// Returns the step's effect on a target; without one, the command may run on the machine of any node.
     package func effect(on target: Node?, in inventory: Inventory) -> EffectClass {
+        if let configured = inventory.originals?.first, target.map({ configured[$0.name] != nil }) != false {
+            return self.effect(on: target.flatMap { configured[$0.name] }, in: configured)
+        }
         let nodes = inventory.nodes.filter { node in
             target.map { node.host == $0.host || node.sharesMachine(with: $0) } ?? true
         }
@@ -31,6 +34,11 @@ package struct EffectGuess: Hashable, Sendable, Codable {
         }
         let isUsed = self.units.contains { unit in nodes.contains { inventory.mayRun($0, as: unit) } }
         return isUsed ? self.withUnits : self.otherwise
+    }
+
+    /// The effect on a node that uses one of the units although its configuration does not say so.
+    package var possibleTakedown: EffectClass? {
+        self.units.allSatisfy { $0.hasSuffix(".timer") } ? nil : self.withUnits
     }
 
     private enum CodingKeys: String, CodingKey {
@@ -62,7 +70,9 @@ extension Inventory {
             return true
         }
         let own = self.ownServices(of: node)
-        let isKnown = node.pod == nil && !own.isEmpty && own.allSatisfy { self.service($0, on: node)?.unit != nil }
+        let isKnown =
+            self.originals == nil && node.pod == nil && !own.isEmpty
+            && own.allSatisfy { self.service($0, on: node)?.unit != nil }
         // A timer has no process.
         return !isKnown && self.isVoterOrBroker(node) && !unit.hasSuffix(".timer")
     }
@@ -74,7 +84,7 @@ extension Inventory {
         let isContained =
             node.pod != nil || self.possibleServices(of: node).contains { $0.driver != nil && $0.unit == nil }
         let lacksSome = node.has(.kafkaBroker) && logs.isEmpty || node.has(.zookeeper) && node.dataDir == nil
-        if self.isVoterOrBroker(node), directories.isEmpty || lacksSome || isContained {
+        if self.isVoterOrBroker(node), directories.isEmpty || lacksSome || isContained || self.originals != nil {
             return true
         }
         // The home directory is unknown, and is assumed not to lie inside the data.

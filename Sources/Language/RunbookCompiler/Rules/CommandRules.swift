@@ -313,7 +313,9 @@ extension RunSyntax {
         var paths: [String] = []
         for command in commands {
             if command.program == "cd" || command.program == "pushd" {
-                entered.append(command.bare.dropFirst().first?.text ?? "~")
+                let directory = command.bare.dropFirst().first?.text ?? "~"
+                let base = directory.first.map("/~$`-".contains) == true ? nil : entered.last
+                entered.append(base.map { "\($0)/\(directory)" } ?? directory)
             }
             let bases = entered.isEmpty ? [self.directory?.text ?? "~"] : entered
             for path in command.known?.paths ?? [] {

@@ -200,8 +200,14 @@ struct KnownCommand: Hashable, Sendable {
     /// The kinds of units whose stop reaches processes that they do not name.
     private static let groupingUnits = [".target", ".slice", ".scope", ".socket", ".mount", ".automount", ".device"]
 
+    /// The options of `systemctl` that do not change which units it acts on.
+    private static let plainOptions = [
+        "--now", "--quiet", "-q", "--no-block", "--no-pager", "--no-ask-password", "--no-wall", "--no-warn", "--system",
+        "--wait", "--full", "-l", "--",
+    ]
+
     private static func units(of program: String, _ rest: [String]) -> [String]? {
-        var words = rest.filter { !["--now", "--quiet", "-q", "--no-block"].contains($0) && !self.isRedirection($0) }
+        var words = rest.filter { !self.plainOptions.contains($0) && !self.isRedirection($0) }
         if program == "service", words.count == 2 {
             words.reverse()
         } else if program != "systemctl" {
@@ -284,7 +290,9 @@ struct KnownCommand: Hashable, Sendable {
         switch program {
         case "rm": return words.filter { !$0.hasPrefix("-") }
         case "find":
-            let roots = words.prefix { !$0.hasPrefix("-") && $0 != "(" && $0 != "!" }
+            let roots = words.drop(while: ["-H", "-L", "-P"].contains).prefix {
+                !$0.hasPrefix("-") && $0 != "(" && $0 != "!"
+            }
             let others = words.drop { $0 != "rm" }.filter { $0.hasPrefix("/") }
             return (roots.isEmpty ? ["."] : Array(roots)) + others
         default: return nil

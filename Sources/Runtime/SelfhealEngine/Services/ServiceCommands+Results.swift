@@ -45,9 +45,11 @@ extension ServiceCommands {
         if case .failed(let state) = result {
             guard subject.verb != .stop, unit?.isActiveWithoutProcess == true, await self.isServing(after: act) else {
                 let log = subject.verb == .stop ? nil : await self.reader(subject).causeInLog()
+                let hint =
+                    unit?.isActiveWithoutProcess == true ? " (a service without a daemon needs a 'status' command)" : ""
                 report.ending = .exited(status: act.failureStatus)
                 report.add(
-                    errorLine: "after the \(subject.verb.rawValue), \(name) \(state)"
+                    errorLine: "after the \(subject.verb.rawValue), \(name) \(state)\(hint)"
                         + (log.map { "; its log says: \($0)" } ?? "")
                 )
                 return report

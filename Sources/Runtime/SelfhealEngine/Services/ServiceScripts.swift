@@ -44,6 +44,8 @@ enum ServiceScripts {
         "$@" "$verb" "$unit" || exit
         while [ -n "$old" ] && left=$(processes | grep -Fx "$old"); do
             if [ "$(date +%s)" -gt "$end" ]; then
+                # A helper may outlive the daemon of an init script.
+                [ "$(echo "$left" | wc -w)" -ge "$(echo "$old" | wc -w)" ] || break
                 echo "systemd has stopped $unit, but its old processes are still running:" $left >&2
                 exit 1
             fi
