@@ -20,6 +20,7 @@ import Testing
         #expect(
             run.machine.leftovers.lines == [
                 "kafka on b1 is stopped (by 'stop')", "kafka on b2 is stopped (by 'stop')",
+                "no node of the role 'kafka_broker' is in service",
                 "not undone: stop, 'mark' for zk1 (1 of 3)",
             ]
         )
