@@ -96,8 +96,14 @@ import Testing
         for record in 1...whole.journal.events.count {
             let service = FakeService()
             let first = EngineIncarnation(binding, hosts: self.fresh(), service: service, fault: kind.fault(record))
-            await #expect(throws: MemoryJournal.Failure.self) {
-                try await first.run()
+            do {
+                // Branches share their probes if their timing allows it, so this run may end before that record.
+                let ended = try await first.run()
+                #expect(ended == outcome && first.journal.events.count < record, "\(kind) at record \(record)")
+                #expect(first.hosts.ledger.map(\.description).sorted() == deeds)
+                continue
+            } catch {
+                #expect(error is MemoryJournal.Failure)
             }
             let second = EngineIncarnation(binding, hosts: first.hosts, service: service, history: first.journal.events)
             #expect(try await second.run() == outcome, "\(kind) at record \(record)")
