@@ -153,10 +153,14 @@ let package = Package(
         module("Core/WatchSettings", ["CronCalendar", "KeyTables", "RunPlan", "RunVocabulary"]),
         module("Core/RunCore", ["CELExpressions", "RunActions", "RunPlan", "RunVocabulary"]),
         module(
+            "Core/ProblemTracking",
+            ["Escalations", "RunActions", "RunCore", "RunPlan", "RunVocabulary", "WatchSettings"]
+        ),
+        module(
             "Core/Monitoring",
             [
-                "CELExpressions", "CronCalendar", "Escalations", "Outbox", "RunActions", "RunCore", "RunPlan",
-                "RunVocabulary", "WatchSettings",
+                "CELExpressions", "CronCalendar", "Escalations", "Outbox", "ProblemTracking", "RunActions", "RunCore",
+                "RunPlan", "RunVocabulary", "WatchSettings",
             ]
         ),
 
@@ -164,8 +168,9 @@ let package = Package(
         module(
             "Analysis/RunSimulator",
             [
-                "CELExpressions", "Escalations", "KafkaAssessment", "KeyTables", "Monitoring", "RunActions", "RunCore",
-                "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookSource", "RunbookYAML", "WatchSettings",
+                "CELExpressions", "Escalations", "KafkaAssessment", "KeyTables", "Monitoring", "ProblemTracking",
+                "RunActions", "RunCore", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookSource", "RunbookYAML",
+                "WatchSettings",
             ]
         ),
         module(
@@ -285,8 +290,8 @@ let package = Package(
             [
                 "AuditLog", "CLinux", "ControlAPI", "CronCalendar", "Crypto", "CurlTransfer", "Escalations", "Failover",
                 "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "MonitorProbes",
-                "Monitoring", "Notifications", "Outbox", "PostgresStorage", "Probes", "RootCauses", "RunActions",
-                "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing",
+                "Monitoring", "Notifications", "Outbox", "PostgresStorage", "Probes", "ProblemTracking", "RootCauses",
+                "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing",
                 "RunVocabulary", "RunbookCompiler", "RunbookSource", "SQLiteStorage", "SSHClient", "SecretMasking",
                 "SecretSources", "SelfhealConfiguration", "SystemIO", "WatchSettings",
             ]
@@ -294,11 +299,12 @@ let package = Package(
         module(
             "Runtime/ControlService",
             [
-                "AuditLog", "CELExpressions", "ControlAPI", "ControlSocket", "CurlTransfer", "IncidentReports",
-                "LocalPrograms", "Monitoring", "NodeDiagnosis", "OIDCClient", "RootCauses", "RunActions", "RunCore",
-                "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier",
-                "RunVocabulary", "RunbookCompiler", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage",
-                "SecretMasking", "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO", "WatchSettings",
+                "AuditLog", "CELExpressions", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer",
+                "IncidentReports", "LocalPrograms", "Monitoring", "NodeDiagnosis", "OIDCClient", "ProblemTracking",
+                "RootCauses", "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports",
+                "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookLanguage",
+                "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SecretMasking",
+                "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO", "WatchSettings",
             ]
         ),
         module(
@@ -314,10 +320,10 @@ let package = Package(
                 "Backups", "CLinux", "Console", "ControlAPI", "ControlService", "ControlSocket", "CurlTransfer",
                 "Doctor", "ExternalSources", "Failover", "HTTPService", "Leadership", "LiveProbes", "Logging",
                 "Monitoring", "NodeDiscovery", "Notifications", "Outbox", "Peers", "PostgresClient", "PostgresStorage",
-                "ProjectFiles", "RootCauses", "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
-                "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "RunbookLanguage", "RunbookReadiness",
-                "RunbookSource", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "SlackApprovals",
-                "SocketAPI", "SystemIO", "WatchSettings", "WebAPI",
+                "ProblemTracking", "ProjectFiles", "RootCauses", "RunActions", "RunCore", "RunExecutor", "RunPlan",
+                "RunPorts", "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "RunbookLanguage",
+                "RunbookReadiness", "RunbookSource", "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine",
+                "SlackApprovals", "SocketAPI", "SystemIO", "WatchSettings", "WebAPI",
             ]
         ),
 
@@ -474,11 +480,11 @@ let package = Package(
         module(
             "Tests/Support/DaemonSimulation",
             [
-                "CELExpressions", "Escalations", "Monitoring", "Outbox", "RunActions", "RunCore", "RunPlan",
-                "RunTestSupport", "RunVocabulary", "WatchSettings",
+                "CELExpressions", "CronCalendar", "Escalations", "Monitoring", "Outbox", "ProblemTracking",
+                "RunActions", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary", "WatchSettings",
             ]
         ),
-        tests("DaemonSimulationTests", ["DaemonSimulation"]),
+        tests("DaemonSimulationTests", ["DaemonSimulation", "RunVocabulary"]),
         tests(
             "AdapterTests",
             [
@@ -499,8 +505,8 @@ let package = Package(
         tests(
             "MonitoringTests",
             [
-                "CELExpressions", "CronCalendar", "KafkaAssessment", "Monitoring", "RunActions", "RunCore", "RunPlan",
-                "RunTestSupport", "RunVocabulary", "WatchSettings",
+                "CELExpressions", "CronCalendar", "KafkaAssessment", "Monitoring", "ProblemTracking", "RunActions",
+                "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary", "WatchSettings",
             ]
         ),
         tests("CommandReceiptsTests", ["CommandReceipts", "TestSupport"]),
@@ -572,7 +578,7 @@ let package = Package(
                 "TestSupport", "selfheal",
             ]
         ),
-        tests("IntegrationTests", ["LabBrokers", "ServerFixtures", "TestSupport", "selfheal"]),
+        tests("IntegrationTests", ["LabBrokers", "RunVocabulary", "ServerFixtures", "TestSupport", "selfheal"]),
         tests(
             "LanguageServerTests",
             [
@@ -689,10 +695,10 @@ let package = Package(
             "SelfhealDaemonTests",
             [
                 "CELExpressions", "ControlAPI", "ControlService", "Doctor", "HTTPService", "Logging", "Monitoring",
-                "NodeDiscovery", "Notifications", "Outbox", "Peers", "ProjectFiles", "RunActions", "RunCore",
-                "RunExecutor", "RunPlan", "RunPorts", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource",
-                "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine",
-                "ServerFixtures", "SocketAPI", "SystemIO", "TestSupport", "WatchSettings",
+                "NodeDiscovery", "Notifications", "Outbox", "Peers", "ProblemTracking", "ProjectFiles", "RunActions",
+                "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage", "RunTestSupport", "RunVocabulary",
+                "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration", "SelfhealDaemon",
+                "SelfhealEngine", "ServerFixtures", "SocketAPI", "SystemIO", "TestSupport", "WatchSettings",
             ]
         ),
         tests(

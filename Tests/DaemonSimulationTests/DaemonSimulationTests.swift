@@ -3,6 +3,7 @@
 
 import DaemonSimulation
 import Glibc
+import RunVocabulary
 import Testing
 
 /// Checks the invariants of problems in seeded histories; `DaemonCampaign SEED` prints the trace of one.
@@ -69,6 +70,39 @@ import Testing
     ])
     func `a planted fault is found`(fault: History.Fault, words: String) throws {
         #expect(Self.violations(0..<500, try Site(), fault).contains { $0.contains(words) })
+    }
+
+    /// Repeats each history with a restart before each second crash, and with one at a time that depends on the seed.
+    private static func violationsWithRestarts(
+        _ seeds: Range<UInt64>,
+        _ site: Site,
+        _ fault: History.Fault? = nil
+    ) -> some Sequence<String> {
+        seeds.lazy.flatMap { seed -> [String] in
+            var plain = History(seed: seed, of: site, in: .obscured, fault: fault)
+            plain.run()
+            let moments = plain.relapses + [Instant(milliseconds: 10_000 + Int64(seed) * 377_777 % 1_790_000)]
+            let restarted = moments.map { moment in
+                var history = History(seed: seed, of: site, in: .obscured, fault: fault)
+                history.insertRestart(before: moment)
+                history.run()
+                return history.violation.map { "restart before \(moment.milliseconds): \($0)" }
+            }
+            return ([plain.violation] + restarted).compactMap { $0.map { "seed \(seed): \($0)" } }
+        }
+    }
+
+    @Test(arguments: 0..<UInt64(isExhaustive ? 8 : 1))
+    func `blind monitors, windows and inserted restarts keep all five invariants`(part: UInt64) throws {
+        #expect(Array(Self.violationsWithRestarts(part * 15..<part * 15 + 15, try Site())) == [])
+    }
+
+    @Test(arguments: [
+        (History.Fault.forgetsNodesAtRestart, "without the restart"), (.ignoresBlindness, "cannot be read"),
+        (.ignoresWindows, "a held node pages"),
+    ])
+    func `a planted fault in the obscured world is found`(fault: History.Fault, words: String) throws {
+        #expect(Self.violationsWithRestarts(0..<50, try Site(), fault).contains { $0.contains(words) })
     }
 
     @Test func `a seed gives the same history each time`() throws {

@@ -5,6 +5,7 @@ import Foundation
 import Glibc
 import LabBrokers
 import ServerFixtures
+import Synchronization
 import TestSupport
 import Testing
 
@@ -166,6 +167,57 @@ extension IntegrationTests {
             try await second.writes("ended as succeeded")
             #expect(try await site.runs().map(\.text) == ["heal west", "heal east", "heal east"])
             #expect(try await site.runs("--cluster", "west").map(\.text) == ["heal west"])
+        }
+
+        @Test(arguments: [true, false])
+        func `a renamed or removed cluster keeps its freeze, and its page is resolved`(isRenamed: Bool) async throws {
+            let site = try Site(watching: "heal.yaml")
+            let events = Mutex<[String]>([])
+            let pager = try ScriptedServer { connection, _ in
+                guard let request = connection.request() else { return }
+                events.withLock { $0.append(request.text) }
+                connection.answer("202 Accepted", headers: ["Connection: close"])
+            }
+            defer { pager.stop() }
+            let channel =
+                #"{ kind: pagerduty, routing_key: "\#(String(repeating: "a", count: 32))", url: "http://127.0.0.1:\#(pager.port)/" }"#
+            let text = try #require(site.project.text("selfheal.yaml")).replacing(
+                "watch: {",
+                with: "notifications: { channels: { pager: \(channel) } }\nwatch: { channels: [pager],"
+            )
+            _ = try Selfheal.write(text, "selfheal.yaml", in: site.project.directory)
+            #expect(try await site.project.run("freeze", "--cluster", "east", "--reason", "repairs").status == 0)
+            let (first, _) = try await site.serve()
+            defer { first.signal(SIGKILL) }
+            site.east.kill(2)
+            try await waitUntil("the page") { events.withLock { $0.contains { $0.contains("e2 is down") } } }
+            first.signal(SIGKILL)
+            _ = try await first.end()
+
+            _ = try Selfheal.write(
+                text.replacing("  east:", with: isRenamed ? "  orient:" : "  #"),
+                "selfheal.yaml",
+                in: site.project.directory
+            )
+            let (second, _) = try await site.serve()
+            defer { second.signal(SIGKILL) }
+            func isResolved() -> Bool { events.withLock { $0.contains { $0.contains(#""resolve""#) } } }
+            if isRenamed {
+                try await second.writes("[orient] heal: delayed")
+                #expect(try await site.runs().isEmpty && !isResolved())
+                #expect(
+                    try await site.project.run("run", "heal.yaml", "--cluster", "orient").complaint.contains(
+                        "unfreeze --cluster east"
+                    )
+                )
+                let repaired = text.replacing("  east:", with: "  orient:").replacing(
+                    "port: \(site.east.port(2)),",
+                    with: "port: \(pager.port),"
+                )
+                _ = try Selfheal.write(repaired, "selfheal.yaml", in: site.project.directory)
+            }
+            try await waitUntil("the resolution") { isResolved() }
+            #expect(try await site.project.run("run", "heal.yaml", "--cluster", "west").status == 0)
         }
 
         @Test func `a runbook across clusters is triggered by one, probes the other and locks both`() async throws {

@@ -121,7 +121,7 @@ import WatchSettings
             first.wait(.seconds(30))
         }
         let alerts = [Self.alert(1, about: "n1:9092"), Self.alert(2)]
-        var next = MonitorFixture([try Self.plan()], alerts: alerts, memory: first.machine.memory, at: first.now)
+        var next = MonitorFixture([try Self.plan()], alerts: alerts, records: first.records, at: first.now)
         #expect(next.launches.compactMap { $0.alert?.number } == [2])
         next.wait(.minutes(8))
         #expect(next.launches.count == 2)

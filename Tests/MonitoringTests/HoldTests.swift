@@ -3,6 +3,7 @@
 
 import CronCalendar
 import Monitoring
+import ProblemTracking
 import RunActions
 import RunCore
 import RunPlan

@@ -41,7 +41,7 @@ import WatchSettings
         let text = "maintenance window until 1970-01-01 03:00 (UTC), "
         #expect(watching.decision()?.reason.contains(text) == true)
         #expect(watching.decision()?.reason.hasSuffix(" left: new kernels") == true)
-        #expect(watching.notified.count == 1)
+        #expect(watching.notified == [])
         watching.wait(.minutes(61))
         #expect(watching.launches.count == 1)
     }

@@ -3,6 +3,7 @@
 
 import CronCalendar
 import Monitoring
+import ProblemTracking
 import RunActions
 import RunPlan
 import RunTestSupport
@@ -19,6 +20,8 @@ struct MonitorFixture {
     var answers: [NodeName: [String: Fact]] = [:]
     /// The answer of each node's monitor named `symptoms`.
     var symptoms: [NodeName: [String: Fact]] = [:]
+    /// The answers of further monitors, by their names.
+    var monitors: [String: (NodeName) -> [String: Fact]] = [:]
     /// The answer of each node's service manager.
     var services: [NodeName: [String: Fact]] = [:]
     private(set) var now = Instant(milliseconds: 0)
@@ -30,6 +33,7 @@ struct MonitorFixture {
     private(set) var calmed: [String] = []
     /// The stored problems.
     private(set) var problems: ProblemSnapshot?
+    private(set) var records: StoredNodes?
     private(set) var notes: [MonitorLogEvent] = []
     private(set) var decided: [Decision] = []
     private(set) var healthChecks: [(node: NodeName, at: Instant)] = []
@@ -100,6 +104,7 @@ struct MonitorFixture {
         memory: [String: ConditionSnapshot] = [:],
         answers: [NodeName: [String: Fact]] = [:],
         problems: ProblemSnapshot? = nil,
+        records: StoredNodes? = nil,
         at moment: Instant = Instant(milliseconds: 0)
     ) {
         let inventory = given ?? Self.inventory(nodes: count)
@@ -128,7 +133,7 @@ struct MonitorFixture {
         for node in inventory.nodes {
             self.answers[node.name] = answers[node.name] ?? ["serving": .bool(!down.contains(node.name))]
         }
-        self.machine.inherit(memory, at: moment)
+        self.machine.inherit(memory, nodes: records, at: moment)
         self.send(.began(at: moment))
     }
 
@@ -169,10 +174,17 @@ struct MonitorFixture {
             case .healthCheck(let node, by: "symptoms"):
                 let report = ProbeReport(target: node, facts: self.symptoms[node] ?? Self.silence)
                 self.send(.healthChecked([report], by: "symptoms", at: self.now))
-            case .healthCheck(let node, _):
+            case .healthCheck(let node, let monitor) where self.monitors[monitor] != nil:
+                let report = ProbeReport(target: node, facts: self.monitors[monitor]?(node) ?? [:])
+                self.send(.healthChecked([report], by: monitor, at: self.now))
+            case .healthCheck(let node, let monitor):
                 self.healthChecks.append((node, self.now))
                 self.send(
-                    .healthChecked([ProbeReport(target: node, facts: self.answers[node] ?? Self.silence)], at: self.now)
+                    .healthChecked(
+                        [ProbeReport(target: node, facts: self.answers[node] ?? Self.silence)],
+                        by: monitor,
+                        at: self.now
+                    )
                 )
             case .start(let launch):
                 self.launches.append(launch)
@@ -205,6 +217,7 @@ struct MonitorFixture {
                 self.endedEscalations += update.endedEscalations
                 self.calmed += update.calmedIncidents
                 self.problems = update.snapshot ?? self.problems
+            case .store(let records): self.records = records
             case .note(let note): self.notes.append(note)
             case .decided(let decision): self.decided.append(decision)
             }

@@ -3,6 +3,7 @@
 
 import CronCalendar
 import Monitoring
+import ProblemTracking
 import RunCore
 import RunPlan
 import RunTestSupport
@@ -286,12 +287,9 @@ import WatchSettings
             down: ["n1"]
         )
         watching.wait(.minutes(39))
-        #expect(watching.notices.map(\.severity) == [.warning])
+        #expect(watching.notified == [] && watching.launches.count == 1)
         watching.wait(.minutes(2))
-        #expect(
-            watching.notices.map(\.severity) == [.warning, .critical]
-                && Set(watching.notices.map(\.incident)).count == 1
-        )
+        #expect(watching.notices.map(\.severity) == [.critical])
     }
 
     // MARK: Symptoms
@@ -318,7 +316,9 @@ import WatchSettings
     }
 
     private static func reporting(_ symptom: String) -> MonitorFixture {
-        MonitorFixture([], inventory: self.inventory(3) { $0 = $0.reporting([symptom]) })
+        var watching = MonitorFixture([], inventory: self.inventory(3) { $0 = $0.reporting([symptom]) })
+        watching.report(symptom, .bool(false), from: "n1", "n2", "n3")
+        return watching
     }
 
     @Test(arguments: [

@@ -3,6 +3,7 @@
 
 import CronCalendar
 import Monitoring
+import ProblemTracking
 import RunPlan
 import RunTestSupport
 import RunVocabulary

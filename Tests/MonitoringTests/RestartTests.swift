@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
+import ProblemTracking
 import RunPlan
 import RunVocabulary
 import Testing
@@ -30,6 +31,38 @@ import Testing
             answers: ["n1": n1],
             at: first.now + pause
         )
+    }
+
+    @Test func `exits count towards a crash loop across restarts and a rename`() {
+        var (watching, inventory) = (MonitorFixture([]), MonitorFixture.inventory(nodes: 3))
+        for name in ["n1", "n1", "renamed"] {
+            #expect(watching.notified == [])
+            inventory.nodes[0].name = NodeName(name)
+            watching = MonitorFixture([], inventory: inventory, records: watching.records, at: watching.now)
+            watching.answer(Self.down, from: name)
+            watching.wait(.seconds(10))
+            watching.answer(["serving": .bool(true)], from: name)
+            watching.wait(.seconds(70))
+        }
+        #expect(watching.notices.map(\.title) == ["renamed is in a crash loop"])
+    }
+
+    @Test func `only transitions are stored`() {
+        var watching = MonitorFixture([])
+        watching.wait(.minutes(5))
+        #expect(watching.records == nil)
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(1))
+        let stored = watching.records
+        watching.wait(.minutes(10))
+        #expect(stored != nil && watching.records == stored)
+    }
+
+    @Test func `a node that an earlier release saw flapping still is`() throws {
+        let memory: [String: ConditionSnapshot] = try JSONDecoding.decode(
+            from: JSON(parsing: #"{"flaps: n2":{"since":0,"comings":[]}}"#)
+        )
+        #expect(MonitorFixture([], memory: memory).machine.flappingNodes == ["n2"])
     }
 
     @Test func `a restart does not reset a pending condition`() throws {

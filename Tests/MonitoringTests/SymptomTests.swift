@@ -63,7 +63,7 @@ import Testing
         #expect(fixture.notified == [])
         fixture.wait(.minutes(1))
         #expect(fixture.notified.count == 1 && fixture.launches.isEmpty)
-        #expect(fixture.notified.first?.contains("the monitor 'symptoms' of n1 has no result: timed out") == true)
+        #expect(fixture.notified.first?.contains("the monitor 'symptoms' cannot read n1: timed out") == true)
     }
 
     @Test func `a symptom over a list names the elements that have it`() throws {

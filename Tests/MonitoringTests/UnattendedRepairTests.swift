@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
+import ProblemTracking
 import RunPlan
 import RunVocabulary
 import Testing
@@ -78,6 +79,22 @@ import WatchSettings
         site.fixture.wait(.seconds(9))
         #expect(site.fixture.launches.count == 2)
         #expect(try Self.question(site)?.contains("b1 also failed") == (minutes < 60 ? true : nil))
+    }
+
+    @Test func `a repair that starts before the node is seen down is the attempt on its outage`() throws {
+        var site = try Self.site()
+        site.show(down: ["b1"], as: .crashed)
+        site.fixture.wait(.seconds(9))
+        try #require(site.fixture.launches.count == 1 && site.fixture.machine.health(of: "b1") == .up)
+        site.show(down: ["b1"], ["b1": ["starting"]])
+        site.fixture.wait(.minutes(9))
+        #expect(
+            site.fixture.notified == [] && site.fixture.machine.openProblems.map(\.state) == [.running],
+            "\(site.fixture.machine.openProblems)"
+        )
+        site.fixture.wait(.minutes(2))
+        #expect(site.fixture.notices.map(\.incident) == site.fixture.launches.map(\.incident))
+        #expect(site.fixture.notified.first?.contains("run run-1 of 'restart_service' is in progress") == true)
     }
 
     @Test func `an automatic start checks the evidence too, and keeps the gates`() throws {

@@ -5,6 +5,7 @@ import ControlAPI
 import Foundation
 import Monitoring
 import Outbox
+import ProblemTracking
 import RunCore
 import RunStorage
 import RunVocabulary

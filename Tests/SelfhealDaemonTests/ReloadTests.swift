@@ -201,6 +201,45 @@ import Testing
         #expect(self.reloaded(next).refusalNotice == nil && Self.plans(next.current) == before)
     }
 
+    @Test func `a start falls back to the runbooks that were last served, with the current people`() async throws {
+        try self.configure(people: ["ada", "lin", "kim"], more: "store: { folder: . }")
+        let before = Self.plans(try await self.start().current)
+        try self.write("inner.yaml", "runbook: inner\nstepz: []")
+        try self.write("new.yaml", "runbook: [")
+        try self.configure(manual: "outer.yaml, new.yaml", more: "store: { folder: . }")
+        for _ in 0..<2 {
+            let files = try await self.start().current
+            #expect(Self.plans(files) == before && Self.people(files) == ["ada", "lin"])
+            #expect(files.snapshot.rejections.map { $0.contains("previous one stays") } == [true, false])
+        }
+        try self.configure(more: "store: { folder: . }\nmonitorin: {}")
+        await #expect(throws: LoadFailure.self) { try await self.start() }
+    }
+
+    @Test(arguments: ["monitorin: {}", ""])
+    func `an invalid configuration, or a broken runbook at a first start, pages once`(edit: String) async throws {
+        try self.write("inner.yaml", "[")
+        try self.write(
+            "selfheal.yaml",
+            """
+            cluster: {}
+            store: { folder: state }
+            notifications: { channels: { pager: { kind: file, path: pages.jsonl } } }
+            watch: { channels: [pager], manual: [outer.yaml] }
+            \(edit)
+            """
+        )
+        for _ in 0..<2 {
+            let source = self.source()
+            await source.pageFailedStart(try await #require(throws: LoadFailure.self) { try await source.loadFirst() })
+        }
+        let pages = try String(contentsOfFile: "\(self.directory)/pages.jsonl", encoding: .utf8).split(separator: "\n")
+        #expect(
+            pages.count == 1 && pages[0].contains("cannot start")
+                && pages[0].contains(edit.isEmpty ? "inner.yaml" : "monitorin")
+        )
+    }
+
     @Test func `an unknown runbook under fixed_parameters is reported`() async throws {
         try self.configure(more: "fixed_parameters: { outre: { node: a } }")
         _ = try await self.start()

@@ -254,7 +254,7 @@ import WatchSettings
         )
         #expect(answers.last == .notSent(reason: reason))
         #expect(
-            binding.changes(in: events).lastChanges(in: binding.inventory) == ["n1": now, "::1": now]
+            binding.changes(in: events).lastChanges(of: binding).mapValues(\.at) == ["n1": now, "::1": now]
         )
     }
 
@@ -296,7 +296,7 @@ import WatchSettings
         let driven = try await self.drive(binding, BlastRadiusLimits(perRun: 1))
         #expect(driven.sent == ["n1"])
         #expect(driven.refused.count == 1)
-        let touches = binding.changes(in: driven.events).lastChanges(in: binding.inventory)
+        let touches = binding.changes(in: driven.events).lastChanges(of: binding).mapValues(\.at)
         #expect(touches == ["n1": Instant(milliseconds: 1_000)])
     }
 
@@ -323,6 +323,7 @@ import WatchSettings
             try await engine.create(local, source: "")
         }
         let changes = try await engine.store.lastChanges(within: .minutes(10), before: Instant(milliseconds: 61_000))
+            .mapValues(\.at)
         #expect(changes == ["n1": Instant(milliseconds: 1_000)])
         await engine.close()
     }

@@ -95,7 +95,7 @@ import WatchSettings
         var admission = Admission(binding, isUnattended: false, panicThreshold: 40)
         admission.nodesElsewhere = ["c1"]
         var records = NodeRecords()
-        records.add(["c1": Self.now])
+        records.add(["c1": LastChange(at: Self.now, isByJob: false)])
         var admitted: [Bool] = []
         for target in ["a1", "b1", "a2"] {
             var ticket = records.announce(try Self.run("targets: \(target)").act, in: binding.inventory, at: Self.now)

@@ -95,7 +95,8 @@ import Testing
     ///
     /// Those of other modules only travel between processes of one version.
     private static let modules = [
-        "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunStorage", "SQLiteStorage", "Monitoring", "RootCauses",
+        "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunStorage", "SQLiteStorage", "Monitoring",
+        "ProblemTracking", "RootCauses",
         "RunActions", "RunExecutor", "WatchSettings",
     ]
 

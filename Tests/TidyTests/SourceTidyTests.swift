@@ -10,7 +10,8 @@ import Testing
         "RunVocabulary", "RunbookSource", "CELExpressions", "CronCalendar", "RunPlan", "RunbookLanguage",
         "RunbookCompiler", "RunCore", "KeyTables",
         "RunbookEditor", "LanguageServer", "RunVerifier", "CommandReceipts", "Doctor", "SelfhealConfiguration",
-        "RunReplay", "RunReports", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts", "RunStorage",
+        "RunReplay", "RunReports", "RunSimulator", "RunbookTesting", "Monitoring", "ProblemTracking", "RunPorts",
+        "RunStorage",
         "RootCauses", "IncidentReports",
         "ControlAPI", "InventoryImport", "Outbox", "RunActions", "WatchSettings",
     ]

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Monitoring
+import ProblemTracking
 package import RunCore
 import RunExecutor
 package import RunPlan

@@ -11,6 +11,7 @@ import MonitorProbes
 import Monitoring
 import Outbox
 import Probes
+import ProblemTracking
 import RunCore
 package import RunExecutor
 package import RunPlan
@@ -109,7 +110,7 @@ package final class Engine: Sendable {
             throw EngineError("\(error)")
         }
         self.locks = LockManager(store: self.store, clock: self.clock)
-        self.freezes = FreezeStore(store: self.store, audit: self.auditTrail)
+        self.freezes = FreezeStore(store: self.store, clusters: configuration.clusters, audit: self.auditTrail)
         self.holds = HoldStore(
             store: self.store,
             inventory: configuration.spanningInventory,

@@ -28,11 +28,12 @@ struct Deadlines {
 
     /// Takes the holds; that of a run is planned unless its node could be seen to be down before.
     mutating func follow(_ holds: [Hold], _ truth: Truth, at now: Instant) {
-        let nodes = holds.filter { $0.isActive(at: now) }.flatMap { hold in
+        var nodes = holds.filter { $0.isActive(at: now) }.flatMap { hold in
             hold.nodes.map(Site.original).filter { node in
                 hold.run == nil || truth.failedSince(node).map { hold.since <= self.seen($0) + Self.detection } ?? true
             }
         }
+        nodes += truth.window?.contains(now) == true ? Site.nodes : []
         for node in self.planned.union(nodes) {
             self.excusedAt[node] = now
         }
@@ -44,6 +45,16 @@ struct Deadlines {
         self.gaps.reduce(moment) { $1.lowerBound < $0 + Self.detection ? max($0, $1.upperBound) : $0 }
     }
 
+    /// Returns a serving node that has refused its monitor for longer than the deadline.
+    func overdueBlindness(_ truth: Truth, at now: Instant) -> NodeName? {
+        Site.nodes.first { node in
+            guard let since = truth.blindSince[node], truth.failure(of: node) == nil else { return false }
+            let start = [truth.endedAt[node.text], self.excusedAt[node]].compactMap { $0 }.reduce(since, max)
+            return self.seen(start) + Self.deadline + Self.slack <= now
+                && self.seen(now - Self.detection) + Self.detection <= now
+        }
+    }
+
     /// Returns a node that should have been paged by now, with the rule.
     func overdue(_ truth: Truth, _ pager: Pager, at now: Instant) -> (node: NodeName, rule: String)? {
         guard self.seen(now - Self.detection) + Self.detection <= now else {
@@ -52,7 +63,7 @@ struct Deadlines {
         let starts = Site.nodes.reduce(into: [NodeName: Instant]()) { starts, node in
             starts[node] = truth.failedSince(node).map { self.seen(max($0, self.excusedAt[node] ?? $0)) }
         }
-        let pages = pager.open.values.joined().filter(\.isCritical)
+        let pages = pager.open.values.joined().filter { $0.isCritical && !$0.isAboutBlindness }
         for node in Site.nodes {
             guard let start = starts[node], !pages.contains(where: { $0.text.contains(node.text) }) else {
                 continue

@@ -3,6 +3,7 @@
 
 import Monitoring
 import Outbox
+import ProblemTracking
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -20,6 +21,8 @@ struct Pager {
         let subjects: [String]
         let run: RunID?
         let isAboutConnectivity: Bool
+
+        var isAboutBlindness: Bool { self.text.contains("cannot read") && !self.text.contains("Also: ") }
     }
 
     static let subjects = Site.nodes.map(\.text) + Site.queues
@@ -105,6 +108,9 @@ extension History {
     }
 
     private func reasonToStayOpen(_ page: Pager.Page, at moment: Instant) -> String? {
+        guard !page.text.contains("cannot read") else {
+            return self.lastingBlindness(of: page)
+        }
         let run = page.run.flatMap(self.run)
         if let run, run.runbook == "promote", run.hasLeftWork, run.machine.outcome == .succeeded, run.closedAt == nil {
             return "no operator has pointed the clients at the new primary"
@@ -149,7 +155,8 @@ extension History {
                 self.violation = "no operator is needed, although \(node) is overdue"
             }
         }
-        if self.world != .varied {
+        self.checkBlindness()
+        if !self.isLong {
             self.checkEarlyReports()
         }
         if self.truth.isCalm {

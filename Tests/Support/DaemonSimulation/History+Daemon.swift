@@ -3,6 +3,7 @@
 
 import Monitoring
 import Outbox
+import ProblemTracking
 import RunActions
 import RunCore
 import RunPlan
@@ -16,6 +17,7 @@ final class SimulatedProcess {
     var deliveryAlarm: Instant?
     /// The update that is being written.
     var unwritten: (problems: ProblemSnapshot?, changes: OutboxChanges)?
+    var unwrittenNodes: StoredNodes?
     var manualRuns: [RunID: RunBinding] = [:]
 
     init(_ monitor: MonitorMachine, at moment: Instant) {
@@ -28,7 +30,7 @@ final class SimulatedProcess {
 extension History {
     private var watched: [WatchedRunbook] {
         self.plans.map {
-            WatchedRunbook(plan: $0, parameters: [:], inventory: self.inventory, settings: Site.settings)
+            WatchedRunbook(plan: $0, parameters: [:], inventory: self.inventory, settings: self.settings)
         }
     }
 
@@ -38,8 +40,9 @@ extension History {
         let stored: ProblemSnapshot? = self.storedProblems.flatMap {
             try? JSONDecoding.decode(from: JSONEncoding.encode($0))
         }
+        let nodes: StoredNodes? = self.storedNodes.flatMap { try? JSONDecoding.decode(from: JSONEncoding.encode($0)) }
         var monitor = MonitorMachine(
-            settings: Site.settings,
+            settings: self.settings,
             inventory: self.inventory,
             runbooks: self.watched,
             runs: self.runs.map(\.known),
@@ -48,7 +51,7 @@ extension History {
             watchedUntil: self.stoppedAt,
             problems: self.fault == .forgetsProblemsAtRestart ? nil : stored
         )
-        monitor.inherit(self.storedConditions, at: self.now)
+        monitor.inherit(self.storedConditions, nodes: nodes, at: self.now)
         self.restoreHolds()
         monitor.inherit(holds: self.holds.holds(at: self.now))
         self.processCount += 1
@@ -79,7 +82,7 @@ extension History {
         let (inventory, runbooks, now) = (self.inventory, self.watched, self.now)
         let daemon = self.daemon
         let effects = daemon?.monitor.reconfigure(
-            settings: Site.settings,
+            settings: self.settings,
             inventory: inventory,
             runbooks: runbooks,
             at: now
@@ -155,19 +158,21 @@ extension History {
         }
         for effect in effects {
             switch effect {
-            case .healthCheck(let node, by: "process"):
-                let report = ProbeReport(target: node, facts: self.truth.symptoms(of: node, at: self.now))
-                self.schedule(work: .monitor(.healthChecked([report], by: "process", at: self.now)))
             case .accept(let requests): self.schedule(work: .accept(requests))
-            case .healthCheck(let node, _):
-                let report = ProbeReport(target: node, facts: self.truth.facts(of: node))
-                self.schedule(work: .monitor(.healthChecked([report], at: self.now)))
-            case .start(let launch): self.schedule(work: .launch(launch), after: self.span(upTo: .seconds(1)))
+            case .healthCheck(let node, let monitor):
+                let report = ProbeReport(target: node, facts: self.truth.facts(of: node, by: monitor, at: self.now))
+                self.schedule(work: .monitor(.healthChecked([report], by: monitor, at: self.now)))
+            case .start(let launch):
+                self.checkStart(launch, by: daemon.monitor)
+                self.schedule(work: .launch(launch), after: self.span(upTo: .seconds(1)))
             case .execute(let run): daemon.manualRuns[run].map { self.begin($0, answering: nil, subject: nil) }
             case .answer(let numbers, _):
                 for number in numbers {
                     self.alerts[Int(number)].isAnswered = true
                 }
+            case .store(let nodes):
+                daemon.unwrittenNodes = nodes
+                self.schedule(work: .write, after: .seconds(1))
             case .record(let update): self.record(update, in: daemon)
             case .note(.withdrawn(let run, let reason)) where self.fault != .keepsObsoleteRequests:
                 self.schedule(work: .run(run) { .cancelRequested(by: "selfheal", because: reason, at: $0) })
@@ -189,6 +194,8 @@ extension History {
         var update = update
         if self.fault == .ignoresUnhandledNodes {
             update.notices.removeAll { $0.runbook == nil }
+        } else if self.fault == .ignoresBlindness {
+            update.notices.removeAll { $0.message.contains("cannot read") }
         }
         if daemon.unwritten == nil {
             self.schedule(work: .write, after: self.span(upTo: .seconds(2)))
@@ -219,6 +226,9 @@ extension History {
                 self.accept(request.alert, for: request.runbook)
             }
         case .write:
+            if let nodes = daemon.unwrittenNodes.take(), self.fault != .forgetsNodesAtRestart {
+                self.storedNodes = nodes
+            }
             if let (problems, changes) = daemon.unwritten.take() {
                 self.storedProblems = problems ?? self.storedProblems
                 self.outbox.apply(changes)

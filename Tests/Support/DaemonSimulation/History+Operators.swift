@@ -165,7 +165,11 @@ extension History {
             return nil
         }
         var ticket = self.holds.announce(action, in: run.machine.binding.inventory, at: self.now)
-        let evidence = Admission.Evidence(now: self.now, limits: BlastRadiusLimits(), observations: nil)
+        var seen = Admission.Observations()
+        seen.monitored = run.admission.checks(for: action).monitored.map {
+            ProbeReport(target: $0, facts: self.truth.facts(of: $0))
+        }
+        let evidence = Admission.Evidence(now: self.now, limits: BlastRadiusLimits(), observations: seen)
         let report =
             run.admission.deferral(of: action, at: self.now, records: &self.holds)
             ?? run.admission.admit(&ticket, given: evidence, records: &self.holds).map(CommandReport.refused)
@@ -271,12 +275,12 @@ extension History {
     mutating func checkSilence(of message: OutboxMessage) {
         let nodes = Pager.subjects(in: message.text).map { NodeName($0) }
         let areHeld = nodes.allSatisfy { node in
-            guard let hold = self.truth.maintenance[node], let since = self.truth.failedSince(node) else {
-                return false
+            guard let since = self.truth.failedSince(node) else { return false }
+            return [self.truth.maintenance[node], self.truth.window].compactMap { $0 }.contains { work in
+                // The monitor may still be reporting an earlier failure.
+                let wasCalm = self.truth.endedAt[node.text].map { $0 + .minutes(5) <= work.lowerBound } ?? true
+                return work.contains(since) && work.contains(message.at) && since <= message.at && wasCalm
             }
-            // The monitor may still be reporting an earlier failure.
-            let wasCalm = self.truth.endedAt[node.text].map { $0 + .minutes(5) <= hold.lowerBound } ?? true
-            return hold.contains(since) && hold.contains(message.at) && since <= message.at && wasCalm
         }
         if message.run == OutboxMessage.noRun, !nodes.isEmpty, areHeld {
             self.violation = "a held node pages: \(message.text)"

@@ -3,6 +3,7 @@
 
 import Monitoring
 import Outbox
+import ProblemTracking
 import RunActions
 import RunCore
 import RunPlan
@@ -19,7 +20,7 @@ final class SimulatedRun {
     var stoppedNodes: Set<NodeName> = []
     /// The start of the outage that its restart has caused on each node that was serving.
     var outages: [NodeName: Instant] = [:]
-    /// The nodes that were serving when each of its commands was sent.
+    /// The nodes that were serving when each of its commands was sent, and that a restart takes down in the truth.
     var servingBefore: [EffectID: [NodeName]] = [:]
     var admission: Admission
     /// The results of its commands, as their receipts have them.

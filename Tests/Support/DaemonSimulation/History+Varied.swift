@@ -20,6 +20,7 @@ extension History {
                 self.schedule(.fail(node, .crashed, for: .minutes(20)), after: start + .minutes(2))
             case 5:
                 // The node recovers under the silence of its hold, with an alert that is still waiting.
+                let node = Site.webServers.contains(node) ? node : Site.webServers[0]
                 self.schedule(.operate(.silence(runbook: "revive", for: .minutes(3))), after: start)
                 self.schedule(.fail(node, .broken, for: .minutes(3)), after: start)
                 self.schedule(.operate(.hold(node, for: .minutes(7))), after: start + .minutes(2))

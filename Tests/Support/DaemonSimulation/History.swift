@@ -3,14 +3,16 @@
 
 import Monitoring
 import Outbox
+import ProblemTracking
 import RunActions
 import RunCore
 import RunPlan
-import RunVocabulary
+package import RunVocabulary
+import WatchSettings
 
 /// One seeded history of a daemon in virtual time, with the real monitor, runs, outbox and escalations.
 ///
-/// Trouble comes for a quarter of an hour, or twice as long in the varied world. Then everything recovers, and every page must get resolved.
+/// Trouble comes for a quarter of an hour, or twice as long in the last two worlds. Then everything recovers, and every page must get resolved.
 package struct History {
     /// A mistake that the simulated daemon can make on purpose, to show that the checks find it.
     package enum Fault: String, CaseIterable, Sendable {
@@ -18,6 +20,9 @@ package struct History {
         case keepsObsoleteRequests
         case ignoresUnhandledNodes
         case forgetsProblemsAtRestart
+        case forgetsNodesAtRestart
+        case ignoresBlindness
+        case ignoresWindows
         case holdsNothingForRuns
         case hidesLeftovers
         case trustsExitStatus
@@ -27,12 +32,15 @@ package struct History {
 
     }
 
-    /// The kinds of trouble that a history has; each world includes those before it.
+    /// The kinds of trouble that a history has.
     package enum World: String, CaseIterable, Sendable {
         case plain
         /// Operators hold nodes and interfere with runs.
         case operated
+        /// The operated world with generated triggers, schedules and renames.
         case varied
+        /// The operated world with blind and optional monitors, a maintenance window, and nodes that crash twice.
+        case obscured
     }
 
     enum Event {
@@ -44,6 +52,7 @@ package struct History {
         case send(queue: String, since: Instant)
         /// The sender repeats a recovery if the daemon crashed before it answered.
         case awaitAnswer(queue: String, since: Instant, process: Int)
+        case blind(NodeName, Bool)
         case webhook
         case maintain
         case operate(Operation)
@@ -85,6 +94,10 @@ package struct History {
     var deadlines = Deadlines()
     /// The start of each outage for which the sender has an alert.
     var alertedNodes: [NodeName: Instant] = [:]
+    /// The starts of the failures whose repair asked because the node had crashed before.
+    package internal(set) var relapses: [Instant] = []
+    /// The start of a failure whose repair asked in the same history without an inserted restart.
+    var forbiddenRepair: Instant?
     package internal(set) var violation: String?
     /// The events so far, if they are recorded.
     package private(set) var trace: [String]?
@@ -94,11 +107,13 @@ package struct History {
 
     // The configuration and the store.
     var inventory: Inventory
+    var settings = Site.settings
     var plans: [Plan] = []
     var outbox = SimulatedOutbox()
     var runs: [SimulatedRun] = []
     var alerts: [(accepted: AcceptedAlert, isAnswered: Bool)] = []
     var storedProblems: ProblemSnapshot?
+    var storedNodes: StoredNodes?
     var storedConditions: [String: ConditionSnapshot] = [:]
     var freeze: Freeze?
     var holds = NodeRecords()
@@ -116,7 +131,7 @@ package struct History {
         self.configure()
         self.schedule(.start, after: .zero)
         self.schedule(.inspect, after: .seconds(30))
-        self.schedule(.calm, after: Self.troubleTime * (world == .varied ? 2 : 1))
+        self.schedule(.calm, after: Self.troubleTime * (self.isLong ? 2 : 1))
         for _ in 0..<(3 + self.number(below: 10)) {
             self.planTrouble(at: Milliseconds(Int64(self.number(below: Int(Self.troubleTime.count) - 200_000))))
         }
@@ -125,8 +140,12 @@ package struct History {
         }
         if world == .varied {
             self.planVariety()
+        } else if world == .obscured {
+            self.planObscurity()
         }
     }
+
+    var isLong: Bool { self.world == .varied || self.world == .obscured }
 
     private mutating func planTrouble(at start: Milliseconds) {
         let span = self.span(upTo: self.chance(50) ? .minutes(2) : .minutes(14))
@@ -160,6 +179,8 @@ package struct History {
             [self.site.drain, self.site.promote] + [restart, self.site.report].filter { _ in self.chance(90) }
         if self.world == .varied {
             self.configureVariety()
+        } else if self.world == .obscured {
+            self.plans = self.plans.filter { $0.runbook != "restart" } + [self.site.restartOnEvidence]
         }
     }
 
@@ -173,7 +194,7 @@ package struct History {
                 if self.truth.isCalm, self.isSettled {
                     return
                 }
-                if self.now > Instant(milliseconds: 0) + Self.troubleTime * (self.world == .varied ? 6 : 3) {
+                if self.now > Instant(milliseconds: 0) + Self.troubleTime * (self.isLong ? 6 : 3) {
                     self.violation = self.violation ?? self.leftovers
                 }
                 self.schedule(.inspect, after: .seconds(30))
@@ -202,6 +223,7 @@ package struct History {
             if self.daemon == nil || process != self.processCount {
                 self.sendAlert(for: queue, since: since)
             }
+        case .blind(let node, let isBlind): self.setBlindness(of: node, isBlind)
         case .webhook: self.sendWebhook()
         case .maintain: self.requestMaintenance()
         case .operate(let operation): self.operate(operation)
@@ -220,6 +242,7 @@ package struct History {
         case .vote(let run, let gate): self.vote(at: gate, of: run)
         case .calm:
             self.truth.isCalm = true
+            self.truth.blindSince = [:]
             if self.world == .varied {
                 self.plans.removeAll(where: self.site.jobs.contains)
                 self.reconfigure()

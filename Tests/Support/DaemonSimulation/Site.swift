@@ -32,6 +32,8 @@ package struct Site: Sendable {
     let drain: Plan
     let promote: Plan
     let maintain: Plan
+    /// An automatic repair that asks if its node has crashed before.
+    let restartOnEvidence: Plan
     let generatedRepairs: [Plan]
     /// The repair that an alert about a node starts, with each autonomy.
     let revive: [Plan]
@@ -55,6 +57,9 @@ package struct Site: Sendable {
         let autonomies = ["automatic", "approve", "observe"]
         self.restart = try autonomies.map { try PlanFixture.plan(Self.restart($0, effect: "changes")) }
         self.holdingRestart = try autonomies.map { try PlanFixture.plan(Self.restart($0, effect: "restarts")) }
+        self.restartOnEvidence = try PlanFixture.plan(
+            Self.restart("automatic", effect: "changes").replacing("for: 20s", with: #"for: 20s, objection: "''""#)
+        )
         self.upgrade = try PlanFixture.plan(Self.upgrade)
         self.report = try PlanFixture.plan(Self.report)
         self.drain = try PlanFixture.plan(Self.drain)

@@ -26,6 +26,10 @@ struct Truth {
     var maintenance: [NodeName: Range<Instant>] = [:]
     /// The run that has stopped each node, until the node recovers or an operator releases it.
     var stoppedBy: [NodeName: RunID] = [:]
+    /// The time since which each node has refused the key of its disk monitor.
+    var blindSince: [NodeName: Instant] = [:]
+    /// The maintenance window for all runbooks.
+    var window: Range<Instant>?
     /// Whether the trouble is over.
     var isCalm = false
 
@@ -62,9 +66,17 @@ struct Truth {
         self.failedSince(NodeName(subject)) ?? self.firing[subject]
     }
 
-    func symptoms(of node: NodeName, at moment: Instant) -> [String: Fact] {
-        let isStarting = self.failure(of: node) == .looping && moment.milliseconds / 30_000 % 2 == 0
-        return [Symptom.factName("starting"): .bool(isStarting)]
+    func facts(of node: NodeName, by monitor: String, at moment: Instant) -> [String: Fact] {
+        switch monitor {
+        case "process":
+            let isStarting = self.failure(of: node) == .looping && moment.milliseconds / 30_000 % 2 == 0
+            return [Symptom.factName("starting"): .bool(isStarting)]
+        case _ where self.failure(of: node) == .unreachable: return self.facts(of: node)
+        case "metrics": return ["answered": .bool(true), "problem": .string("status 401")]
+        case "disk" where self.blindSince[node] != nil: return ["problem": .string("\(node):22 refused the key")]
+        case "disk": return ["answered": .bool(true), Symptom.factName("disk_full"): .bool(false)]
+        default: return self.facts(of: node)
+        }
     }
 
     func facts(of node: NodeName) -> [String: Fact] {

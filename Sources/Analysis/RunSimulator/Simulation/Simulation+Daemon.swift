@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
+import ProblemTracking
 import RunActions
 import RunCore
 import RunPlan
@@ -139,6 +140,7 @@ extension Simulation {
         case .inspect: break
         case .accept(let runRequests): self.accept(runRequests)
         case .answer(_, let text): self.note(.trigger, text)
+        case .store: break
         case .record(let update):
             for notice in update.notices {
                 self.note(.notice, "\(notice.severity.rawValue) from the daemon: \(notice.message)")

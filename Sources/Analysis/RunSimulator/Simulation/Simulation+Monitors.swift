@@ -42,7 +42,11 @@ extension Simulation {
 
     private mutating func see(_ place: Int, _ facts: [String: Fact]) {
         let node = self.monitored.names[place]
-        let (opinion, change) = self.monitor.see(node, facts)
+        let (opinion, change) = self.health[node, default: HealthModel()].see(
+            facts,
+            at: self.now,
+            self.scenario.monitors.thresholds
+        )
         if let change {
             let isHalfAlive = change == .down && facts["answered"] == .bool(true)
             self.note(.monitor, target: node, isHalfAlive ? "responds but is not serving" : change.text)
@@ -105,6 +109,10 @@ extension Simulation {
 }
 
 extension Scenario.Monitors {
+    fileprivate var thresholds: HealthModel.Thresholds {
+        HealthModel.Thresholds(downAfter: self.downAfter, upAfter: self.upAfter, round: self.every + self.timeout)
+    }
+
     /// The age at which facts become stale: three rounds plus the timeout.
     var staleAfter: Milliseconds {
         self.every * 3 + self.timeout

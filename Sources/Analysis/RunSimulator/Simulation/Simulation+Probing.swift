@@ -101,7 +101,7 @@ extension Simulation {
     private func factsWithHealth(of node: NodeName) -> [String: Fact] {
         var facts = self.clusterState.observedFacts(of: node)
         let health =
-            self.watch?.machine.health(of: node) ?? self.monitor.health(of: node) ?? HealthModel.health(in: facts)
+            self.watch?.machine.health(of: node) ?? self.health[node]?.health ?? HealthModel.health(in: facts)
         facts["health"] = health.fact
         return facts
     }

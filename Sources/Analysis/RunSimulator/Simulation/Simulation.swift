@@ -3,6 +3,7 @@
 
 import Escalations
 import Monitoring
+import ProblemTracking
 import RunActions
 import RunCore
 package import RunPlan
@@ -79,7 +80,7 @@ package struct Simulation {
     var watches: [TriggerEvaluator] = []
     /// The last finding of each instance of each trigger.
     var findings: [[TriggerEvaluator.Instance: TriggerEvaluator.Finding]] = []
-    var monitor: HealthModel
+    var health: [NodeName: HealthModel] = [:]
     var monitored: MonitoredNodes
     /// The simulated daemon, if the scenario has one.
     var watch: SimulatedDaemon?
@@ -160,7 +161,6 @@ package struct Simulation {
         self.clusterState.hasCleanup = plan.hasCleanup
         self.generator = SplitMix64(seed: ~seed)
         self.monitored = MonitoredNodes(self.clusterState.inventory)
-        self.monitor = HealthModel(downAfter: scenario.monitors.downAfter, upAfter: scenario.monitors.upAfter)
     }
 
     /// Simulates one run.

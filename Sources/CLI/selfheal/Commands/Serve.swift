@@ -165,6 +165,7 @@ struct Serve: AsyncParsableCommand {
         do {
             return Reloader(files, files: try await files.loadFirst())
         } catch let failure as LoadFailure {
+            await files.pageFailedStart(failure)
             switch failure.kind {
             case .invalid: throw ExitCode.negativeResult
             case .unusable: throw ExitCode.askedWrongly

@@ -308,10 +308,10 @@ package struct Admission: Sendable {
         }
         var recent = self.changes(records.lastChanges, inClusterOf: target)
         // Jobs do not use up the default limit of repairs.
-        if !self.isJob, evidence.limits.together == nil, !records.changedByJobs.isEmpty {
-            recent = recent.filter { $0.key == target || !records.changedByJobs.contains($0.key) }
+        if !self.isJob, evidence.limits.together == nil {
+            recent = recent.filter { $0.key == target || !$0.value.isByJob }
         }
-        return limits.together?.refusal(of: target, after: recent, in: self.inventory, at: evidence.now)
+        return limits.together?.refusal(of: target, after: recent.mapValues(\.at), in: self.inventory, at: evidence.now)
     }
 
     /// A host outside every cluster counts as part of the run's own.

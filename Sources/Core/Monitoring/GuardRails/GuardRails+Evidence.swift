@@ -24,10 +24,13 @@ extension GuardRails {
         }
         // The health monitors may not have seen the failure yet, so the trigger's symptoms name the nodes too.
         for node in firing.node.map({ [$0] }) ?? runbook.nodesInTrouble(for: firing) {
-            if let exit = self.services.earlierExit(of: node, at: moment) {
+            let record = self.nodes[node]
+            if let exit = record.stored.exits.ofPort.last(where: { $0 < record.failureStart(at: moment) }),
+                moment < exit + self.settings.breakerWindow
+            {
                 return .objection("\(node) also failed \(moment.elapsed(since: exit).rounded) ago")
             }
-            if let run = self.failedRepair(since: self.services.firstFailure(of: node)) {
+            if let run = self.failedRepair(since: record.stored.failingSince) {
                 return .objection("\(node) was already failing when run \(run) did not succeed")
             }
         }

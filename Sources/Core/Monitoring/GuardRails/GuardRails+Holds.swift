@@ -17,14 +17,22 @@ extension GuardRails {
 
     /// Returns the hold on a node that a run with these parameters may change, an active one first.
     ///
-    /// A condition also waits for settling nodes, because their health may be what has fired it.
+    /// A condition also waits for a grace period, because the health in it may be what has fired it.
     func obstruction(
         of runbook: WatchedRunbook,
         given: [String: Fact],
         isForCondition: Bool,
         at moment: Instant
     ) -> Obstruction? {
-        guard !self.held.isEmpty, runbook.plan.autonomy != .observe, runbook.plan.skipsHeld != true else {
+        let (planned, leftDown) = (self.nodes.all(.underWork), self.nodes.all(.leftDown))
+        // A held node cannot fire a condition, but in a window any node may have.
+        for node in isForCondition ? planned.intersection(runbook.scope).sorted() : [] {
+            if let window = self.nodes[node].window {
+                return Obstruction(text: window.text, isBrief: true, hasLapsed: false)
+            }
+        }
+        guard !planned.isEmpty || !leftDown.isEmpty, runbook.plan.autonomy != .observe, runbook.plan.skipsHeld != true
+        else {
             return nil
         }
         let binding = RunBinding(
@@ -35,27 +43,17 @@ extension GuardRails {
             requestedBy: "selfheal"
         )
         let nodes = binding.nodesThatMayChange
-        let held = nodes.filter { isForCondition ? self.held.excuse(of: $0) != nil : self.held.active[$0] != nil }
-        if let node = held.min(), let text = self.held.text(of: node, at: moment) {
-            let isBrief = self.held.active[node].map { $0.run != nil } ?? true
-            return Obstruction(text: "it may change a held node: \(text)", isBrief: isBrief, hasLapsed: false)
+        for node in nodes.intersection(planned).sorted() {
+            guard let work = self.nodes[node].hold, isForCondition || work.graceEnd == nil else {
+                continue
+            }
+            let text = "it may change a held node: \(work.text)"
+            return Obstruction(text: text, isBrief: work.claim != nil || work.graceEnd != nil, hasLapsed: false)
         }
-        guard let node = nodes.filter({ self.held.lapsed[$0] != nil }).min(), let hold = self.held.lapsed[node] else {
+        guard let node = nodes.intersection(leftDown).min(), let lapse = self.nodes[node].leftDownBy else {
             return nil
         }
-        let text =
-            "\(hold.text(for: node, at: moment)), and may be half upgraded or fenced ('\(Hold.release(of: node))' "
-            + "releases it)"
+        let text = "\(lapse), and may be half upgraded or fenced ('\(Hold.release(of: node))' releases it)"
         return Obstruction(text: text, isBrief: false, hasLapsed: true)
-    }
-
-    /// Returns the unreachable and the monitored nodes, without the unreachable ones that a hold explains.
-    static func reachability(_ health: HealthModel, of watched: Int, held: HeldNodes) -> (unseen: Int, all: Int) {
-        let unseen = health.count(.unknown)
-        guard unseen * 2 > watched, !held.isEmpty else {
-            return (unseen, watched)
-        }
-        let explained = held.excused.keys.count { health.health(of: $0) == .unknown }
-        return (unseen - explained, watched - explained)
     }
 }

@@ -107,15 +107,13 @@ struct GuardRails {
     let runs: [KnownRun]
     /// Requested starts that have not become runs yet.
     let starting: [Coming]
-    let health: HealthModel
-    let services: ServiceObservations
+    let nodes: NodeStates
     let maintenance: Maintenance
-    /// The number of monitored nodes.
-    let watched: Int
     let inventory: Inventory
     /// The reason that a runbook's locks are unavailable, by runbook.
     let lockConflicts: [String: String]
-    let held: HeldNodes
+    /// The holds that silence runbooks, by their names.
+    let silences: [String: Hold]
 
     /// Returns the indices of the runs that match the predicate.
     ///
@@ -124,7 +122,7 @@ struct GuardRails {
         self.runs.indices.filter(predicate)
     }
 
-    /// Whether our own connectivity is suspect: there are at least two nodes, and more than half are unknown.
+    /// Whether our own connectivity is suspect: there are at least two nodes, and more than half are unreachable.
     static func isConnectivitySuspect(_ nodes: (unseen: Int, all: Int)) -> Bool {
         nodes.all > 1 && nodes.unseen * 2 > nodes.all
     }
@@ -139,13 +137,15 @@ struct GuardRails {
     /// Returns the verdict that suppresses all triggers of a runbook regardless of earlier runs, if there is one.
     private func blanketHold(of runbook: WatchedRunbook, at moment: Instant, needsConnectivity: Bool = true) -> Verdict?
     {
-        let nodes = Self.reachability(self.health, of: self.watched, held: self.held)
+        let nodes = self.nodes.reachability
         if let text = self.freeze?.text ?? (needsConnectivity ? Self.connectivityProblem(nodes) : nil)
-            ?? self.held.silences[runbook.name]?.text(at: moment)
+            ?? self.silences[runbook.name]?.text(at: moment)
         {
             return .hold(because: text, until: nil)
         }
-        return self.maintenance.hold(runbook.name, at: moment).map { .hold(because: $0, until: $1) }
+        return self.maintenance.opening(for: runbook.name, at: moment).map {
+            .hold(because: $0.text(at: moment), until: $0.until)
+        }
     }
 
     /// Returns the reason that an approved run must not start now.
@@ -494,7 +494,7 @@ struct GuardRails {
             }
             // The cause of a held node's failure is known.
             if asksIfSeveralDown, down > 1,
-                self.worstCluster(among: company.filter { self.held.excuse(of: $0) == nil }).down > 1
+                self.worstCluster(among: company.subtracting(self.nodes.all(.held))).down > 1
             {
                 return .ask(because: "\(down) of its \(size.counted("node")) are down, which may have a common cause")
             }
@@ -519,7 +519,7 @@ struct GuardRails {
         let parts =
             self.inventory.members == nil
             ? [Array(group)] : Array(Dictionary(grouping: group) { self.inventory[$0]?.cluster }.values)
-        let counts = parts.map { part in (down: part.count { self.health.health(of: $0) == .down }, size: part.count) }
+        let counts = parts.map { part in (down: part.count { self.nodes.state(of: $0) == .down }, size: part.count) }
         return counts.filter { $0.down > 1 }.max { ($0.down * $1.size, $0.down) < ($1.down * $0.size, $1.down) }
             ?? (0, group.count)
     }

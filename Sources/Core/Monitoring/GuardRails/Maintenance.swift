@@ -12,28 +12,35 @@ struct Maintenance: Hashable, Sendable {
     /// The offset of the wall clock from the monitor's clock.
     var offset = Milliseconds.zero
 
-    /// Describes the open window that names no runbooks, if there is one.
-    func holdOfAllRunbooks(at now: Instant) -> String? {
-        let windows = self.windows.filter { $0.runbooks == nil }
-        return Maintenance(windows: windows, zones: self.zones, offset: self.offset).hold("", at: now)?.text
+    /// An open window.
+    struct Opening: Hashable, Sendable {
+        /// The end on the monitor's clock.
+        let until: Instant
+        fileprivate let end: String
+        fileprivate let reason: String
+
+        var text: String { "maintenance window until \(self.end)\(self.reason)" }
+
+        func text(at now: Instant) -> String {
+            "maintenance window until \(self.end), \(self.until.elapsed(since: now).rounded) left\(self.reason)"
+        }
     }
 
-    /// Returns the description and end of the window that defers a runbook the longest.
-    func hold(_ runbook: String, at now: Instant) -> (text: String, until: Instant)? {
+    /// Returns the window that defers a runbook the longest, or for `nil` the longest that names no runbooks.
+    func opening(for runbook: String?, at now: Instant) -> Opening? {
         let moment = now + self.offset
-        let open = self.windows.filter { $0.concerns(runbook) }.compactMap {
-            window -> (MaintenanceWindow, ZoneRules, Instant)? in
-            let zone = window.timezone == "UTC" ? ZoneRules.utc : self.zones[window.timezone]
-            return zone.flatMap { zone in window.end(at: moment, in: zone).map { (window, zone, $0) } }
-        }
-        guard let (window, zone, end) = open.max(by: { $0.2 < $1.2 }) else {
-            return nil
-        }
-        let why = window.because.isEmpty ? "" : ": \(window.because)"
-        let left = end.elapsed(since: moment).rounded
-        return (
-            "maintenance window until \(zone.text(end)) (\(window.timezone)), \(left) left\(why)",
-            now + end.elapsed(since: moment)
-        )
+        return self.windows.filter { $0.runbooks == nil || runbook.map($0.concerns) == true }.compactMap {
+            window -> Opening? in
+            guard let zone = window.timezone == "UTC" ? ZoneRules.utc : self.zones[window.timezone],
+                let end = window.end(at: moment, in: zone)
+            else {
+                return nil
+            }
+            return Opening(
+                until: now + end.elapsed(since: moment),
+                end: "\(zone.text(end)) (\(window.timezone))",
+                reason: window.because.isEmpty ? "" : ": \(window.because)"
+            )
+        }.max { $0.until < $1.until }
     }
 }

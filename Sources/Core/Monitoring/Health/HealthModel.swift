@@ -4,15 +4,12 @@
 package import RunPlan
 package import RunVocabulary
 
-/// Tracks the health of each node, with hysteresis.
+/// The health of one node, with hysteresis for each of its monitors.
 ///
-/// The first probe result sets the health directly. After that, it takes `downAfter` consecutive results to mark a node
-/// down, and `upAfter` to mark it up again. An unknown result takes effect at once, because it permits no action.
-///
-/// Each monitor of a node is tracked separately. The node is down if any monitor finds it down. It is up if one finds
-/// it up and no required monitor is unknown. Otherwise it is unknown.
+/// A monitor's first result counts at once. After that, it takes `downAfter` consecutive results to find the node down,
+/// and `upAfter` to find it up again. An unknown result counts at once, because it permits no action.
 package struct HealthModel: Hashable, Sendable {
-    package enum Health: String, Hashable, Sendable, CaseIterable {
+    package enum Health: String, Hashable, Sendable, CaseIterable, Codable {
         case up = "up"
         case down = "down"
         case unknown = "unknown"
@@ -24,14 +21,6 @@ package struct HealthModel: Hashable, Sendable {
             self == .unknown ? nil : .string(self.rawValue)
         }
 
-        fileprivate var place: Int {
-            switch self {
-            case .up: 0
-            case .down: 1
-            case .unknown: 2
-            }
-        }
-
         package var text: String {
             switch self {
             case .up: "is up"
@@ -41,155 +30,160 @@ package struct HealthModel: Hashable, Sendable {
         }
     }
 
-    private struct Opinion: Hashable, Sendable {
-        /// The name of the monitor.
-        let monitor: String
-        var health = Health.unknown
-        var candidate = Health.unknown
-        /// The number of consecutive probes with the same result.
-        var streak = 0
-        var isFirst = true
+    /// The health, with the reason if it is unknown.
+    enum State: Int, Hashable, Sendable, CaseIterable {
+        /// A required monitor has no result yet, or there is no monitor.
+        case unprobed
+        case up
+        case down
+        /// The node does not answer.
+        case unreachable
+        /// The node answers, but a required monitor cannot determine its health.
+        case unreadable
 
-        mutating func see(_ seen: Health, probesNeeded: Int) {
-            self.streak = seen == self.candidate ? self.streak + 1 : 1
-            self.candidate = seen
-            if self.isFirst || self.streak >= probesNeeded {
-                self.health = seen
+        var health: Health? {
+            switch self {
+            case .unprobed: nil
+            case .up: .up
+            case .down: .down
+            case .unreachable, .unreadable: .unknown
             }
-            self.isFirst = false
+        }
+
+        var isOutage: Bool { self == .down || self == .unreachable }
+
+        /// The words that follow the node's name.
+        var text: String {
+            switch self {
+            case .unprobed: "has unknown health"
+            case .up: "is up"
+            case .down: "is down"
+            case .unreachable: "is unreachable"
+            case .unreadable: "is unreadable"
+            }
         }
     }
 
-    private struct Status: Hashable, Sendable {
-        /// `nil` until there are enough probe results.
-        var health: Health?
-        var opinions: [Opinion] = []
+    package struct Thresholds {
+        let downAfter: Int
+        let upAfter: Int
+        /// The time in which the usual monitors of a node all have a result.
+        let round: Milliseconds
+
+        package init(downAfter: Int, upAfter: Int, round: Milliseconds) {
+            (self.downAfter, self.upAfter, self.round) = (downAfter, upAfter, round)
+        }
     }
 
-    private var downAfter: Int
-    private var upAfter: Int
-    private var standings: [NodeName: Status] = [:]
-    /// The number of nodes with each health, in case order.
-    private var counts = Health.allCases.map { _ in 0 }
-
-    package init(downAfter: Int, upAfter: Int) {
-        self.downAfter = downAfter
-        self.upAfter = upAfter
+    private struct Opinion: Hashable, Sendable {
+        let monitor: String
+        var isOptional = false
+        /// The result that has passed the hysteresis.
+        var confirmed = State.unprobed
+        var latest = State.unprobed
+        /// The number of consecutive results that equal `latest`.
+        var streak = 0
+        /// The time of the latest result, or of the first one that found the node unreachable.
+        var at = Instant(milliseconds: 0)
     }
 
-    /// Applies new thresholds, and discards the state of all nodes that are not in `nodes`.
-    mutating func adjust(downAfter: Int, upAfter: Int, to nodes: Set<NodeName>) {
-        self.downAfter = downAfter
-        self.upAfter = upAfter
-        self.standings = self.standings.filter { nodes.contains($0.key) }
-        self.counts = Health.allCases.map { health in self.standings.values.count { $0.health == health } }
+    private var opinions = [Opinion(monitor: "")]
+    private(set) var state = State.unprobed
+    /// The state that the latest results would give without hysteresis.
+    private(set) var latest = State.unprobed
+
+    /// Creates the health of a node with one monitor.
+    package init() {}
+
+    /// `nil` until the node has been probed.
+    package var health: Health? { self.state.health }
+
+    /// Takes the node's monitors; the state stays until the new ones have reported.
+    mutating func adjust(to monitors: [NodeMonitor]) {
+        self.opinions = monitors.map { monitor in
+            var opinion = Opinion(monitor: monitor.name)
+            if let known = self.opinions.first(where: { $0.monitor == monitor.name }) {
+                opinion = known
+            }
+            opinion.isOptional = monitor.isOptional
+            return opinion
+        }
+        if monitors.isEmpty {
+            (self.state, self.latest) = (.unprobed, .unprobed)
+        }
     }
 
-    /// Returns `nil` for a node that has not been probed.
-    package func health(of node: NodeName) -> Health? {
-        self.standings[node]?.health
+    private func index(of monitor: String) -> Int? {
+        self.opinions.count == 1 ? 0 : self.opinions.firstIndex { $0.monitor == monitor }
     }
 
-    /// Whether the latest result of every monitor was up, although the hysteresis may not have changed the health yet.
-    func wasLastSeenUp(_ node: NodeName) -> Bool {
-        self.standings[node]?.opinions.allSatisfy { $0.candidate == .up } ?? false
+    /// Returns the state by one monitor alone.
+    func state(by monitor: String) -> State {
+        guard let index = self.index(of: monitor) else {
+            return .unprobed
+        }
+        return self.opinions[index].confirmed
     }
 
-    /// The number of nodes that have been probed.
-    package var seen: Int {
-        self.counts.reduce(0, +)
-    }
-
-    /// Returns the number of probed nodes with this health.
-    package func count(_ health: Health) -> Int {
-        self.counts[health.place]
-    }
-
-    /// Records a probe result from one monitor.
+    /// Records one monitor's result.
     ///
-    /// If the node has several monitors, `monitors` lists all of them.
-    ///
-    /// - Returns: The node's health, and the same value again if this result changed it. A first result of up is not a
-    ///   change.
+    /// - Returns: The health, and the same value again if this result changed it. A first result of up is not a change.
     package mutating func see(
-        _ node: NodeName,
         _ facts: [String: Fact],
         by monitor: String = "",
-        among monitors: [NodeMonitor] = []
+        at moment: Instant,
+        _ thresholds: Thresholds
     ) -> (health: Health?, change: Health?) {
-        let seen = Self.health(in: facts)
-        let probesNeeded = self.probesNeeded(to: seen)
-        // Update in place: most results change nothing, and a copy would dominate the cost.
-        let (before, after) = Self.change(&self.standings[node, default: Status()], monitor, monitors) { opinion in
-            opinion.see(seen, probesNeeded: probesNeeded)
+        guard let index = self.index(of: monitor) else {
+            return (self.state.health, nil)
         }
-        self.recount(from: before, to: after)
-        let hasChanged = after != before && !(before == nil && after == .up)
-        return (after, hasChanged ? after : nil)
-    }
-
-    private static func change(
-        _ status: inout Status,
-        _ monitor: String,
-        _ monitors: [NodeMonitor],
-        _ body: (inout Opinion) -> Void
-    ) -> (before: Health?, after: Health?) {
-        let before = status.health
-        if status.opinions.count > 1 || status.opinions.first?.monitor != monitor {
-            status.opinions.removeAll { opinion in
-                opinion.monitor != monitor && !monitors.contains { $0.name == opinion.monitor }
+        let (seen, needed): (State, Int) =
+            switch Self.health(in: facts) {
+            case .up: (.up, thresholds.upAfter)
+            case .down: (.down, thresholds.downAfter)
+            case .unknown: (ProbeFailure(facts).isAnswer ? .unreadable : .unreachable, 1)
             }
+        var opinion = self.opinions[index]
+        opinion.streak = seen == opinion.latest ? opinion.streak + 1 : 1
+        opinion.latest = seen
+        if seen != .unreachable || opinion.streak == 1 {
+            opinion.at = moment
         }
-        if let index = status.opinions.firstIndex(where: { $0.monitor == monitor }) {
-            body(&status.opinions[index])
-        } else {
-            var opinion = Opinion(monitor: monitor)
-            body(&opinion)
-            status.opinions.append(opinion)
+        if opinion.confirmed == .unprobed || opinion.streak >= needed {
+            opinion.confirmed = seen
         }
-        status.health = self.health(status, monitors)
-        return (before, status.health)
+        self.opinions[index] = opinion
+
+        let (before, round) = (self.state, thresholds.round)
+        self.latest = self.combined(within: round) { $0.latest }
+        switch (self.combined(within: round) { $0.confirmed }, before) {
+        case (.unprobed, .down): self.state = .unreadable
+        case (.unprobed, _): break
+        case (let state, _): self.state = state
+        }
+        let hasChanged = self.state.health != before.health && !(before == .unprobed && self.state == .up)
+        return (self.state.health, hasChanged ? self.state.health : nil)
     }
 
-    /// Combines the monitors' results.
+    /// Combines the monitors' results, and is the one definition of "up".
     ///
-    /// The previous health stays until every required monitor has reported.
-    private static func health(_ status: Status, _ monitors: [NodeMonitor]) -> Health? {
-        guard monitors.count > 1 else {
-            return status.opinions.last?.health
-        }
-        if status.opinions.contains(where: { $0.health == .down }) {
+    /// A node is down if any monitor finds it down. It is up if one finds it up, and so does every required one.
+    private func combined(within round: Milliseconds, _ result: (Opinion) -> State) -> State {
+        let all = self.opinions
+        if all.count == 1 {
+            return result(all[0])
+        } else if all.contains(where: { result($0) == .down }) {
             return .down
+        } else if all.contains(where: { !$0.isOptional && result($0) == .unprobed }) {
+            return .unprobed
+        } else if all.contains(where: { result($0) == .up }), all.allSatisfy({ $0.isOptional || result($0) == .up }) {
+            return .up
         }
-        let needed = monitors.filter { !$0.isOptional }.map { monitor in
-            status.opinions.first { $0.monitor == monitor.name }?.health
-        }
-        guard !needed.contains(nil) else {
-            // No monitor reports the node down any more, but not all monitors have reported.
-            return status.health == .down ? .unknown : status.health
-        }
-        let isSeen = !needed.contains(.unknown) && status.opinions.contains { $0.health == .up }
-        return isSeen ? .up : .unknown
-    }
-
-    private func probesNeeded(to seen: Health) -> Int {
-        switch seen {
-        case .down: self.downAfter
-        case .up: self.upAfter
-        case .unknown: 1
-        }
-    }
-
-    private mutating func recount(from before: Health?, to after: Health?) {
-        guard before != after else {
-            return
-        }
-        if let before {
-            self.counts[before.place] -= 1
-        }
-        if let after {
-            self.counts[after.place] += 1
-        }
+        // The answer to a slow monitor may be from before the node went silent.
+        let silences = all.filter { result($0) == .unreachable }
+        let answers = all.filter { result($0) == .up || result($0) == .unreadable }
+        return answers.contains { answer in silences.allSatisfy { $0.at <= answer.at + round } }
+            ? .unreadable : .unreachable
     }
 
     /// Describes the reason for a node's health, or returns an empty string if it is serving.

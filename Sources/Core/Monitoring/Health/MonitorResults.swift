@@ -46,16 +46,15 @@ struct MonitorResults: Hashable, Sendable {
         self.monitors[node] ?? []
     }
 
-    /// Returns the symptoms in a monitor's facts, or `nil` if the monitor reports health.
-    ///
-    /// If the probe could not be sent, they are unknown.
-    func symptoms(in facts: [String: Fact], about node: NodeName, by name: String) -> [String: Fact]? {
-        guard !self.symptomMonitors.isEmpty, let monitor = self.symptomMonitors[node]?.first(where: { $0.name == name })
-        else {
-            return nil
-        }
+    /// Returns `nil` if the named monitor reports health.
+    func symptomMonitor(_ name: String, of node: NodeName) -> NodeMonitor? {
+        self.symptomMonitors[node]?.first { $0.name == name }
+    }
+
+    /// Returns the symptoms in a monitor's facts; if the probe could not be sent, they are unknown.
+    static func symptoms(in facts: [String: Fact], about node: NodeName, by monitor: NodeMonitor) -> [String: Fact] {
         let unknown = Fact.unknown(
-            "the monitor '\(name)' of \(node) has no result: \(facts["problem"]?.text ?? "no answer")"
+            "the monitor '\(monitor.name)' of \(node) has no result: \(facts["problem"]?.text ?? "no answer")"
         )
         return Dictionary((monitor.symptoms ?? []).map { ($0.factName, facts[$0.factName] ?? unknown) }) { $1 }
     }
@@ -88,6 +87,11 @@ struct MonitorResults: Hashable, Sendable {
 }
 
 extension MonitorSettings {
+    /// Returns the time in which probes at an interval pass the hysteresis.
+    func settleTime(every interval: Milliseconds) -> Milliseconds {
+        interval * (max(self.downAfter, self.upAfter) + 1) + self.timeout
+    }
+
     /// Returns the age at which a monitor's result becomes stale.
     func lifetime(of monitor: NodeMonitor) -> Milliseconds {
         self.interval(of: monitor) * 3 + (monitor.timeout ?? self.timeout)

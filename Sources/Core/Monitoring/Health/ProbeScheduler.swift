@@ -94,10 +94,10 @@ struct ProbeScheduler: Hashable, Sendable {
     /// Schedules one immediate extra probe of each node without a known health.
     ///
     /// The regular schedule is unchanged.
-    mutating func expedite(_ health: HealthModel) {
+    mutating func expedite(_ nodes: NodeStates) {
         self.expedited =
             self.expedited
-            ?? self.healthChecks.indices.reversed().filter { health.health(of: self.healthChecks[$0].node) == nil }
+            ?? self.healthChecks.indices.reversed().filter { nodes.state(of: self.healthChecks[$0].node) == .unprobed }
     }
 
     /// The lane that is due first.

@@ -1,7 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import Escalations
+import Escalations
+package import ProblemTracking
 package import RunActions
 package import RunPlan
 package import RunVocabulary
@@ -96,6 +97,8 @@ package enum MonitorEffect: Hashable, Sendable {
     case answer([Int64], String)
     /// Store the problems and queue the notifications in one transaction, after all earlier updates.
     indirect case record(ProblemUpdate)
+    /// Store the records of the nodes, in place of the earlier ones.
+    case store(StoredNodes)
     indirect case note(MonitorLogEvent)
     /// A runbook's decision changed.
     indirect case decided(Decision)
@@ -151,43 +154,6 @@ package struct Launch: Hashable, Sendable {
     }
 }
 
-package struct MonitorNotice: Hashable, Sendable {
-    /// The start of an incident's escalation, which replaces any earlier one.
-    package struct Escalation: Hashable, Sendable {
-        /// The id with which operators acknowledge it.
-        package let problem: String
-        /// A name for this turn for the worse, if the incident may have paged for less.
-        package let worsening: String?
-        /// The event of its run for which policies are already paging.
-        package let paging: EscalationPolicy.Event?
-    }
-    package var severity: Severity
-    /// The runbook concerned, or `nil` for a notice about the daemon as a whole.
-    package var runbook: String?
-    package var message: String
-    /// The incident of the problem that it reports, or `nil` if it needs no resolution.
-    package var incident: String?
-    package var run: RunID?
-    /// The channels that must not get it, because it reports their failure.
-    package var avoiding: [String] = []
-    /// The subject and the harm in a few words, or `nil` for the daemon's own title.
-    package var title: String?
-    package var source = NoticeSource.daemon
-    package var cluster: String?
-    /// The one node that it is about.
-    package var node: NodeName?
-    package var escalation: Escalation?
-    /// Whether it must wake no one.
-    package var isQuiet = false
-
-    package init(severity: Severity, runbook: String?, message: String, incident: String? = nil) {
-        self.incident = incident
-        self.severity = severity
-        self.runbook = runbook
-        self.message = message
-    }
-}
-
 /// An event for the log.
 package enum MonitorLogEvent: Hashable, Sendable {
     case health(NodeName, HealthModel.Health, problem: String)
@@ -223,6 +189,8 @@ package struct Freeze: Hashable, Sendable, Codable {
     package var cluster: String?
     /// Whether it pauses a run at its next change, which otherwise fails; `nil` means `false`.
     package var isPausing: Bool?
+    /// The homes of the clusters that had nodes when one was frozen; any other may be that one under a new name.
+    package var knownClusters: [String]?
 
     package init(by: PersonName, because: String, since: Instant, cluster: String? = nil) {
         self.cluster = cluster
@@ -246,6 +214,7 @@ package struct Freeze: Hashable, Sendable, Codable {
         case since = "since"
         case cluster = "cluster"
         case isPausing = "isPausing"
+        case knownClusters = "known_clusters"
     }
 }
 

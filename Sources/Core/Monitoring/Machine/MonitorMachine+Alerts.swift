@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ProblemTracking
 import RunPlan
 import RunVocabulary
 import WatchSettings
@@ -77,15 +78,15 @@ extension MonitorMachine {
 
     /// Keeps a problem open while alerts wait without a runbook.
     mutating func observeUnmatchedAlerts() {
-        guard !self.unmatchedAlerts.isEmpty || self.problems.keys[.daemon]?.isEmpty == false else {
+        guard !self.unmatchedAlerts.isEmpty || self.problems.count(of: .daemon) > 0 else {
             return
         }
-        let name = self.label.map { "unmatched-alerts-\($0)" } ?? "unmatched-alerts"
+        let name = self.ownName(Self.unmatched)
         guard let first = self.unmatchedAlerts.first?.accepted else {
-            return self.clear(name, "No alert waits without a runbook any more.")
+            return self.problems.clear(name, "No alert waits without a runbook any more.")
         }
         let more = self.unmatchedAlerts.count > 1 ? " and others" : ""
-        self.raise(
+        self.problems.raise(
             name,
             .critical,
             "No loaded runbook has a trigger for the waiting \(first.alert.text)\(more). It will be dropped "
@@ -204,7 +205,9 @@ extension MonitorMachine {
         while let (index, waiting) = self.alerts.next(for: name, from: place, at: self.now, busy: taken) {
             let cause = GuardRails.Cause(waiting)
             let verdict =
-                self.holdOnNode(of: waiting).map { .hold(because: $0, until: nil, onlySubject: true) }
+                self.node(.held, namedBy: waiting).flatMap { self.nodes[$0].hold }.map {
+                    .hold(because: $0.text, until: nil, onlySubject: true)
+                }
                 ?? self.holdForFlapping(waiting)
                 ?? self.guardRails.verdict(on: self.runbooks[self.position(of: name)], cause, at: self.now)
             if case .hold(let why, let until, let onlySubject) = verdict {
@@ -229,25 +232,15 @@ extension MonitorMachine {
         return !self.alerts.isEmpty(for: name)
     }
 
-    /// Describes the hold on a node that an alert passes to its runbook; the alert waits without a notification.
-    private func holdOnNode(of waiting: AlertQueue.Waiting) -> String? {
-        guard !self.held.isEmpty else {
-            return nil
-        }
-        let values = waiting.values.values
-        let node = self.held.excused.keys.filter { name in values.contains { self.mayRefer($0, name) } }.min()
-        return node.flatMap { self.held.text(of: $0, at: self.now) }
+    /// Returns a node of a group that an alert passes to its runbook.
+    private func node(_ group: NodeStates.Group, namedBy waiting: AlertQueue.Waiting) -> NodeName? {
+        self.nodes.all(group).lazy.filter { name in waiting.values.values.contains { self.mayRefer($0, name) } }.min()
     }
 
     /// Defers an alert that passes a flapping node to its runbook, until the node is stable.
     private func holdForFlapping(_ waiting: AlertQueue.Waiting) -> GuardRails.Verdict? {
-        guard !self.flaps.flapping.isEmpty else {
-            return nil
-        }
-        let values = waiting.values.values
-        let node = self.flaps.flapping.filter { name in values.contains { self.mayRefer($0, name) } }.min()
-        return node.flatMap { self.flaps.text($0, self.settings) }.map {
-            .hold(because: $0, until: self.flaps.wakeAt(self.settings), onlySubject: true)
+        self.node(.flapping, namedBy: waiting).map {
+            .hold(because: self.nodes.flappingText(of: $0), until: self.nodes.nextStable, onlySubject: true)
         }
     }
 
@@ -274,7 +267,7 @@ extension MonitorMachine {
         if !duplicateAlerts.isEmpty {
             let keys = duplicateAlerts.map { self.problem(of: $0) }.filter { $0.source == .alert }
             self.starting[Start(runbook: first.accepted.runbook, subject: first.concern)]?.problems += keys
-            self.problems.starting.formUnion(keys)
+            self.problems.expectRun(for: keys)
             self.effects.append(
                 .answer(
                     duplicateAlerts.map(\.accepted.number),
@@ -310,7 +303,7 @@ extension MonitorMachine {
         if waiting.trigger.kind == .cron {
             self.noteWait(ofJobsOf: name, isForRun: isForRun)
         }
-        if self.isSilenced(key) || self.holdOnNode(of: waiting) != nil {
+        if self.isSilenced(key) || self.node(.underWork, namedBy: waiting) != nil {
             self.problems.obstruct(key, .delayed, why)
         } else if self.problems.wait(key, because: why, isForRun: isForRun, hasKnownEnd: end != nil) {
             let isBrief = self.isBrief(isForRun: isForRun, until: end)
@@ -330,7 +323,7 @@ extension MonitorMachine {
             self.lastQueuedAlert[name] = waiting.accepted.number
             let key = Problem.Key(of: waiting.accepted.alert, for: name)
             if self.problems.open[key] == nil, waiting.inhibitableUntil == nil,
-                self.problems.keys[key.source]?.count ?? 0 < Self.alertProblemLimit
+                self.problems.count(of: key.source) < Self.alertProblemLimit
             {
                 _ = self.problem(of: waiting)
                 self.problems.obstruct(key, .delayed, "it waits behind earlier alerts")

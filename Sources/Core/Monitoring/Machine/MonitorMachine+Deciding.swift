@@ -43,7 +43,7 @@ extension MonitorMachine {
     /// Records that a runbook is idle, without overwriting a decision that an operator may still need.
     private mutating func idle(_ runbook: WatchedRunbook) {
         // There is nothing to report before the first round completes.
-        guard self.decisions[runbook.name] != nil || self.health.seen == self.schedule.nodes.count else {
+        guard self.decisions[runbook.name] != nil || self.hasProbedAllNodes else {
             return
         }
         let kind = runbook.idleKind

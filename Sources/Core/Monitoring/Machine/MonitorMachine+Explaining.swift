@@ -53,9 +53,9 @@ extension MonitorMachine {
         let problems = self.openProblems.filter { $0.nodes.contains(node) }.map { "problem \($0.id): \($0.summary)" }
         let runbooks = self.runbooks.filter { $0.scope.contains(node) }.map(\.name)
         let details =
-            problems + [self.held.text(of: node, at: moment)].compactMap { $0 }
+            problems + [self.nodes[node].stored.work.first?.text].compactMap { $0 }
             + (runbooks.isEmpty ? ["no watched runbook has a condition on it"] : [])
-        return ["\(node) \((self.health.health(of: node) ?? .unknown).text)"] + details.map { Self.indent + $0 }
+        return ["\(node) \(self.nodes.state(of: node).text)"] + details.map { Self.indent + $0 }
             + runbooks.flatMap { self.lines(about: $0, at: moment) }
     }
 

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ProblemTracking
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -24,13 +25,8 @@ extension MonitorMachine {
             self.plannedAt[runbook.name] = self.now
             text += " \(self.plan(runbook, parameters))"
         }
-        self.problems.obstruct(key, .observed, "the runbook has 'autonomy: observe'")
+        self.problems.abandon(key, .observed, "the runbook has 'autonomy: observe'", lifetime: Self.alertLifetime)
         self.problems.report(key, self.severity(ofObstacleTo: key, runbook), text)
-        if self.problems.open[key]?.isObservable == false {
-            // No run will ever close it.
-            self.problems.open[key]?.signal?.lifetime = Self.alertLifetime
-            self.problems.wake(at: self.now + Self.alertLifetime)
-        }
     }
 
     private func plan(_ runbook: WatchedRunbook, _ parameters: [String: Fact]) -> String {

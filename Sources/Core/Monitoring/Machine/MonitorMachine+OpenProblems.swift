@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Escalations
+import ProblemTracking
 import RunPlan
 package import RunVocabulary
 
@@ -16,9 +17,12 @@ extension MonitorMachine {
         let active = Dictionary(self.runs.lazy.filter { $0.ended == nil }.map { ($0.run, $0) }) { $1 }
         var parts: [Problem.Key: [Problem]] = [:]
         for problem in self.problems.attempting
-        where !problem.runs.isEmpty || problem.isReported || problem.obstacle?.kind.isWait != false {
-            parts[problem.key] = problem.outageKeys.compactMap { self.problems.open[$0] }
-                .filter { $0.incident == problem.incident && sightings[$0.key]?.excuse == nil }
+        where !problem.work.runs.isEmpty || problem.isReported || problem.obstacle?.kind.isWait != false {
+            let outages = problem.outageKeys.compactMap { self.problems.open[$0] }.filter {
+                $0.incident == problem.incident
+            }
+            let unexcused = outages.filter { sightings[$0.key]?.excuse == nil }
+            parts[problem.key] = unexcused.isEmpty && problem.work.runs.isEmpty ? outages : unexcused
         }
         let included = Set(parts.values.joined().map(\.key))
         return self.problems.open.values.filter { !included.contains($0.key) }.compactMap { problem in
@@ -33,7 +37,7 @@ extension MonitorMachine {
                     incident: problem.incident,
                     severity: isCritical ? .critical : problem.severity,
                     harm: harms.max(),
-                    isEscalated: self.problems.escalating[problem.incident] != nil,
+                    isEscalated: self.problems.isEscalating(problem.incident),
                     since: problem.since,
                     summary: (outages.first { sightings[$0.key]?.harm == .crashLoop }?.summary
                         ?? self.currentSummary(of: problem))
@@ -42,9 +46,9 @@ extension MonitorMachine {
                     nodes: problem.nodes,
                     state: isPaged ? .needsOperator : state,
                     detail: detail,
-                    run: problem.runs.last ?? problem.endedRuns.last?.run,
-                    isClosable: problem.runs.isEmpty && !problem.isProbed,
-                    pageID: ([problem] + outages).lazy.compactMap(\.pageID).first
+                    run: problem.work.runs.last ?? problem.endedRuns.last?.run,
+                    isClosable: problem.work.runs.isEmpty && !problem.isProbed,
+                    pageID: ([problem] + outages).lazy.compactMap(\.pages.id).first
                 )
             }
         }
@@ -57,7 +61,7 @@ extension MonitorMachine {
 
     private func progress(
         ofOutage problem: Problem,
-        _ sighting: ProblemMachine.Sighting
+        _ sighting: Sighting
     ) -> (ProblemStatus.State, String)? {
         if let excuse = sighting.excuse {
             return (.delayed, excuse)
@@ -65,28 +69,28 @@ extension MonitorMachine {
         if let attempt = sighting.attempt {
             // The problem of our own connectivity stands for the nodes that do not answer.
             let isUnseen =
-                self.wasConnectivitySuspect && problem.key.source == .node && sighting.harm == .degraded
+                self.problems.open[Problem.Key(.daemon, self.ownName(Self.connectivity))] != nil
+                && problem.key.source == .node && sighting.harm == .degraded
                 && problem.outage?.isPaged != true
             return isUnseen ? nil : (.pending, attempt)
         }
         if let obstacle = problem.obstacle {
             return (.needsOperator, obstacle.text)
         }
-        let time = problem.outage?.reportTime(as: sighting.severity, after: self.problems.delay)
-        let left = (time ?? problem.since + self.problems.delay).elapsed(since: self.now).rounded
+        let left = self.problems.reportTime(of: problem, sighting).elapsed(since: self.now).rounded
         return (.pending, sighting.harm == nil ? "it seems to be over" : "it is reported in \(left) unless it recovers")
     }
 
     /// Returns what is being done about a problem, or `nil` if it is not listed.
     private func progress(
         of problem: Problem,
-        _ sighting: ProblemMachine.Sighting?,
+        _ sighting: Sighting?,
         _ active: [RunID: KnownRun]
     ) -> (ProblemStatus.State, String)? {
         if problem.key.source == .freeze || problem.key.source == .run && problem.obstacle == nil {
             return nil
         }
-        if let run = problem.runs.last {
+        if let run = problem.work.runs.last {
             // A schedule that runs on time is not a problem.
             return problem.key.source == .schedule ? nil : self.progress(of: run, for: problem, among: active)
         }
@@ -95,7 +99,7 @@ extension MonitorMachine {
         }
         // The sender of an alert takes minutes to notice a recovery.
         let awaitsSender = problem.key.source == .alert && problem.obstacle?.kind == .unfixed && !problem.isReported
-        if let last = problem.endedRuns.last, awaitsSender || problem.obstacle == nil && problem.checkAt != nil {
+        if let last = problem.endedRuns.last, awaitsSender || problem.obstacle == nil && problem.work.checkAt != nil {
             let ending = "run \(last.run) ended as \(last.outcome.rawValue)"
             return last.isUnremarkable
                 ? (.pending, "\(ending); waiting to see the recovery")
@@ -113,7 +117,7 @@ extension MonitorMachine {
         for problem: Problem,
         among active: [RunID: KnownRun]
     ) -> (ProblemStatus.State, String) {
-        let remark = problem.resolution == nil ? "" : ", although the cause is over"
+        let remark = problem.work.resolution == nil || self.hasDownNode(problem) ? "" : ", although the cause is over"
         guard let known = active[run], known.isWaiting else {
             return (.running, "run \(run) is in progress\(remark)")
         }

@@ -1,66 +1,28 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ProblemTracking
 import RunActions
 import RunPlan
 import RunVocabulary
 import WatchSettings
 
-// Turns the results of probes into health, symptoms and problems.
+/// Passes each probe result to its node's record, and from there to the problems and the triggers.
 extension MonitorMachine {
     mutating func healthChecked(_ reports: [ProbeReport], by monitor: String) {
-        var hasSettledNodes = false
+        let heldCount = self.nodes.all(.held).count
         for report in reports {
-            if self.takeSymptoms(report, by: monitor) {
-                continue
-            }
-            // Ignore a node that was removed in the meantime.
-            guard let node = report.target, let place = self.schedule.answered(node, by: monitor) else {
-                continue
-            }
-            self.rounds.answered(place, at: self.now)
-            let monitors = self.book.monitors(of: node)
-            // Ignore a result from a monitor that a configuration change has removed.
-            guard
-                monitors.isEmpty
-                    ? report.facts[Symptom.marker] == nil : monitors.contains(where: { $0.name == monitor })
-            else {
-                continue
-            }
-            let facts = self.book.take(report.facts, about: node, by: monitor, at: self.now)
-            let isServing = report.facts["serving"] == .bool(true)
-            let hasExited = !isServing && self.showsExit(report.facts, of: node)
-            let (health, change) = self.health.see(node, report.facts, by: monitor, among: monitors)
-            if !isServing {
-                self.services.seeFailure(of: node, isUp: health ?? .up == .up, hasExited: hasExited, at: self.now)
-            } else if !self.services.isEmpty, health == .up {
-                self.services.seeUp(node, at: self.now)
-            }
-            if let change {
-                self.hasChanged(change, of: node, facts)
-            }
-            // The first result after a restart is no change if the node is up.
-            if !self.isPassive,
-                change != nil || hasExited || health == .up && self.problems.keys[.node]?.isEmpty == false
-            {
-                self.observeNode(node, facts)
-            } else if !self.isPassive, health == .unknown {
-                self.refreshUnreachable(node, facts)
-            }
-            if !self.held.isEmpty, self.held.see(node, self.health, at: self.now) {
-                hasSettledNodes = true
-                self.problems.wake(at: self.now + ProblemMachine.checkPause)
-            }
-            var seen = NodeObservation(node: node, facts: facts, health: health?.fact)
-            if self.flaps.flapping.contains(node), let text = self.flaps.text(node, self.settings) {
-                seen = NodeObservation(node: node, facts: ["problem": .string(text)], health: nil)
-            }
-            let isHeld = self.held.excuse(of: node) != nil
-            for index in self.runbooks.indices {
-                self.runbooks[index].observe(seen, isHeld: isHeld, at: self.now)
+            guard let node = report.target else { continue }
+            // A node that was removed in the meantime has no place.
+            let place = self.schedule.answered(node, by: monitor)
+            if let symptomMonitor = self.book.symptomMonitor(monitor, of: node) {
+                self.takeSymptoms(report.facts, of: node, by: symptomMonitor)
+            } else if let place {
+                self.rounds.answered(place, at: self.now)
+                self.takeHealth(report.facts, of: node, by: monitor)
             }
         }
-        if hasSettledNodes {
+        if self.nodes.all(.held).count != heldCount {
             self.excuseHeldNodes()
         }
         self.observeConnectivity()
@@ -70,41 +32,58 @@ extension MonitorMachine {
         self.reviewTriggerProblems()
     }
 
-    /// Whether a node that was serving now refuses connections, and no hold or window explains that.
-    private func showsExit(_ facts: [String: Fact], of node: NodeName) -> Bool {
-        facts["serving"] == .bool(false) && facts["answered"] == .bool(false) && self.health.wasLastSeenUp(node)
-            && self.held.excuse(of: node) == nil && self.maintenance.holdOfAllRunbooks(at: self.now) == nil
-    }
-
-    /// Passes a report to the triggers if its monitor reports symptoms, and returns whether it does.
-    private mutating func takeSymptoms(_ report: ProbeReport, by monitor: String) -> Bool {
-        guard let node = report.target, let symptoms = self.book.symptoms(in: report.facts, about: node, by: monitor)
-        else {
-            return false
-        }
-        _ = self.schedule.answered(node, by: monitor)
-        if let finding = symptoms[Symptom.factName(Symptom.finding)] {
-            self.services.findings[node] = if case .string(let text) = finding, !text.isEmpty { text } else { nil }
-        }
-        if !self.isPassive {
-            self.observeSymptoms(in: report.facts, of: node)
-        }
-        for index in self.runbooks.indices {
-            self.runbooks[index].observe(symptoms: symptoms, of: node)
-        }
-        return true
-    }
-
-    private mutating func hasChanged(_ change: HealthModel.Health, of node: NodeName, _ facts: [String: Fact]) {
-        // The restarts during maintenance are not flapping.
-        let flaps = self.held.excuse(of: node) == nil && self.flaps.changed(node, at: self.now, self.settings)
-        guard !self.isPassive else {
+    private mutating func takeHealth(_ result: [String: Fact], of node: NodeName, by monitor: String) {
+        let monitors = self.book.monitors(of: node)
+        // Ignore a result from a monitor that a configuration change has removed.
+        guard monitors.isEmpty ? result[Symptom.marker] == nil : monitors.contains(where: { $0.name == monitor }) else {
             return
         }
-        self.effects.append(.note(.health(node, change, problem: HealthModel.reason(in: facts))))
-        if flaps, let text = self.flaps.text(node, self.settings) {
-            self.effects.append(.note(.flapping(node, text)))
-            self.observeFlapping(node, text)
+        let facts = self.book.take(result, about: node, by: monitor, at: self.now)
+        let transition = self.nodes.see(health: result, merged: facts, of: node, by: monitor, at: self.now)
+        if transition.isSignificant, !self.isPassive {
+            self.follow(transition, of: node, facts)
+        }
+        // Healing a flapping node is unsafe, because its facts would change during the run.
+        let seen =
+            self.nodes.all(.flapping).contains(node)
+            ? NodeObservation(node: node, facts: ["problem": .string(self.nodes.flappingText(of: node))], health: nil)
+            : NodeObservation(node: node, facts: facts, health: self.health(of: node)?.fact)
+        let isHeld = self.nodes.all(.held).contains(node)
+        for index in self.runbooks.indices {
+            self.runbooks[index].observe(seen, isHeld: isHeld, at: self.now)
+        }
+    }
+
+    private mutating func follow(_ transition: NodeStates.Transition, of node: NodeName, _ facts: [String: Fact]) {
+        if let change = transition.change {
+            self.effects.append(.note(.health(node, change, problem: HealthModel.reason(in: facts))))
+        }
+        self.observeNode(node)
+        if self.hasOutages {
+            self.problems.wake(at: self.now + ProblemMachine.checkPause)
+        }
+        guard transition.hasBegunFlapping else {
+            return
+        }
+        self.effects.append(.note(.flapping(node, self.nodes.flappingText(of: node))))
+        if !self.nodes[node].isLooping(self.settings, at: self.now) {
+            self.problems.reportFlapping(of: node, self.nodes.flappingText(of: node))
+        }
+    }
+
+    private mutating func takeSymptoms(_ facts: [String: Fact], of node: NodeName, by monitor: NodeMonitor) {
+        if self.nodes.see(symptoms: facts, of: node, by: monitor, at: self.now) {
+            self.problems.wake(at: self.now + ProblemMachine.checkPause)
+        }
+        for symptom in monitor.symptoms ?? [] where self.settings.isFault(symptom.name) && !self.isPassive {
+            let losesService = self.settings.lostService.contains(symptom.name)
+            self.problems.observe(symptom, in: facts, of: node, losesService: losesService) { [nodes = self.nodes] in
+                nodes[$0].stored.hasOutage
+            }
+        }
+        let symptoms = MonitorResults.symptoms(in: facts, about: node, by: monitor)
+        for index in self.runbooks.indices {
+            self.runbooks[index].observe(symptoms: symptoms, of: node)
         }
     }
 
@@ -113,7 +92,7 @@ extension MonitorMachine {
     /// They are missing right after startup.
     mutating func ensureGuardRailInputs() -> Bool {
         guard self.hasProbedAllNodes else {
-            self.schedule.expedite(self.health)
+            self.schedule.expedite(self.nodes)
             return false
         }
         return self.settings.load == nil || self.load != nil || self.began + self.settings.staleAfter <= self.now

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ProblemTracking
 import RunCore
 import RunPlan
 package import RunVocabulary
@@ -30,10 +31,10 @@ extension MonitorMachine {
         }
         self.remember(triggered)
         for key in beginning?.problems ?? [] {
-            self.problems.attach(run, to: key, attempt: beginning?.attempt)
+            self.problems.attach(run, to: key, digest: beginning?.digest)
         }
         self.problems.release(beginning?.problems ?? [])
-        self.problems.resolvedRuns[run] = self.problems.resolution(for: run)
+        self.problems.checkCause(of: run)
     }
 
     /// Returns the active runs of a runbook, both manual and triggered.
@@ -43,7 +44,7 @@ extension MonitorMachine {
 
     mutating func remember(_ run: KnownRun) {
         self.runs.append(run)
-        self.problems.recentRuns.append(ProblemMachine.RecentRun(run: run.run, began: run.began))
+        self.problems.account(for: run.run, begunAt: run.began)
         if self.runs.count > Self.runLimit, let oldest = self.runs.firstIndex(where: { $0.ended != nil }) {
             self.runs.remove(at: oldest)
         }
@@ -66,7 +67,7 @@ extension MonitorMachine {
         known.locks = locks
         known.parameters = parameters
         self.remember(known)
-        self.problems.track(run, of: runbook, incident: run.text, attempt: Problem.attempt(runbook, parameters))
+        self.problems.track(run, of: runbook, incident: run.text, digest: Work.digest(runbook, parameters))
         if self.watchedRunbooks.contains(runbook) {
             let reason = "\(person) requested run \(run)"
             self.decide(Decision(runbook: runbook, kind: .started, at: self.now, reason: reason))
@@ -113,7 +114,7 @@ extension MonitorMachine {
 
     /// The reason that our own connectivity is suspect, or `nil`.
     package var connectivityProblem: String? {
-        GuardRails.connectivityProblem(self.reachability)
+        GuardRails.connectivityProblem(self.nodes.reachability)
     }
 
     /// Returns the run that was already started for this failure, possibly by a previous daemon.

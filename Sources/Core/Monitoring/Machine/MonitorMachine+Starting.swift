@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ProblemTracking
 import RunPlan
 import RunVocabulary
 import WatchSettings
@@ -39,7 +40,7 @@ extension MonitorMachine {
             if let known = self.runs.last(where: { $0.run == run }), let end = known.ended {
                 self.problems.remember(run, known.outcome ?? .failed, at: end, known.remarks, in: key)
             } else {
-                self.problems.attach(run, to: key, attempt: nil)
+                self.problems.attach(run, to: key, digest: nil)
             }
         } else {
             self.follow(verdict, on: firing, of: runbook, reason)
@@ -53,7 +54,7 @@ extension MonitorMachine {
         until end: Instant?
     ) {
         let key = self.problem(of: firing, of: runbook)
-        guard !self.isSilenced(key) else {
+        guard !self.isSilenced(key), !self.isExcused(key, of: runbook) else {
             return self.problems.obstruct(key, .delayed, why)
         }
         let isForRun = end == nil && self.guardRails.waitsForOtherRuns(runbook, GuardRails.Cause(firing), at: self.now)
@@ -65,10 +66,13 @@ extension MonitorMachine {
         let summary = self.summary(of: firing, of: runbook) ?? problem.summary
         let message = "'\(runbook.name)' is delayed: \(why). \(self.troubles(of: runbook))Trigger: \(summary)"
         let isBrief = self.isBrief(isForRun: isForRun, until: end)
-        self.problems.report(key, self.severity(ofObstacleTo: key, runbook, isBrief: isBrief), message)
-        self.problems.named[problem.incident, default: [:]][problem.obstacle?.kind ?? .delayed] = runbook.scope.filter {
-            self.health(of: $0) == .down
-        }
+        let down = runbook.scope.filter { self.health(of: $0) == .down }
+        self.problems.reportWait(
+            key,
+            self.severity(ofObstacleTo: key, runbook, isBrief: isBrief),
+            message,
+            naming: down
+        )
     }
 
     /// Records that a problem gets no run, and notifies operators.
@@ -153,8 +157,8 @@ extension MonitorMachine {
             }
             let failing = self.problems.open[key]?.nodes ?? []
             let suspects =
-                failing.isEmpty ? self.services.findings.keys.filter(runbook.scope.contains).sorted() : failing
-            let cause = self.cause(among: suspects).map { "\($0). " } ?? ""
+                failing.isEmpty ? self.nodes.all(.withFinding).intersection(runbook.scope).sorted() : failing
+            let cause = self.nodes.cause(among: suspects).map { "\($0). " } ?? ""
             // The number of nodes that will be down at approval time is not known yet.
             plan = (plan.isForMassFailure ? plan.oneAtATime : plan).asking(
                 self.settings.entryApprovers,
@@ -165,11 +169,10 @@ extension MonitorMachine {
                     + "because \(why)."
             )
         }
-        self.problems.starting.insert(key)
-        self.problems.clearObstacle(of: key)
+        self.problems.expectRun(for: [key])
         self.starting[Start(runbook: runbook.name, subject: subject)] = Beginning(
             problems: [key],
-            attempt: Problem.attempt(runbook.name, parameters),
+            digest: Work.digest(runbook.name, parameters),
             condition: condition,
             parameters: parameters,
             locks: runbook.lockNames(given: parameters, in: self.inventory),
@@ -185,26 +188,10 @@ extension MonitorMachine {
             subject: subject,
             incident: self.problems.open[key]?.incident
         )
-        launch.headline = self.headline(of: key)
+        launch.headline = self.problems.headline(of: key, self.sightings)
         launch.onEvidence = onEvidence
         self.effects.append(.start(launch))
         return true
-    }
-
-    /// Names the subject and the harm of the problem for which a run starts, if they are known.
-    private func headline(of key: Problem.Key) -> String? {
-        guard let problem = self.problems.open[key] else {
-            return nil
-        }
-        let sightings = self.sightings
-        let outages = problem.outageKeys.compactMap { key -> Problem? in
-            var outage = self.problems.open[key]
-            outage?.headline = sightings[key]?.headline
-            outage?.lostService = sightings[key]?.lostService
-            return outage
-        }
-        return ProblemMachine.headline(of: outages)
-            ?? (problem.signal == nil || key.source == .schedule ? nil : problem.summary)
     }
 
     /// Describes a firing for a notification by the state of the nodes, without the condition's expression.
@@ -227,14 +214,6 @@ extension MonitorMachine {
     ///
     /// Empty if all are serving.
     func troubles(of runbook: WatchedRunbook) -> String {
-        self.troubles(among: runbook.scope)
-    }
-
-    func troubles(among group: some Sequence<NodeName>) -> String {
-        func sentence(_ words: String, _ health: HealthModel.Health) -> String {
-            let nodes = group.filter { self.health(of: $0) == health }.sorted()
-            return nodes.isEmpty ? "" : "\(words): \(nodes.abbreviatedList). "
-        }
-        return sentence("Not serving", .down) + sentence("Unreachable", .unknown)
+        self.nodes.troubles(among: runbook.scope)
     }
 }

@@ -16,27 +16,22 @@ extension MonitorMachine {
 
     func outlookParts(of runbook: String) -> [String] {
         let scope = self.runbooks.first { $0.name == runbook }?.scope ?? []
-        let flaps = self.flaps.flapping.intersection(scope).sorted { $0.text < $1.text }.prefix(Self.namesShown)
-            .compactMap { self.flaps.text($0, self.settings) }
+        let flaps = self.nodes.all(.flapping).intersection(scope).sorted { $0.text < $1.text }.prefix(Self.namesShown)
+            .map(self.nodes.flappingText)
         let nodes = self.runbooks.first { $0.name == runbook }?.nodeStates(at: self.now) ?? []
         return [self.timetable.outlook(of: runbook, at: self.now)].compactMap { $0 } + flaps
             + self.alertCounts(of: runbook) + nodes + self.holdTexts(for: runbook)
-
     }
 
     /// The maximum number of flapping nodes to name.
     private static let namesShown = 5
 
     package var flappingNodes: Set<NodeName> {
-        self.flaps.flapping
+        self.nodes.all(.flapping)
     }
 
     var maintenance: Maintenance {
         Maintenance(windows: self.settings.maintenance, zones: self.zones, offset: self.clockOffset)
-    }
-
-    var reachability: (unseen: Int, all: Int) {
-        GuardRails.reachability(self.health, of: self.schedule.nodes.count, held: self.held)
     }
 
     var guardRails: GuardRails {
@@ -52,13 +47,11 @@ extension MonitorMachine {
                     isScheduled: beginning.isScheduled
                 )
             },
-            health: self.health,
-            services: self.services,
+            nodes: self.nodes,
             maintenance: self.maintenance,
-            watched: self.schedule.nodes.count,
             inventory: self.inventory,
             lockConflicts: self.lockConflicts,
-            held: self.held
+            silences: self.planning.silences
         )
     }
 }

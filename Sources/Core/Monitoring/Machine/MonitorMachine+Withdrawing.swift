@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Escalations
+import ProblemTracking
 import RunPlan
 import RunVocabulary
 import WatchSettings
@@ -42,7 +43,7 @@ extension MonitorMachine {
             guard let known = self.runs.last(where: { $0.run == run }), known.ended == nil,
                 let observation = self.problems.resolution(for: run)
             else {
-                self.problems.resolvedRuns[run] = nil
+                self.problems.dismissResolution(of: run)
                 continue
             }
             // A run with a reserved slot has its approval, although the vote may not be journaled yet.
@@ -51,7 +52,7 @@ extension MonitorMachine {
             guard !known.isAsked || awaitsApproval && known.isWaiting else {
                 continue
             }
-            self.problems.resolvedRuns[run] = nil
+            self.problems.dismissResolution(of: run)
             self.update(run) { $0.isCauseOver = true }
             if awaitsApproval {
                 let reason = "\(observation), and the run was not approved yet"
@@ -81,7 +82,7 @@ extension MonitorMachine {
         var notice = MonitorNotice(severity: severity, runbook: run.runbook, message: message, incident: incident)
         notice.run = run.run
         notice.source = run.isScheduled ? .job : run.person == nil ? .outage : .manual
-        notice.cluster = self.isPassive ? nil : self.problems.cluster
+        notice.cluster = self.isPassive ? nil : self.problems.settings.cluster
         notice.title = "run of \(run.runbook)\(severity == .info ? "" : " needs an operator")"
         self.problems.notify(notice)
     }

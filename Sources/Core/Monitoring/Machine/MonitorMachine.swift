@@ -3,6 +3,7 @@
 
 package import CronCalendar
 import Escalations
+package import ProblemTracking
 import RunCore
 package import RunPlan
 package import RunVocabulary
@@ -12,7 +13,8 @@ package import WatchSettings
 /// refused.
 ///
 /// ```
-///     probes ──▶ health ──▶ triggers ──▶ guard rails ──▶ start, ask first, hold, refuse
+///     probes ──▶ node records ──▶ triggers ──▶ guard rails ──▶ start, ask first, hold, refuse
+///                     └──▶ problems ──▶ notifications
 /// ```
 ///
 /// The machine is deterministic. It reads no clock, uses no randomness and performs no I/O, and the daemon executes its
@@ -24,7 +26,7 @@ package struct MonitorMachine: Hashable, Sendable {
     private(set) var settings: MonitorSettings
     private(set) var inventory: Inventory
     var schedule: ProbeScheduler
-    var health: HealthModel
+    var nodes: NodeStates
     var book: MonitorResults
     /// The runbooks, critical ones first.
     var runbooks: [WatchedRunbook]
@@ -33,8 +35,6 @@ package struct MonitorMachine: Hashable, Sendable {
     var occurrences: [Start: OccurrenceCounter] = [:]
     private(set) var timetable: CronTriggers
     let watchedUntil: Instant?
-    var flaps = FlapDetector()
-    var services = ServiceObservations()
     /// The numbers of the due schedules that wait only for other runs.
     var jobsBehindRuns: Set<Int64> = []
     var rounds: ProbeRoundCounter
@@ -47,7 +47,7 @@ package struct MonitorMachine: Hashable, Sendable {
     private(set) var decided: [Decision.Kind?]
     package var history = DecisionHistory()
     var problems = ProblemMachine()
-    var held = HeldNodes()
+    var planning = Planning()
     /// The earliest time at which the problems of conditions are reviewed again.
     var triggerReviewAt = Instant(milliseconds: 0)
     /// The problems of the previous daemon, until the first event.
@@ -73,7 +73,8 @@ package struct MonitorMachine: Hashable, Sendable {
     var unmatchedAlerts: [Stray] = []
     /// The time of the last planned-run notification for each runbook in observe mode.
     var plannedAt: [String: Instant] = [:]
-    var wasConnectivitySuspect = false
+    /// The time since which our own connectivity has been suspect.
+    var suspectSince: Instant?
     /// Whether other monitors probe its nodes and report on their health, and it only evaluates triggers.
     package var isPassive = false
     /// The reason that a runbook's locks are unavailable, by runbook, which covers the runs of other monitors.
@@ -92,7 +93,7 @@ package struct MonitorMachine: Hashable, Sendable {
     struct Beginning: Hashable, Sendable {
         /// The problems that it works on; there are several if it answers duplicate alerts.
         var problems: [Problem.Key]
-        let attempt: String
+        let digest: String
         /// The name of the condition that requested it, if any.
         let condition: String?
         let parameters: [String: Fact]
@@ -129,7 +130,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.inventory = inventory
         self.schedule = ProbeScheduler(inventory, settings)
         self.book = MonitorResults(inventory, settings)
-        self.health = HealthModel(downAfter: settings.downAfter, upAfter: settings.upAfter)
+        self.nodes = NodeStates(inventory, settings)
         self.runbooks = Self.inOrder(runbooks)
         self.decided = runbooks.map { _ in nil }
         self.timetable = CronTriggers(self.runbooks, zones: zones)
@@ -165,9 +166,8 @@ package struct MonitorMachine: Hashable, Sendable {
             && settings.entryApprovers.isEmpty == self.settings.entryApprovers.isEmpty
         let nodes = self.schedule.nodes
         self.schedule = self.schedule.adjusted(to: inventory, settings, at: self.now)
-        let members = Set(self.schedule.nodes)
         self.book.adjust(to: inventory, settings)
-        self.health.adjust(downAfter: settings.downAfter, upAfter: settings.upAfter, to: members)
+        self.nodes.adjust(to: inventory, settings)
         let (old, end) = (self.runbooks, self.now + settings.staleAfter)
         self.inheritedAt = isSameView ? self.inheritedAt : self.now
         self.runbooks = Self.inOrder(
@@ -187,8 +187,6 @@ package struct MonitorMachine: Hashable, Sendable {
         )
         self.timetable = self.timetable.adjusted(to: self.runbooks, zones: zones, at: self.now)
         self.zones = zones
-        self.flaps.adjust(to: members)
-        self.services.adjust(to: members)
         self.rounds.adjust(from: nodes, to: self.schedule.nodes)
         if settings.heartbeat != self.settings.heartbeat {
             self.heartbeatAt = settings.heartbeat.map { self.now + $0 }
@@ -202,7 +200,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.alertHoldUntil = [:]
         self.prepareProblems()
         self.followInventory()
-        self.reviewHolds()
+        self.applyPlannedWork()
         self.take((self.unmatchedAlerts.map(\.accepted) + self.alerts.takeAll()).sorted { $0.number < $1.number })
         self.reviewTriggerProblems()
         return self.handle(.clockReached(at: self.now))
@@ -211,14 +209,11 @@ package struct MonitorMachine: Hashable, Sendable {
     private mutating func prepareProblems() {
         let settings = self.settings
         self.problems.now = self.now
-        self.problems.cluster = self.label ?? self.inventory.clusterName
-        self.problems.delay = settings.reportAfter
-        self.problems.deadline = max(settings.deadline, settings.reportAfter)
-        self.problems.isSpanning = self.isPassive
-        self.services.window = settings.flapWindow
-        self.services.relapseWindow = settings.breakerWindow
-        // Allow enough probes for the hysteresis to change each node's health.
-        self.problems.settleTime = settings.every * (max(settings.downAfter, settings.upAfter) + 1) + settings.timeout
+        self.problems.settings.cluster = self.label ?? self.inventory.clusterName
+        self.problems.settings.delay = settings.reportAfter
+        self.problems.settings.deadline = max(settings.deadline, settings.reportAfter)
+        self.problems.settings.isSpanning = self.isPassive
+        self.problems.settings.settleTime = settings.settleTime(every: settings.every)
     }
 
     /// Computes the next wake-up once per event, because a computed property would make callers copy the machine.
@@ -227,13 +222,13 @@ package struct MonitorMachine: Hashable, Sendable {
         soonest.add(self.isPassive ? nil : self.schedule.wakeAt)
         soonest.add(self.timetable.wakeAt)
         soonest.add(self.heartbeatAt)
-        soonest.add(self.held.wakeAt)
+        soonest.add(self.planning.wakeAt)
         for index in self.runbooks.indices {
             soonest.add(self.runbooks[index].wakeAt())
         }
         // These are almost always empty.
-        if !self.flaps.flapping.isEmpty {
-            soonest.add(self.flaps.wakeAt(self.settings))
+        if !self.nodes.all(.flapping).isEmpty {
+            soonest.add(self.nodes.nextStable)
         }
         if !self.holdUntil.isEmpty {
             soonest.add(self.holdUntil.values.min())
@@ -244,21 +239,31 @@ package struct MonitorMachine: Hashable, Sendable {
         if !self.alerts.isEmpty {
             soonest.add(self.alerts.nextExpiry)
         }
-        soonest.add(self.problems.wakeAt)
-        soonest.add(self.problems.unsent.isEmpty ? nil : self.problems.retryAt)
+        soonest.add(self.problems.nextWake)
         self.wakeAt = soonest.moment
     }
 
     /// The condition state to persist, so that a daemon restart does not start a new failure.
     package var memory: [String: ConditionSnapshot] {
-        self.runbooks.reduce(into: self.flaps.memory) { $0.merge($1.memory) { first, _ in first } }
+        self.runbooks.reduce(into: [:]) { $0.merge($1.memory) { first, _ in first } }
     }
 
     /// Restores a previous daemon's state.
     ///
     /// A condition counts as continuously true only if that daemon stopped very recently.
-    package mutating func inherit(_ memory: [String: ConditionSnapshot], at moment: Instant) {
-        self.flaps.inherit(memory, of: self.schedule.nodes)
+    package mutating func inherit(_ memory: [String: ConditionSnapshot], nodes: StoredNodes?, at moment: Instant) {
+        if let nodes {
+            self.nodes.restore(nodes)
+        } else {
+            self.nodes.restore(
+                StoredNodes(
+                    conditions: memory,
+                    problems: self.storedProblems?.problems ?? [],
+                    in: self.inventory,
+                    at: moment
+                )
+            )
+        }
         let isRecent = self.watchedUntil.map {
             moment.elapsed(since: $0) <= self.settings.staleAfter + Self.livenessInterval
         }
@@ -294,11 +299,11 @@ package struct MonitorMachine: Hashable, Sendable {
 
     /// Whether every node has been probed.
     package var hasProbedAllNodes: Bool {
-        self.health.seen == self.schedule.nodes.count
+        self.nodes.count(.unprobed) == 0
     }
 
     package func health(of node: NodeName) -> HealthModel.Health? {
-        self.health.health(of: node)
+        self.nodes.state(of: node).health
     }
 
     package mutating func handle(_ event: MonitorEvent) -> [MonitorEffect] {
@@ -314,10 +319,10 @@ package struct MonitorMachine: Hashable, Sendable {
             self.keepTime()
             self.prepareProblems()
             self.beginProblems()
-            self.reviewHolds()
+            self.applyPlannedWork()
             if self.runs.contains(where: \.isResumed) {
                 // Alerts cannot start runs until our connectivity is known.
-                self.schedule.expedite(self.health)
+                self.schedule.expedite(self.nodes)
             }
         case .clockReached:
             isTick = true
@@ -348,13 +353,11 @@ package struct MonitorMachine: Hashable, Sendable {
             self.problems.runEnded(run, outcome, remarks, hasLeftDoubt: hasLeftDoubt)
         case .runChanged: break
         case .inspected(let node, let facts, _):
-            self.services.see(service: facts, of: node, at: self.now)
-            if self.services.loopStart(of: node, at: self.now) != nil {
-                self.observeNode(node)
-            }
+            self.nodes.see(service: facts, of: node, at: self.now)
+            self.observeNode(node)
         case .holdsChanged(let holds, _):
-            self.held.all = holds
-            self.reviewHolds()
+            self.planning.holds = holds
+            self.applyPlannedWork()
         case .runSettled(let run, _):
             self.update(run) { $0.isSettled = true }
             self.problems.runSettled(run)
@@ -370,14 +373,17 @@ package struct MonitorMachine: Hashable, Sendable {
             self.effects.append(.note(.thawed(by: person)))
             self.observeFreeze(liftedBy: person)
         case .raised(let name, let severity, let message, let channels, _):
-            self.raise(name, severity, message, avoiding: channels)
-        case .cleared(let name, let message, _): self.clear(name, message)
+            self.problems.raise(name, severity, message, avoiding: channels)
+        case .cleared(let name, let message, _): self.problems.clear(name, message)
         }
         self.expireAlerts()
         self.skipLateJobs()
         self.judge()
         self.reportUnknownTriggers()
         self.observeUnmatchedAlerts()
+        if let snapshot = self.nodes.takeSnapshot(at: self.now) {
+            self.effects.append(.store(snapshot))
+        }
         self.advanceProblems(isTick: isTick)
         if !self.isPassive {
             self.schedule.addDueProbes(to: &self.effects, at: self.now)
@@ -390,7 +396,7 @@ package struct MonitorMachine: Hashable, Sendable {
     // MARK: The clock
 
     private mutating func clockReached() {
-        self.keepHolds()
+        self.advancePlannedWork()
         for index in self.runbooks.indices {
             self.runbooks[index].clockReached(at: self.now)
         }
@@ -401,8 +407,8 @@ package struct MonitorMachine: Hashable, Sendable {
             self.alertHoldUntil = self.alertHoldUntil.filter { $0.value > self.now }
         }
         self.keepTime()
-        if !self.flaps.flapping.isEmpty {
-            for node in self.flaps.settled(at: self.now, self.settings) {
+        if !self.nodes.all(.flapping).isEmpty {
+            for node in self.nodes.endFlapping(at: self.now) {
                 for index in self.runbooks.indices where self.runbooks[index].scope.contains(node) {
                     self.runbooks[index].silences.restart(at: self.now)
                 }
@@ -438,7 +444,7 @@ package struct MonitorMachine: Hashable, Sendable {
             "The system clock was set \(jump < 0 ? "back" : "forward") by "
             + "\(Milliseconds(abs(jump)).rounded). Maintenance windows, 'cron' and signatures use the new "
             + "time. The log and the journal use the old time until the daemon is restarted."
-        self.raise(Self.clockProblem, .warning, message)
+        self.problems.raise(Self.clockProblem, .warning, message)
     }
 
     /// Sends the heartbeat notification if it is due.
@@ -452,9 +458,8 @@ package struct MonitorMachine: Hashable, Sendable {
         guard !self.isPassive else {
             return
         }
-        let counts = HealthModel.Health.allCases.map { "\(self.health.count($0)) \($0.rawValue)" }.joined(
-            separator: ", "
-        )
+        let unknown = self.nodes.count(.unreachable) + self.nodes.count(.unreadable)
+        let counts = "\(self.nodes.count(.up)) up, \(self.nodes.count(.down)) down, \(unknown) unknown"
         let began = self.runs.count { $0.person == nil && self.now.elapsed(since: $0.began) <= pause }
         let message =
             "Heartbeat: monitoring \(self.schedule.nodes.count.counted("node")) (\(counts)). Triggered runs "

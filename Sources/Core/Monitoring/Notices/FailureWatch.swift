@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import ProblemTracking
 package import RunCore
 import RunPlan
 package import RunVocabulary

@@ -3,6 +3,7 @@
 
 package import Escalations
 package import Outbox
+package import ProblemTracking
 import RunPlan
 package import RunVocabulary
 

@@ -3,6 +3,7 @@
 
 import Escalations
 import Outbox
+import ProblemTracking
 import RunActions
 import RunCore
 import RunPlan

@@ -3,6 +3,7 @@
 
 import Escalations
 package import Outbox
+package import ProblemTracking
 import RunActions
 package import RunCore
 package import RunPlan

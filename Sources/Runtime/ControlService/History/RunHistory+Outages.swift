@@ -4,6 +4,7 @@
 import ControlAPI
 import IncidentReports
 import Monitoring
+import ProblemTracking
 import RunPlan
 import RunStorage
 import RunVocabulary

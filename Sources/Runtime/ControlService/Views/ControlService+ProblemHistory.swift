@@ -3,6 +3,7 @@
 
 package import ControlAPI
 import Monitoring
+import ProblemTracking
 import RunPlan
 import RunPorts
 import RunVocabulary

@@ -4,6 +4,7 @@
 import AuditLog
 package import ControlAPI
 import Monitoring
+import ProblemTracking
 import RunExecutor
 import RunPlan
 import RunStorage

@@ -90,6 +90,7 @@ package struct Candidate: Sendable {
     }
 
     private func follow(onEnd: @escaping @Sendable (Lease.End) -> Void) async throws -> Lease {
+        self.pages.resolve(.start, "The daemon has started.")
         let election = self.election
         let follower = Follower(configuration: self.configuration, view: { election.view }, logger: self.logger)
         let own = election.view.own

@@ -31,8 +31,15 @@ extension Daemon {
         case nil: break
         }
         let files = reloader.current
-        await self.report(DaemonProblem.configuration, files.refusalNotice, else: "The configuration was reloaded.")
-        await self.report(DaemonProblem.runbooks, files.rejectionNotice, else: "All runbooks are loaded.")
+        // A running daemon refuses a broken commit as a whole, and that problem continues after a restart.
+        let isOneProblem = files.snapshot.hasBrokenCheckout == true
+        let refusal = files.refusalNotice ?? (isOneProblem ? files.rejectionNotice : nil)
+        await self.report(DaemonProblem.configuration, refusal, else: "The configuration was reloaded.")
+        await self.report(
+            DaemonProblem.runbooks,
+            isOneProblem ? nil : files.rejectionNotice,
+            else: "All runbooks are loaded."
+        )
     }
 
     private func report(_ problem: String, _ notice: String?, else recovery: String) async {

@@ -21,6 +21,7 @@ extension Daemon {
 
     /// Pages while a write hangs; it uses nothing that waits for the store.
     func watchStore() async {
+        self.pages.resolve(.start, "The daemon has started.")
         self.pages.resolve(.exit, "The daemon has restarted.")
         var known: (write: Int?, since: Instant, checks: Int) = (nil, self.now, 0)
         while await self.dependencies.healthClock.sleep(for: Self.stallCheckInterval) {

@@ -185,6 +185,7 @@ package struct Daemon: Sendable {
         try await self.engine.pruneAlerts(olderThan: Self.alertMemory)
         await self.engine.recordConfiguration()
         try await self.control.applyRemovals()
+        try await self.engine.adoptFormerClusters()
         let loss = try await self.engine.compareNodes()
         var states: [(monitor: ClusterMonitor, machine: MonitorMachine, unfinished: [RunSummary])] = []
         for monitor in self.monitors {

@@ -4,6 +4,7 @@
 import Logging
 import Monitoring
 import Outbox
+import ProblemTracking
 import RunPlan
 import RunPorts
 import RunVocabulary
@@ -39,6 +40,7 @@ extension ClusterMonitor {
                 self.logQueued(notice)
             }
             self.problemWriter.add(update, of: self)
+        case .store(let nodes): self.problemWriter.add(nodes)
         case .note(let note):
             self.log(note)
             self.metrics.noted(note)

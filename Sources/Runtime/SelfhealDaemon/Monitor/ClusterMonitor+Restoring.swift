@@ -34,7 +34,11 @@ extension ClusterMonitor {
         machine.inherit(holds: try await self.engine.holds.current())
         machine.isPassive = scope == .spanning
         machine.lockConflicts = await self.lockConflicts()
-        machine.inherit(try await self.engine.conditions(in: scope), at: self.now)
+        machine.inherit(
+            try await self.engine.conditions(in: scope),
+            nodes: try await self.engine.nodeRecords(in: scope),
+            at: self.now
+        )
         machine.history = DecisionHistory(try await self.engine.decisions(on: machine.watchedRunbooks, in: scope))
         self.health.update { [freeze = machine.freeze] in $0.isFrozen = freeze != nil }
         return machine

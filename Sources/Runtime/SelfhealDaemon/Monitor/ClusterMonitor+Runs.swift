@@ -4,6 +4,7 @@
 import ControlAPI
 import Logging
 import Monitoring
+import ProblemTracking
 import RunCore
 import RunPlan
 import RunPorts

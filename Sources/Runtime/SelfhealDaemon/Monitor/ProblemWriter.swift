@@ -4,14 +4,16 @@
 import Logging
 import Monitoring
 import Outbox
+import ProblemTracking
 import RunVocabulary
 import SelfhealEngine
 import Synchronization
 
-/// Stores the updates of one monitor's problems in order; those that arrive during a write share the next one.
+/// Stores one monitor's problems and node records in order; those that arrive during a write share the next one.
 final class ProblemWriter: Sendable {
     private struct Batch {
         var snapshot: ProblemSnapshot?
+        var nodes: StoredNodes?
         var changes = OutboxChanges()
         var closed: [ClosedProblem] = []
         var waiters: [AsyncStream<Void>.Continuation] = []
@@ -30,6 +32,11 @@ final class ProblemWriter: Sendable {
         self.wakeUps.continuation.yield()
     }
 
+    func add(_ nodes: StoredNodes) {
+        self.batch.withLock { $0.nodes = nodes }
+        self.wakeUps.continuation.yield()
+    }
+
     /// Waits until the updates so far have been written, or the calling task is cancelled.
     func flush() async {
         let (written, waiter) = AsyncStream.makeStream(of: Void.self)
@@ -45,6 +52,10 @@ final class ProblemWriter: Sendable {
         var hasLog = false
         for await _ in self.wakeUps.stream {
             let batch = self.take()
+            // The records come first, because the next daemon closes an outage that they do not show.
+            if let nodes = batch.nodes {
+                await self.store(nodes, for: monitor)
+            }
             do {
                 try await monitor.engine.store(batch.snapshot, with: batch.changes, in: monitor.scope)
                 if !hasLog || !batch.closed.isEmpty {
@@ -61,6 +72,18 @@ final class ProblemWriter: Sendable {
             self.release(batch)
         }
         self.release(self.take())
+    }
+
+    private func store(_ nodes: StoredNodes, for monitor: ClusterMonitor) async {
+        do {
+            try await monitor.engine.store(nodes, in: monitor.scope)
+        } catch {
+            monitor.log(
+                .error,
+                "store",
+                "cannot store the records of the nodes: \(EngineError(describing: error).message)"
+            )
+        }
     }
 
     private func take() -> Batch {

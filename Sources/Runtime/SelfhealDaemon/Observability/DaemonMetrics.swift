@@ -3,6 +3,7 @@
 
 import ControlAPI
 import Monitoring
+import ProblemTracking
 import RunCore
 package import RunPlan
 import RunVocabulary

@@ -3,6 +3,7 @@
 
 import Logging
 import Monitoring
+import ProblemTracking
 import RunCore
 import RunVocabulary
 import SelfhealEngine

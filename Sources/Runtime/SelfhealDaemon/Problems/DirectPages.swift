@@ -4,6 +4,8 @@
 import Glibc
 import Logging
 import Monitoring
+import ProblemTracking
+import ProjectFiles
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
@@ -23,6 +25,8 @@ final class DirectPages: Sendable {
         /// A write to the store hangs.
         case stall = "store-stall"
         case exit
+        /// The files of a starting daemon have errors.
+        case start
     }
 
     private struct State {
@@ -74,24 +78,56 @@ final class DirectPages: Sendable {
     func pageExit(because reason: String) async {
         self.mark(.exit)
         self.open(.exit, "\(self.instance.map { "Instance \($0)" } ?? "The daemon") is exiting: \(reason)")
-        let delivery = self.state.withLock { $0.deliveries[.exit] }
+        if let delivery = self.state.withLock({ $0.deliveries[.exit] }) {
+            await Self.finish(delivery)
+        }
+    }
+
+    /// Pages that a daemon cannot start, once until one has started, and returns the failures of the channels.
+    static func pageFailedStart(because reason: String, under configuration: SelfhealConfiguration) async -> [String] {
+        let directory = configuration.storeDirectory
+        let channels = configuration.watch.channels.filter(configuration.channels.map(\.name).contains)
+        guard !channels.isEmpty, access(self.marker(of: .start, in: directory), F_OK) != 0,
+            !StoreState(configuration: configuration).isHeldByDaemon
+        else {
+            return []
+        }
+        let text = "The daemon cannot start: \(reason). For all errors, run 'selfheal config check'."
+        let notice = MonitorNotice(severity: .critical, runbook: nil, message: text, incident: Kind.start.rawValue)
+        let delivery = Task { await configuration.sendDirectly(notice, on: channels, isResolution: false) }
+        let failures = await self.finish(delivery)
+        if failures.count < channels.count {
+            try? NewFile.createDirectory(TextFile.directory(of: directory))
+            mkdir(directory, 0o700)
+            self.mark(.start, in: directory)
+        }
+        return failures
+    }
+
+    /// Waits for a delivery, and cancels it after ``exitTimeout``.
+    private static func finish<Value>(_ delivery: Task<Value, Never>) async -> Value {
         let timer = Task {
             try await Task.sleep(for: Self.exitTimeout.duration, clock: .continuous)
-            delivery?.cancel()
+            delivery.cancel()
         }
-        await delivery?.value
-        timer.cancel()
+        defer { timer.cancel() }
+        return await delivery.value
     }
 
     func notice(_ kind: Kind, _ text: String, severity: Severity = .critical) -> MonitorNotice {
-        let incident = self.instance.map { "\(kind.rawValue)-\($0)" } ?? kind.rawValue
+        // A daemon that cannot start does not know its instance.
+        let incident = (kind == .start ? nil : self.instance).map { "\(kind.rawValue)-\($0)" } ?? kind.rawValue
         return MonitorNotice(severity: severity, runbook: nil, message: text, incident: incident)
     }
 
     /// Makes the next process resolve a page; an empty file can usually be created even on a full disk.
     func mark(_ kind: Kind) {
+        Self.mark(kind, in: self.directory)
+    }
+
+    private static func mark(_ kind: Kind, in directory: String) {
         let file = Glibc.open(
-            Self.marker(of: kind, in: self.directory),
+            self.marker(of: kind, in: directory),
             O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC,
             0o600
         )

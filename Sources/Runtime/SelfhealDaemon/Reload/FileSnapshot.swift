@@ -6,7 +6,7 @@ import RunVocabulary
 
 /// The contents of the files that are in effect, from which they can be loaded again after a bad edit.
 ///
-/// It holds secrets. A daemon passes it to its own next process in memory, and never writes it to a disk.
+/// Its configuration holds secrets. A daemon passes it to its own next process in memory, and never writes it to a disk.
 package struct FileSnapshot: Sendable, Codable {
     /// Everything that one load has read.
     struct Inputs: Sendable, Codable {
@@ -30,7 +30,7 @@ package struct FileSnapshot: Sendable, Codable {
         let name: String
         let isManual: Bool
         let inputs: Inputs
-        let placements: [Placement]
+        var placements: [Placement]
         var revision: ProjectRevision?
 
         private enum CodingKeys: String, CodingKey {
@@ -66,6 +66,8 @@ package struct FileSnapshot: Sendable, Codable {
     var refusal: String?
     /// One description for each runbook that was rejected.
     var rejections: [String] = []
+    /// Whether one of those is in a git checkout, which only a start accepts; `nil` means `false`.
+    var hasBrokenCheckout: Bool?
 
     init() {}
 
@@ -89,5 +91,6 @@ package struct FileSnapshot: Sendable, Codable {
         case withdrawals = "withdrawals"
         case refusal = "refusal"
         case rejections = "rejections"
+        case hasBrokenCheckout = "has_broken_checkout"
     }
 }

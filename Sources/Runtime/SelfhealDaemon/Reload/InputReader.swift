@@ -49,7 +49,7 @@ final class InputReader: Sendable {
         RunbookFile.load(path) { self.read($0, mayBePipe: $0 == path) }
     }
 
-    func configuration(from loader: ConfigurationLoader) -> LoadedConfiguration? {
+    func configuration(from loader: ConfigurationLoader, isForPaging: Bool = false) -> LoadedConfiguration? {
         var loader = loader
         loader.sources.read = { self.read($0).mapError { .init(reason: $0.reason, isMissing: $0.isMissing) } }
         loader.sources.list = { [list = loader.sources.list] (path) throws(ConfigurationSources.Unreadable) in
@@ -78,6 +78,8 @@ final class InputReader: Sendable {
             }
             return result ?? .failure(.init(reason: "it has not been read"))
         }
-        return loader.load { self.read($0, mayBePipe: true) }
+        return loader.load(leavingOutIncompleteChannels: isForPaging, needsCurrentNodes: !isForPaging) {
+            self.read($0, mayBePipe: true)
+        }
     }
 }

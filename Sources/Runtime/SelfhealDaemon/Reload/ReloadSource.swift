@@ -15,6 +15,13 @@ package protocol ReloadSource: Sendable {
     func load(after previous: LoadedFiles?) throws -> LoadedFiles
     /// Makes the process use the secrets and the log of files that have taken effect; it must not block.
     func adopt(_ files: LoadedFiles)
+
+    /// Stores the runbooks that are in effect; the process must have locked its local directory.
+    func keepForNextStart(_ files: LoadedFiles)
+}
+
+extension ReloadSource {
+    package func keepForNextStart(_ files: LoadedFiles) {}
 }
 
 /// A configuration with its runbooks.

@@ -24,6 +24,8 @@ package final class Reloader: Sendable {
         var digests: FileDigests
         /// The change that the last check found.
         var change: String?
+        /// Whether the source has stored the runbooks that are in effect.
+        var isKept = false
     }
 
     private let source: any ReloadSource
@@ -51,6 +53,11 @@ package final class Reloader: Sendable {
             defer { state.change = change }
             return change != nil && change == state.change
         }
+        defer {
+            if !self.state.withLock({ exchange(&$0.isKept, with: true) }) {
+                self.source.keepForNextStart(self.current)
+            }
+        }
         return hasSettled ? self.reload(applying: apply) : nil
     }
 
@@ -74,7 +81,7 @@ package final class Reloader: Sendable {
             return self.refuse(because: reason, access: files.access, from: files.snapshot.configuration)
         }
         self.source.adopt(files)
-        self.state.withLock { $0.files = files }
+        self.state.withLock { ($0.files, $0.isKept) = (files, false) }
         return .applied(previous: previous)
     }
 

@@ -36,6 +36,7 @@ struct ServedRunbooks {
     private(set) var trials: Trials = [:]
     /// One description for each runbook that keeps its previous version or is left out.
     private(set) var rejections: [String] = []
+    private(set) var hasBrokenCheckout = false
 
     init(for configuration: SelfhealConfiguration, trials: Trials = [:], report: @escaping (String) -> Void) {
         self.configuration = configuration
@@ -106,9 +107,11 @@ struct ServedRunbooks {
     /// Without `previous` versions, every error is fatal. With them, a runbook that has an error keeps its previous
     /// version or is left out, unless the configuration cannot be used with that version either. The files of a git
     /// checkout change together, so an error in one of those is fatal too.
+    /// A starting daemon has no earlier configuration to keep, so it goes on in both cases.
     mutating func load(
         adding more: [String],
         previous: [FileSnapshot.Runbook]?,
+        isStart: Bool,
         willRead: @escaping @Sendable (String) -> Void
     ) throws(LoadFailure) {
         let watched = Set(self.configuration.watchedRunbooks.map(\.value) + more)
@@ -138,19 +141,16 @@ struct ServedRunbooks {
                 }
                 reason = self.rejection(of: path, "the runbook in \(owner.path) is also called '\(owner.name)'").reason
             }
-            guard self.revisions?.checkout(ofRunbook: path) == nil else {
-                errors.append(reason)
-                isComplete = false
-                continue
-            }
-            guard let old = previous?.first(where: { $0.path == path && $0.isManual != watched.contains(path) }) else {
-                errors += previous == nil ? [reason] : []
-                self.rejections.append("\(reason) (it is not loaded)")
-                isComplete = false
-                continue
-            }
-            errors += self.restore(old) ? [] : [reason]
-            self.rejections.append("\(reason) (the previous one stays in use)")
+            let isInCheckout = self.revisions?.checkout(ofRunbook: path) != nil
+            let old = previous?.first { $0.path == path && $0.isManual != watched.contains(path) }
+            let isKept = old.map { isStart ? self.resume($0) : self.restore($0) } == true
+            // A file that is new on the command line is a mistake in that command.
+            let isFatal =
+                isStart ? previous == nil || old == nil && more.contains(path) : isInCheckout || old != nil && !isKept
+            errors += isFatal ? [reason] : []
+            isComplete = isComplete && isKept
+            self.hasBrokenCheckout = self.hasBrokenCheckout || isInCheckout
+            self.rejections.append("\(reason) (\(isKept ? "the previous one stays in use" : "it is not loaded"))")
         }
         // A maintenance window or `watch.autonomy` may name a runbook that is left out.
         for text in self.conflicts(checkingNames: isComplete || previous == nil) {
@@ -174,6 +174,21 @@ struct ServedRunbooks {
         }
         self.entries.append(Entry(version: version, plan: plan, source: file.file.text))
         return true
+    }
+
+    /// Adds a version that an earlier daemon has served, in the clusters that there are now.
+    private mutating func resume(_ version: FileSnapshot.Runbook) -> Bool {
+        var version = version
+        let homes = self.configuration.clusters.map(\.home)
+        if !version.placements.allSatisfy({ homes.contains($0.clusterKey) }) {
+            let file = InputReader(replaying: version.inputs).runbook(at: version.path).variant(for: self.configuration)
+            guard let plan = file.plan, let placements = try? self.placements(of: plan, in: file, at: version.path)
+            else {
+                return false
+            }
+            version.placements = placements
+        }
+        return self.restore(version)
     }
 
     private func conflicts(checkingNames: Bool) -> [String] {

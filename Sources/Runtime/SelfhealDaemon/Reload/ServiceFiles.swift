@@ -102,7 +102,7 @@ package final class ServiceFiles: ReloadSource {
 
     // MARK: Loading
 
-    /// Loads the files of a starting daemon, which waits for Vault and Consul and accepts no error.
+    /// Loads the files of a starting daemon, which waits for Vault and Consul.
     ///
     /// - Throws: ``LoadFailure``, after the errors have been reported.
     package func loadFirst() async throws -> LoadedFiles {
@@ -241,7 +241,8 @@ package final class ServiceFiles: ReloadSource {
         )
         served.revisions = Revisions(configuration: loaded.files, at: self.loader.path)
         do {
-            try served.load(adding: self.runbooks, previous: previous?.snapshot.runbooks, willRead: willRead)
+            let versions = previous?.snapshot.runbooks ?? LastServed(of: configuration).read()
+            try served.load(adding: self.runbooks, previous: versions, isStart: previous == nil, willRead: willRead)
         } catch {
             if previous == nil {
                 self.loader.report("the daemon cannot start until this is fixed")
@@ -257,6 +258,7 @@ package final class ServiceFiles: ReloadSource {
         }
         files.snapshot.runbooks = served.versions
         files.snapshot.rejections = served.rejections
+        files.snapshot.hasBrokenCheckout = served.hasBrokenCheckout ? true : nil
         return files
     }
 
@@ -303,6 +305,28 @@ package final class ServiceFiles: ReloadSource {
         self.log.adopt(files.configuration)
         ExternalSources.adopt(files.configuration, servingPlans: files.runbooks.map(\.plan))
         files.configuration.storePostgres.flatMap { try? PostgresURL($0) }?.adoptPassword()
+    }
+
+    package func keepForNextStart(_ files: LoadedFiles) {
+        if let problem = LastServed(of: files.configuration).write(files.snapshot.runbooks) {
+            self.loader.report("warning: \(problem)")
+        }
+    }
+
+    /// Pages that the daemon cannot start, through the channels of the refused files that have no errors.
+    package func pageFailedStart(_ failure: LoadFailure) async {
+        let loader = ConfigurationLoader(
+            path: self.loader.path,
+            sources: self.loader.sources,
+            discovery: self.loader.discovery
+        ) { _ in }
+        let loaded = InputReader(replaying: failure.inputs).configuration(from: loader, isForPaging: true)
+        guard let configuration = loaded?.configuration ?? loaded?.partial else {
+            return
+        }
+        for problem in await DirectPages.pageFailedStart(because: failure.reason, under: configuration) {
+            self.loader.report(problem)
+        }
     }
 
     private func remember(_ loaded: LoadedConfiguration, _ configuration: SelfhealConfiguration) {

@@ -30,7 +30,7 @@ extension Engine {
         admission.holdRules = binding.holdRules
         admission.nodesElsewhere = Set(self.configuration.nodes(outside: binding.inventory).map(\.name))
         try await self.completeRecords(for: admission.limits(watch.touch))
-        self.holds.records.add(changes.lastChanges(in: binding.inventory))
+        self.holds.records.add(changes.lastChanges(of: binding))
         return AdmissionGuard(
             admission,
             records: self.holds.records,

@@ -4,7 +4,7 @@
 import AuditLog
 package import ControlAPI
 import Monitoring
-import RunPlan
+package import RunPlan
 package import RunStorage
 package import RunVocabulary
 package import SelfhealConfiguration
@@ -26,26 +26,54 @@ package final class FreezeStore: Sendable {
 
     private let store: any Store
     private let audit: AuditTrail?
+    private let clusters: [Inventory]?
     /// `nil` until the store has been read.
     private let knowledge = Mutex<Freezes?>(nil)
     private let turns = RunTurns()
 
     /// Creates a view of the freezes; `audit` is needed only to change them.
-    package init(store: any Store, audit: AuditTrail? = nil) {
+    ///
+    /// With the configured `clusters`, a freeze follows its cluster through a rename.
+    package init(store: any Store, clusters: [Inventory]? = nil, audit: AuditTrail? = nil) {
+        self.clusters = clusters
         self.audit = audit
         self.store = store
     }
 
     package func current() async throws -> Freezes {
         if self.knowledge.withLock({ $0 == nil }) {
-            let stored = Freezes(
+            var stored = Freezes(
                 all: try await self.store.value(for: StateKeys.freeze)?.freezes ?? [],
                 single: try await self.store.value(for: StateKeys.clusterFreezes) ?? [:]
             )
+            if let clusters = self.clusters {
+                stored.inherited = try await self.inheritance(of: stored.single, by: clusters)
+            }
             // A value that was stored in the meantime is newer.
-            self.knowledge.withLock { $0 = $0 ?? stored }
+            self.knowledge.withLock { [stored] in $0 = $0 ?? stored }
         }
         return self.known
+    }
+
+    /// Gives the freeze of a former cluster to each cluster that has one of its nodes, or is newer than the freeze.
+    private func inheritance(of freezes: [String: Freeze], by clusters: [Inventory]) async throws -> [String: [String]]
+    {
+        var inherited = Dictionary(uniqueKeysWithValues: clusters.map { ($0.home ?? "", [String]()) })
+        for (key, freeze) in freezes.sorted(by: { $0.key < $1.key })
+        where !clusters.contains(where: { $0.home ?? "" == key && !$0.nodes.isEmpty }) {
+            let heirs = try await self.store.clusters(withNodesOf: key.isEmpty ? nil : key, among: clusters)
+            for cluster in clusters where !cluster.nodes.isEmpty {
+                let mayBeIt =
+                    switch freeze.knownClusters {
+                    case let known?: !known.contains(cluster.home ?? "")
+                    case nil: heirs == nil && !key.isEmpty || cluster.clusterName == freeze.cluster
+                    }
+                if mayBeIt || heirs?.contains(where: { $0.home == cluster.home }) == true {
+                    inherited[cluster.home ?? ""]?.append(key)
+                }
+            }
+        }
+        return inherited
     }
 
     /// The active freezes for synchronous callers.
@@ -89,6 +117,7 @@ package final class FreezeStore: Sendable {
             )
             freeze.isPausing = pauses ? true : nil
             if let cluster {
+                freeze.knownClusters = configuration.clusters.filter { !$0.nodes.isEmpty }.map { $0.home ?? "" }
                 try await self.keep(freeze, under: cluster.home ?? "", by: person)
             } else {
                 try await self.keep(old.all + [freeze], by: person)

@@ -10,6 +10,8 @@ package struct Freezes: Hashable, Sendable {
     package var all: [Freeze] = []
     /// The freezes of single clusters, in the format of ``StateKeys/clusterFreezes``.
     var single: [String: Freeze] = [:]
+    /// The keys of the former clusters whose freezes bind each configured cluster, or `nil` if those are not known.
+    var inherited: [String: [String]]?
 
     /// Returns a freeze that applies to one of the clusters with these homes.
     package func freeze(of homes: [String?]) -> Freeze? {
@@ -23,7 +25,18 @@ package struct Freezes: Hashable, Sendable {
     }
 
     private func freezes(of homes: [String?]) -> [Freeze] {
-        self.all + homes.compactMap { self.single[$0 ?? ""] }
+        self.all + homes.flatMap { self.keys(binding: $0 ?? "") }.compactMap { self.single[$0] }
+    }
+
+    private func keys(binding key: String) -> [String] {
+        guard let inherited = self.inherited else {
+            return [key]
+        }
+        guard let former = inherited[key] else {
+            // An unfinished run still has the former name of a cluster, which may now be any.
+            return [key] + self.single.keys.sorted()
+        }
+        return [key] + former
     }
 
     /// All of them, the freezes of all clusters first.

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
+package import Monitoring
 import RunActions
 import RunCore
 import RunPlan
@@ -38,9 +38,15 @@ extension RunBinding {
 }
 
 extension [BegunChange] {
-    /// The time of each target's last change.
-    func lastChanges(in inventory: Inventory) -> [NodeName: Instant] {
-        Dictionary(self.compactMap { act, moment in act.changedTarget(in: inventory).map { ($0, moment) } }) { $1 }
+    /// Each target's last change.
+    func lastChanges(of binding: RunBinding) -> [NodeName: LastChange] {
+        Dictionary(
+            self.compactMap { act, moment in
+                act.changedTarget(in: binding.inventory).map {
+                    ($0, LastChange(at: moment, isByJob: binding.isScheduled == true))
+                }
+            }
+        ) { $1 }
     }
 }
 
@@ -57,10 +63,10 @@ extension Plan {
 }
 
 extension Store {
-    /// The time of each target's last change, from the journals of the runs that were active within the window.
-    package func lastChanges(within window: Milliseconds, before now: Instant) async throws -> [NodeName: Instant] {
+    /// Each target's last change, from the journals of the runs that were active within the window.
+    package func lastChanges(within window: Milliseconds, before now: Instant) async throws -> [NodeName: LastChange] {
         let since = now.milliseconds - window.count
-        var changes: [NodeName: Instant] = [:]
+        var changes: [NodeName: LastChange] = [:]
         // Replaying is slow, so the runs of a plan that cannot change a target are skipped unread.
         var harmlessPlans: Set<String> = []
         for summary in try await self.runs(.latest(JournalLimits.runsPerListing))
@@ -73,7 +79,7 @@ extension Store {
                     continue
                 }
                 let recorded = binding.changes(in: try await self.events(of: run))
-                changes.merge(recorded.lastChanges(in: binding.inventory)) { max($0, $1) }
+                changes.merge(recorded.lastChanges(of: binding)) { max($0, $1) }
             } catch  where error.indicatesCorruption {
                 // One damaged journal must not keep every other run from starting.
             }

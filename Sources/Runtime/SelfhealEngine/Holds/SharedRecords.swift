@@ -14,14 +14,14 @@ final class SharedRecords: Sendable {
         self.records.withLock { $0 }
     }
 
-    func add(_ changes: [NodeName: Instant]) {
+    func add(_ changes: [NodeName: LastChange]) {
         self.records.withLock { $0.add(changes) }
     }
 
     /// Adds the changes of earlier engines once, however many runs ask at the same time.
     ///
     /// After a failure, the next caller reads them again.
-    func complete(with read: @escaping @Sendable () async throws -> [NodeName: Instant]) async throws {
+    func complete(with read: @escaping @Sendable () async throws -> [NodeName: LastChange]) async throws {
         let task = self.reading.withLock { reading in
             let task = reading ?? Task { self.add(try await read()) }
             reading = task

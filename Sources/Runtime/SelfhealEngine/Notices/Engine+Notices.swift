@@ -4,6 +4,7 @@
 package import ControlAPI
 package import Monitoring
 import Outbox
+package import ProblemTracking
 import RunPlan
 package import RunStorage
 package import RunVocabulary

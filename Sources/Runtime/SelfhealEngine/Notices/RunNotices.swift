@@ -1,8 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import Monitoring
+import Monitoring
 import Outbox
+package import ProblemTracking
 package import RunCore
 import RunPlan
 import SelfhealConfiguration

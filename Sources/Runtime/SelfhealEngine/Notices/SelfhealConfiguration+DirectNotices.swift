@@ -2,9 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CurlTransfer
-package import Monitoring
+import Monitoring
 import Notifications
 import Outbox
+package import ProblemTracking
 package import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO

@@ -5,6 +5,7 @@ package import ControlAPI
 import Leadership
 package import Monitoring
 import Outbox
+import ProblemTracking
 import RunPlan
 import RunStorage
 package import RunVocabulary

@@ -5,6 +5,7 @@ import AuditLog
 import HostCommands
 import Monitoring
 import Outbox
+import ProblemTracking
 import RunCore
 import RunPlan
 package import RunStorage

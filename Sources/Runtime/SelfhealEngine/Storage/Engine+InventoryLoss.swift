@@ -3,6 +3,7 @@
 
 package import Monitoring
 import Outbox
+package import ProblemTracking
 import RunPlan
 import RunStorage
 import RunVocabulary

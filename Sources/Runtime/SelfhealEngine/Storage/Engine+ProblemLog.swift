@@ -1,7 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import Monitoring
+import Monitoring
+package import ProblemTracking
 package import RunStorage
 import RunVocabulary
 import SystemIO

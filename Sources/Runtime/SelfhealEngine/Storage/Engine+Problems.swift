@@ -3,6 +3,7 @@
 
 package import Monitoring
 package import Outbox
+package import ProblemTracking
 import RunCore
 import RunPlan
 import RunStorage
@@ -10,10 +11,24 @@ package import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
 
-/// Stores the problems of the monitors, and reads what they need to know about runs.
+/// Stores the problems and node records of the monitors, and reads what they need to know about runs.
 extension Engine {
     package func problems(in scope: MonitorScope) async throws -> ProblemSnapshot? {
         try await self.store.value(for: StateKeys.problems(scope))
+    }
+
+    package func nodeRecords(in scope: MonitorScope) async throws -> StoredNodes? {
+        try await self.store.value(for: StateKeys.nodes(scope))
+    }
+
+    package func store(_ nodes: StoredNodes, in scope: MonitorScope) async throws {
+        var nodes = nodes
+        var setting = try StateKeys.nodes(scope).setting(nodes)
+        while setting.value.utf8.count > JournalLimits.valueBytes {
+            nodes.halve()
+            setting = try StateKeys.nodes(scope).setting(nodes)
+        }
+        try await self.store.setSetting(setting.key, to: setting.value)
     }
 
     /// Stores problems together with their notifications; if the store has failed, those are sent anyway.
@@ -25,7 +40,7 @@ extension Engine {
             var setting = try StateKeys.problems(scope).setting(snapshot)
             // The next daemon finds the others again, under new incidents.
             while setting.value.utf8.count > JournalLimits.valueBytes, !snapshot.problems.isEmpty {
-                snapshot.problems.removeLast((snapshot.problems.count + 1) / 2)
+                snapshot.halve()
                 setting = try StateKeys.problems(scope).setting(snapshot)
             }
             if changes.isEmpty {
@@ -57,11 +72,11 @@ extension Engine {
 
     /// Adds what the journals say to the runs that are unfinished, or whose end the stored problems do not know.
     package func replay(_ runs: [KnownRun], for stored: ProblemSnapshot?, watchedUntil: Instant?) async -> [KnownRun] {
-        let unfinished = Set(stored?.problems.flatMap(\.runs) ?? [])
+        let unfinished = Set(stored?.problems.flatMap(\.work.runs) ?? [])
         var runs = runs
         for index in runs.indices
         where runs[index].ended == nil || unfinished.contains(runs[index].run)
-            || stored?.lacks(runs[index], watchedUntil: watchedUntil) == true
+            || stored?.lacks(runs[index].run, begunAt: runs[index].began, watchedUntil: watchedUntil) == true
         {
             await self.replay(&runs[index])
         }

@@ -3,6 +3,7 @@
 
 import AuditLog
 import Monitoring
+import ProblemTracking
 import RootCauses
 import RunPlan
 import RunStorage
@@ -15,6 +16,8 @@ package enum StateKeys {
     static let freeze = StateKey<StoredFreezes>(json: "freeze")
     /// The freezes of single clusters, by the cluster's home; that of the default cluster has the empty key.
     static let clusterFreezes = StateKey<[String: Freeze]>(json: "cluster freezes")
+    /// The homes of the clusters that the last daemon monitored, without the default one.
+    static let watchedClusters = StateKey<[String]>(rebuildableJSON: "watched clusters")
     /// The holds of operators and of ended runs.
     static let holds = StateKey<[Hold]>(json: "holds")
     /// The name under which hosts keep this store's receipts.
@@ -61,6 +64,10 @@ package enum StateKeys {
 
     static func conditions(_ scope: MonitorScope) -> StateKey<[String: ConditionSnapshot]> {
         StateKey(rebuildableJSON: scope.stored("conditions"))
+    }
+
+    static func nodes(_ scope: MonitorScope) -> StateKey<StoredNodes> {
+        StateKey(rebuildableJSON: scope.stored("nodes"))
     }
 
     static func problems(_ scope: MonitorScope) -> StateKey<ProblemSnapshot> {

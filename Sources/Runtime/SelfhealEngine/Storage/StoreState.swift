@@ -85,11 +85,12 @@ package struct StoreState {
     }
 
     func freezes() async -> Freezes {
-        await self.read { try await FreezeStore(store: $0).current() } ?? Freezes()
+        await self.read { try await FreezeStore(store: $0, clusters: self.configuration.clusters).current() }
+            ?? Freezes()
     }
 
     /// The time of each target's last change within the window; empty if there is no store yet.
-    func lastChanges(within window: Milliseconds, before now: Instant) async -> [NodeName: Instant] {
+    func lastChanges(within window: Milliseconds, before now: Instant) async -> [NodeName: LastChange] {
         await self.read { try await $0.lastChanges(within: window, before: now) } ?? [:]
     }
 

@@ -1,0 +1,203 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Escalations
+import ProblemTracking
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// Tells the problem machine of the attempts of conditions, and of their ends.
+extension MonitorMachine {
+    static let unknownSubject = "(unknown)"
+
+    /// Returns the problem of a firing, which attempts to end the outages that are open when it fires or starts a run.
+    mutating func problem(
+        of firing: WatchedRunbook.Firing,
+        of runbook: WatchedRunbook,
+        startsRun: Bool = false
+    ) -> Problem.Key {
+        let key = runbook.key(of: firing.subject)
+        if !startsRun, let known = self.problems.open[key], known.work.resolution == nil,
+            known.attempt?.trigger == .condition(since: firing.since)
+        {
+            return key
+        }
+        let named = firing.parameters.values.map { NodeName($0.text) }.filter(runbook.scope.contains).sorted()
+        let nodes = (named.isEmpty ? runbook.scope.subtracting(runbook.excused).sorted() : named).filter(self.isFailing)
+        let symptoms = self.problems.symptomOutages(
+            behind: firing.trigger,
+            on: firing.node.flatMap { self.inventory[$0] }
+        )
+        let summary =
+            nodes.isEmpty
+            ? ProblemMachine.headline(of: symptoms)
+                ?? "The trigger is true\(firing.parameterText)\(runbook.conditions.valuesText(of: firing.place))"
+            : self.nodes.troubles(among: nodes).droppingFinalPeriod
+        let attempt = Attempt(.condition(since: firing.since), targets: named, symptoms: symptoms.map(\.key))
+        self.problems.observe(attempt, as: key, runbook.plan.severity, summary, on: nodes, since: firing.since)
+        return key
+    }
+
+    private static let summaryLimit = 200
+
+    /// Returns a problem's summary; that of a firing names its nodes by their health now, and not when it fired.
+    func currentSummary(of problem: Problem) -> String {
+        if [.node, .trigger].contains(problem.key.source), problem.nodes.count == 1,
+            let finding = self.nodes[problem.nodes[0]].finding
+        {
+            return String(finding.prefix(Self.summaryLimit)).printable
+        }
+        guard problem.key.source == .trigger, problem.key.subject != Self.unknownSubject, !problem.nodes.isEmpty,
+            problem.nodes.allSatisfy({ self.health(of: $0) != nil })
+        else {
+            return problem.summary
+        }
+        let troubles = self.nodes.troubles(among: problem.nodes)
+        return troubles.isEmpty ? "Serving again: \(problem.nodes.abbreviatedList)" : troubles.droppingFinalPeriod
+    }
+
+    /// Returns the severity of a notice that no run starts for a problem now.
+    ///
+    /// A node that is down makes it critical, unless the start is near.
+    func severity(ofObstacleTo key: Problem.Key, _ runbook: WatchedRunbook, isBrief: Bool = false) -> Severity {
+        guard key.source != .schedule else {
+            return .info
+        }
+        let isOutage =
+            self.problems.open[key].map(self.hasDownNode) == true
+
+        return isOutage && !isBrief ? .critical : runbook.plan.severity
+    }
+
+    /// Whether a start waits only for other runs, or no longer than a report would.
+    func isBrief(isForRun: Bool, until end: Instant?) -> Bool {
+        isForRun || end.map { $0 <= self.now + self.problems.settings.delay } ?? false
+    }
+
+    func hasDownNode(_ problem: Problem) -> Bool {
+        problem.nodes.contains { self.health(of: $0) == .down }
+    }
+
+    func isFailing(_ node: NodeName) -> Bool {
+        ![.unprobed, .up].contains(self.nodes.state(of: node))
+    }
+
+    /// Resolves the problems whose conditions are over.
+    mutating func reviewTriggerProblems() {
+        let count = self.problems.count(of: .trigger)
+        guard count > 0, self.hasProbedAllNodes,
+            self.triggerReviewAt <= self.now
+        else {
+            return
+        }
+        // A mass failure has thousands of them, and a thousand probe results per second.
+        self.triggerReviewAt = self.now + Milliseconds(count < 100 ? 0 : 500)
+        for key in self.problems.keys(of: .trigger) {
+            guard let problem = self.problems.open[key], problem.work.resolution == nil else {
+                continue
+            }
+            let recovered = problem.nodes.filter(self.hasRecovered)
+            let haveRecovered = !recovered.isEmpty && recovered.count == problem.nodes.count
+            let recovery = "\(problem.nodes.abbreviatedList) \(problem.nodes.count == 1 ? "has" : "have") recovered"
+            guard let runbook = self.runbooks.first(where: { $0.name == key.runbook }), !runbook.plan.triggers.isEmpty
+            else {
+                let removal = "'\(key.runbook ?? "")' no longer watches a condition"
+                if haveRecovered || problem.nodes.isEmpty || key.subject == Self.unknownSubject {
+                    self.problems.resolve(key, haveRecovered ? recovery : removal, isRecovery: haveRecovered)
+                } else if problem.work.runs.isEmpty, problem.obstacle?.text != removal {
+                    self.problems.abandon(key, .unhandled, removal, lifetime: Self.alertLifetime)
+                }
+                continue
+            }
+            let subject = key.subject.isEmpty ? nil : key.subject
+            if key.subject == Self.unknownSubject {
+                let hasAnswers = !problem.nodes.isEmpty && !problem.nodes.contains { self.health(of: $0) == .unknown }
+                if runbook.silences.isEmpty && !runbook.isBehind || hasAnswers {
+                    self.problems.resolve(
+                        key,
+                        hasAnswers
+                            ? "\(problem.nodes.abbreviatedList) can be reached again"
+                            : "the trigger can be evaluated again"
+                    )
+                }
+                continue
+            }
+            if let observation = runbook.end(of: subject) {
+                let hold = problem.nodes.first(where: runbook.excused.contains).flatMap {
+                    self.nodes[$0].hold?.text
+                }
+                self.problems.resolve(
+                    key,
+                    haveRecovered ? recovery : hold ?? observation,
+                    isRecovery: haveRecovered || hold == nil
+                )
+            } else if haveRecovered, runbook.idleKind == .unknown,
+                !runbook.holding.contains(where: { $0.subject == subject })
+            {
+                // Another node keeps the condition unknown.
+                self.problems.resolve(key, recovery)
+            } else if let obstacle = problem.obstacle, obstacle.kind.isWait, runbook.fired.isEmpty {
+                // The guard rails no longer check the reason for its wait.
+                self.problems.obstruct(key, obstacle.kind, "its trigger must fire again")
+            }
+        }
+    }
+
+    private func hasRecovered(_ node: NodeName) -> Bool {
+        !self.isFailing(node) && !self.nodes.all(.flapping).contains(node)
+    }
+
+    /// Notifies operators of a run that has ended without ending its condition.
+    mutating func checkEffect(on problem: Problem) {
+        guard let last = problem.endedRuns.last, problem.work.runs.isEmpty, problem.obstacle == nil else {
+            return
+        }
+        let ending = "ended as \(last.outcome.rawValue)"
+        guard problem.key.source == .trigger,
+            let runbook = self.runbooks.first(where: { $0.name == problem.key.runbook })
+        else {
+            return self.problems.obstruct(
+                problem.key,
+                .unfixed,
+                "run \(last.run) \(ending), and the alert has not resolved"
+            )
+        }
+        let firing = runbook.holding.first { runbook.key(of: $0.subject) == problem.key }
+        let state =
+            firing.map { "its trigger has been true for \(self.now.elapsed(since: $0.since).rounded)" }
+            ?? "its trigger has not been seen to clear"
+        let text = "\(ending), but \(state)"
+        let outlook = "will not start again until the trigger has cleared"
+        self.problems.obstruct(
+            problem.key,
+            .unfixed,
+            "run \(last.run) \(ending), and the trigger has not cleared; see 'selfheal show \(last.run)'"
+        )
+        self.problems.report(
+            problem.key,
+            .critical,
+            "Run \(last.run) of '\(runbook.name)' \(text). \(self.troubles(of: runbook))The runbook \(outlook). For details: selfheal show \(last.run)"
+        )
+        guard firing != nil else {
+            return
+        }
+        // The log already has this message. Record the decision, so that `why` shows more than the start.
+        let decision = runbook.decision(.refused, at: self.now, "run \(last.run) \(text); the runbook \(outlook)")
+        self.decisions[runbook.name] = decision
+        self.history.add(decision)
+    }
+}
+
+extension WatchedRunbook {
+    /// Returns the key of the problem for which its conditions fire with this subject.
+    func key(of subject: String?) -> Problem.Key {
+        Problem.Key(.trigger, runbook: self.name, subject ?? "")
+    }
+}
+
+extension String {
+    var droppingFinalPeriod: String {
+        self.hasSuffix(". ") ? String(self.dropLast(2)) : self
+    }
+}

@@ -1,0 +1,118 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ProblemTracking
+import RunPlan
+import RunVocabulary
+import WatchSettings
+
+/// Applies holds and maintenance windows to the records of the nodes, and to the triggers.
+extension MonitorMachine {
+    /// The holds and the window as they were last applied.
+    struct Planning: Hashable, Sendable {
+        var holds: [Hold] = []
+        /// The holds that silence runbooks, by their names.
+        fileprivate(set) var silences: [String: Hold] = [:]
+        fileprivate var window: Maintenance.Opening?
+        /// The second in which the windows were last checked.
+        fileprivate var checkedSecond: Int64?
+        /// The next end of a hold, the window or a grace period.
+        fileprivate(set) var wakeAt: Instant?
+    }
+
+    /// The maximum number of holds that `why` lists for one runbook.
+    private static let holdsShown = 5
+
+    /// Gives a new machine the stored holds, which apply from its first event.
+    package mutating func inherit(holds: [Hold]) {
+        self.planning.holds = holds
+    }
+
+    /// Applies the planned work after it, the time or the inventory has changed.
+    mutating func applyPlannedWork() {
+        let (window, cluster) = (self.maintenance.opening(for: nil, at: self.now), self.inventory.clusterName)
+        let next = self.nodes.plan(self.planning.holds, window: window?.text, at: self.now)
+        self.planning.wakeAt = [next, window?.until].compactMap { $0 }.min()
+        (self.planning.window, self.planning.silences) = (window, [:])
+        for hold in self.planning.holds where hold.isActive(at: self.now) && [nil, cluster].contains(hold.cluster) {
+            if let runbook = hold.runbook {
+                self.planning.silences[runbook] = hold
+            }
+        }
+        self.excuseHeldNodes()
+        self.reviewTriggerProblems()
+        self.problems.wake(at: self.now)
+    }
+
+    /// Handles the start of a window and the end of any work, and reports the nodes that are back after a lapsed hold.
+    mutating func advancePlannedWork() {
+        var isDue = self.planning.wakeAt.map { $0 <= self.now } == true
+        if !self.settings.maintenance.isEmpty, self.planning.checkedSecond != self.now.milliseconds / 1_000 {
+            self.planning.checkedSecond = self.now.milliseconds / 1_000
+            isDue = isDue || self.maintenance.opening(for: nil, at: self.now) != self.planning.window
+        }
+        if isDue {
+            self.applyPlannedWork()
+        } else if !self.nodes.all(.held).isEmpty {
+            self.excuseHeldNodes()
+        }
+        if case let recovered = self.nodes.takeRecovered(), !recovered.isEmpty, !self.isPassive {
+            self.effects.append(.note(.backInService(recovered)))
+        }
+    }
+
+    /// Tells each runbook which nodes cannot fire its conditions.
+    ///
+    /// A run's hold leaves a condition alone that has already fired for the node. Otherwise every restart would seem to
+    /// have cleared its own trigger.
+    mutating func excuseHeldNodes() {
+        let held = self.nodes.all(.held).map { (node: $0, run: self.nodes[$0].hold?.claim?.run) }
+        let fired = held.isEmpty ? [] : self.problems.problems(of: .trigger)
+        for index in self.runbooks.indices {
+            let (name, scope) = (self.runbooks[index].name, self.runbooks[index].scope)
+            let own = fired.filter { $0.key.runbook == name && $0.work.resolution == nil }
+            let failed = Set(own.flatMap(\.nodes))
+            let runs = Set(own.filter { $0.nodes.isEmpty || $0.key.subject.isEmpty }.flatMap(\.work.runs))
+            let nodes = held.filter { node, run in
+                scope.contains(node) && run.map { failed.contains(node) || runs.contains($0) } != true
+            }
+            self.runbooks[index].excuse(Set(nodes.map(\.node)), at: self.now)
+        }
+    }
+
+    /// Describes the maintenance window, the silence and the holds that concern a runbook.
+    func holdTexts(for runbook: String) -> [String] {
+        let scope = self.runbooks.first { $0.name == runbook }?.scope ?? []
+        let blanket = [
+            self.maintenance.opening(for: runbook, at: self.now)?.text(at: self.now),
+            self.planning.silences[runbook]?.text(at: self.now),
+        ]
+        let nodes = self.nodes.all(.held).union(self.nodes.all(.leftDown)).intersection(scope).sorted()
+        let texts = nodes.prefix(Self.holdsShown).compactMap {
+            self.nodes[$0].hold?.text ?? self.nodes.lapse(on: $0)
+        }
+        let more = nodes.count > Self.holdsShown ? ["for all holds, see 'selfheal maintenance list'"] : []
+        // A deferred decision already gives its reason.
+        let decision = self.decisions[runbook].flatMap { $0.kind == .held ? $0.reason : nil } ?? ""
+        return (blanket.compactMap { $0 } + texts).filter { !decision.contains($0) } + more
+    }
+
+    /// Whether planned work excuses all nodes that an attempt is about, so that its wait needs no notification.
+    func isExcused(_ key: Problem.Key, of runbook: WatchedRunbook) -> Bool {
+        guard !self.nodes.all(.underWork).isEmpty, let problem = self.problems.open[key] else {
+            return false
+        }
+        let failing = problem.nodes.filter(self.isFailing)
+        guard !failing.isEmpty else {
+            // A window covers whichever node the condition is about.
+            return runbook.scope.contains { self.nodes[$0].window != nil }
+        }
+        return failing.allSatisfy { self.nodes[$0].excuse(ofFailureSince: problem.since, at: self.now) != nil }
+    }
+
+    /// Whether a deferred start needs no notification, because its runbook is silenced and no node is down.
+    func isSilenced(_ key: Problem.Key) -> Bool {
+        key.runbook.flatMap { self.planning.silences[$0] } != nil
+            && self.problems.open[key].map(self.hasDownNode) != true
+    }
+}

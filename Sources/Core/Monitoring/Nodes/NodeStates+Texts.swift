@@ -1,0 +1,35 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Describes nodes for operators.
+extension NodeStates {
+    private static let findingsListed = 3
+
+    /// Describes the nodes that are not up, in one sentence for each state; empty if all are serving.
+    func troubles(among group: some Collection<NodeName>) -> String {
+        func sentence(_ words: String, _ state: HealthModel.State) -> String {
+            let nodes = group.filter { self.state(of: $0) == state }.sorted()
+            return nodes.isEmpty ? "" : "\(words): \(nodes.abbreviatedList). "
+        }
+        return sentence("Not serving", .down) + sentence("Unreachable", .unreachable)
+            + sentence("Unreadable", .unreadable)
+    }
+
+    /// Describes a node's lapsed hold and its effect.
+    func lapse(on node: NodeName) -> String? {
+        self[node].leftDownBy.map { "\($0), so an automatic start needs approval until '\(Hold.release(of: node))'" }
+    }
+
+    /// Returns a sentence, without its period, with the first findings or else the service manager's first cause.
+    func cause(among nodes: [NodeName]) -> String? {
+        let findings = nodes.compactMap { self[$0].finding?.printable }.prefix(Self.findingsListed)
+        guard findings.isEmpty else {
+            return "Cause: \(findings.joined(separator: "; "))"
+        }
+        return nodes.lazy.compactMap { node in self[node].serviceCause.map { "Cause on \(node): \($0.printable)" } }
+            .first
+    }
+}

@@ -1,0 +1,128 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ProblemTracking
+import RunPlan
+import RunVocabulary
+import WatchSettings
+
+/// One monitor that cannot read one node.
+struct BlindMonitor {
+    let node: NodeName
+    let monitor: NodeMonitor
+    let since: Instant
+    /// The probe's latest words, or `nil` if only a previous daemon has seen the failure.
+    let words: String?
+}
+
+extension [BlindMonitor] {
+    var nodes: [NodeName] { Set(self.map(\.node)).sorted() }
+
+    var headline: String {
+        let names = Set(self.map { "'\($0.monitor.title)'" }).sorted()
+        return
+            "the monitor\(names.count == 1 ? "" : "s") \(names.prefix(5).joined(separator: ", ")) cannot read \(self.nodes.abbreviatedList)"
+    }
+}
+
+/// Finds one outage for each cause that blinds monitors, with the deadline of what they would have detected.
+extension OutageSurvey {
+    /// The number of causes with an outage of their own; later ones share one.
+    private static let causeLimit = 20
+
+    /// The blind monitors by their outage, those that failed first at the front.
+    var blindMonitors: [Problem.Key: [BlindMonitor]] {
+        var found: [(cause: String, blind: BlindMonitor)] = []
+        for node in self.nodes.all(.blind).sorted().compactMap({ self.inventory[$0] }) {
+            let record = self.nodes[node.name]
+            for monitor in node.scheduledMonitors {
+                guard let blindness = record.stored.blindness[monitor.name], let cause = blindness.cause else {
+                    continue
+                }
+                let words: String? = if case .blind(let words) = record.sight(of: monitor.name) { words } else { nil }
+                found.append(
+                    (cause, BlindMonitor(node: node.name, monitor: monitor, since: blindness.since, words: words))
+                )
+            }
+        }
+        var groups: [Problem.Key: [BlindMonitor]] = [:]
+        for (cause, blind) in found.sorted(by: { $0.blind.since < $1.blind.since }) {
+            let key = Problem.Key(blindedBy: cause)
+            let hasRoom = groups[key] != nil || groups.count < Self.causeLimit
+            groups[hasRoom ? key : Problem.Key(blindedBy: "other causes"), default: []].append(blind)
+        }
+        return groups
+    }
+
+    func sighting(of monitors: [BlindMonitor], _ problem: Problem, _ losses: [String: Loss]) -> Sighting? {
+        let probed = monitors.filter { $0.words != nil }
+        var sighting = Sighting(harm: .degraded, since: problem.since, headline: monitors.headline, severity: .warning)
+        let shared = self.symptomsSeenForCluster
+        var (deadlines, excuses): ([Sighting.Deadline], [String]) = ([], [])
+        for blind in probed {
+            let loss = blind.monitor.symptoms == nil ? self.loss(of: blind.node, losses) : nil
+            if let work = self.nodes[blind.node].excuse(
+                ofFailureSince: blind.since,
+                losingQuorum: loss?.isQuorum == true,
+                at: self.now
+            ) {
+                excuses.append(work.text)
+            } else {
+                deadlines.append(self.deadline(of: blind, hidesLoss: loss != nil, besides: shared))
+            }
+        }
+        guard let deadline = deadlines.min() else {
+            sighting.excuse = excuses.first
+            return probed.isEmpty || probed.count < monitors.count ? nil : sighting
+        }
+        (sighting.deadline, sighting.severity) = (deadline, deadline == .reportAfter ? .critical : .warning)
+        return sighting
+    }
+
+    private func deadline(of blind: BlindMonitor, hidesLoss: Bool, besides shared: Set<String>) -> Sighting.Deadline {
+        guard let symptoms = blind.monitor.symptoms?.map(\.name) else {
+            // Only a probe of the same kind observes the same thing: an open port does not show that a server works.
+            let isObserved = self.inventory[blind.node]?.allMonitors.contains {
+                $0.probe.method == blind.monitor.probe.method && self.nodes[blind.node].health.state(by: $0.name) == .up
+            }
+            return if isObserved == true { .never } else if hidesLoss { .reportAfter } else { .pageAfter }
+        }
+        let unobserved = symptoms.filter { !shared.contains($0) }
+        if unobserved.contains(where: self.settings.lostService.contains) {
+            return .reportAfter
+        }
+        let urgent = self.runbooks.lazy.filter { $0.plan.severity == .critical && $0.scope.contains(blind.node) }
+        let wouldPage = unobserved.contains { symptom in
+            self.settings.isFault(symptom)
+                || urgent.contains { $0.plan.triggers.contains { $0.reads(symptom: symptom) } }
+        }
+        return wouldPage ? .pageAfter : .never
+    }
+
+    /// The symptoms of lost service that some node still shows for all; a canary tests only its own broker's listener.
+    private var symptomsSeenForCluster: Set<String> {
+        var seen: Set<String> = []
+        for node in self.inventory.nodes {
+            for monitor in node.symptomMonitors ?? [] where monitor.probe.method != ProbeDescriptor.kafkaCanary.name {
+                if let symptoms = monitor.symptoms,
+                    [.clear, .fault].contains(self.nodes[node.name].sight(of: monitor.name))
+                {
+                    seen.formUnion(symptoms.map(\.name).filter(self.settings.lostService.contains))
+                }
+            }
+        }
+        return seen
+    }
+
+    /// Whether a monitor that a runbook's triggers read is blind, and so has an outage of its own.
+    func isBlind(_ runbook: WatchedRunbook) -> Bool {
+        self.nodes.all(.blind).intersection(runbook.scope).compactMap { self.inventory[$0] }.contains { node in
+            node.scheduledMonitors.contains { monitor in
+                let isRead = monitor.symptoms?.contains { symptom in
+                    runbook.plan.triggers.contains { $0.reads(symptom: symptom.name) }
+                }
+                return self.nodes[node.name].stored.blindness[monitor.name] != nil && isRead != false
+            }
+        }
+    }
+}

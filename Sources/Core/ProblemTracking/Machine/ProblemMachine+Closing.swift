@@ -1,0 +1,108 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+package import RunVocabulary
+
+/// Closes problems, and resolves the pages of an incident with its last one.
+extension ProblemMachine {
+    /// Records that the cause of a problem was observed to be over, or without `isRecovery` that it no longer counts.
+    package mutating func resolve(_ key: Problem.Key, _ observation: String, isRecovery: Bool = true) {
+        guard let problem = self.open[key], problem.work.resolution == nil else {
+            return
+        }
+        guard problem.attempt != nil else {
+            return self.close(key, "Resolved: \(observation).", recoveredAt: isRecovery ? self.now : nil)
+        }
+        self.open[key]?.work.resolution = observation
+        self.open[key]?.work.recoveredAt = isRecovery ? self.now : nil
+        self.endEscalation(of: key)
+        guard !problem.work.runs.isEmpty || self.starting.contains(key) else {
+            return self.closeResolved(key)
+        }
+        self.clearObstacle(of: key)
+        self.storing = .now
+        for run in problem.work.runs
+        where self.owners[run, default: []].allSatisfy({ self.open[$0]?.work.resolution != nil }) {
+            self.resolvedRuns[run] = observation
+        }
+    }
+
+    /// Closes a problem whose cause is over and whose runs have ended.
+    mutating func closeResolved(_ key: Problem.Key) {
+        guard let problem = self.open[key], let observation = problem.work.resolution, problem.work.runs.isEmpty,
+            !self.starting.contains(key)
+        else {
+            return
+        }
+        // The run got as far as fixing the cause, so the observation says nothing about the step that failed.
+        if let last = problem.endedRuns.last, last.hasFailedHalfway, problem.work.checkAt != nil {
+            let text = "it ended as \(last.outcome.rawValue) after changing something; check what it left undone"
+            self.leave(.unfixed, text, after: last.run, of: problem)
+        }
+        self.close(key, "Resolved: \(observation).", recoveredAt: problem.work.recoveredAt)
+    }
+
+    mutating func close(_ key: Problem.Key, _ text: String, recoveredAt: Instant? = nil) {
+        self.endEscalation(of: key)
+        guard let problem = self.open[key] else {
+            return
+        }
+        self.remove(problem)
+        // A symptom that has passed without a notification or a run is no outage worth recording.
+        if ClosedProblem.sources.contains(key.source),
+            key.source != .symptom || problem.outage?.report != .unreported
+                || problem.outage?.finding?.clearedAt != nil && self.usedIncidents.contains(problem.incident)
+        {
+            var closed = ClosedProblem(problem)
+            closed.recoveredAt = recoveredAt
+            self.closed.append(closed)
+        }
+        if problem.pages.unsent?.wasSuppressed == true {
+            self.limiter.countDropped()
+        }
+        self.endPages(of: problem, text)
+    }
+
+    /// Ends the pages of a problem that is no longer open.
+    mutating func endPages(of problem: Problem, _ text: String) {
+        // A run that has left a problem of its own keeps its escalation.
+        let failed = problem.endedRuns.filter { ended in
+            (ended.outcome == .failed || ended.outcome == .escalated)
+                && self.open[Self.key(ofRun: ended.run, of: problem.key.runbook)] == nil
+        }
+        // Their pages stand in for those of the outages, and last as long as one of them does.
+        if let heir = self.escalating[problem.incident]?.filter({ self.open[$0]?.outage != nil }).min(by: {
+            $0.text < $1.text
+        }) {
+            self.open[heir]?.outage?.failedRuns += failed
+        } else {
+            self.update.endedEscalations += failed.map(\.run)
+        }
+        // The next daemon probes the nodes again, but no sender repeats a recovery.
+        let isStored = self.usedIncidents.contains(problem.incident) || problem.outage != nil
+        self.storing = max(self.storing, !isStored ? .none : problem.isProbed ? .nextTick : .now)
+        guard !self.isOpen(incident: problem.incident) else {
+            return
+        }
+        self.named[problem.incident] = nil
+        if self.usedIncidents.remove(problem.incident) != nil {
+            self.update.resolutions.append(ProblemUpdate.Resolution(incident: problem.incident, text: text))
+        }
+    }
+
+    /// Closes a problem for an operator, and returns the reason if it cannot be closed.
+    package mutating func close(_ key: Problem.Key, by person: PersonName, because reason: String) -> String? {
+        if let run = self.open[key]?.work.runs.first {
+            return "run \(run) is working on it; wait for its end, or cancel it with 'selfheal cancel \(run)'"
+        }
+        guard !self.starting.contains(key) else {
+            return "a run is starting for it"
+        }
+        guard self.open[key]?.isProbed != true else {
+            return "the daemon still observes it, and closes it when it is over"
+        }
+        self.close(key, "Closed by \(person)\(reason.isEmpty ? "" : ": \(reason)")")
+        return nil
+    }
+}

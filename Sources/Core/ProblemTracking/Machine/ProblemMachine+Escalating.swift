@@ -1,0 +1,103 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Escalations
+import RunPlan
+import RunVocabulary
+
+/// Escalates each incident once, and again whenever it gets worse or has a new subject.
+extension ProblemMachine {
+    package func isEscalating(_ incident: String) -> Bool {
+        self.escalating[incident] != nil
+    }
+
+    /// Adds the title, the source and the start of an escalation to a notice about some problems.
+    func describe(_ notice: inout MonitorNotice, about group: [Problem]) {
+        guard let first = group.first else {
+            return
+        }
+        let outages = self.outages(namedBy: group)
+        let asking = first.pages.unsent?.askingRun
+        notice.source = first.key.source.noticeSource
+        if first.key.source != .daemon {
+            notice.cluster = self.settings.isSpanning ? nil : self.settings.cluster
+            notice.title = Self.headline(of: outages) ?? "\(first.key.runbook.map { "\($0): " } ?? "")\(first.summary)"
+            notice.node = outages.count == 1 && outages[0].nodes.count == 1 ? outages[0].nodes[0] : nil
+            notice.run = asking
+        }
+        // A node that is down gets only a warning while its repair is still to come, and pages at its deadline.
+        notice.isQuiet =
+            notice.severity == .warning && first.obstacle?.kind != .flapping && !outages.isEmpty
+            && outages.allSatisfy { $0.outage?.harm == .down }
+        let earlier = self.escalating[first.incident]?.compactMap { self.open[$0]?.pages.escalation?.rank }.min()
+        let news = outages.filter { $0.outage?.isNews(notice.severity) == true }
+        guard !notice.isQuiet, notice.severity.rank < earlier ?? Severity.info.rank || !news.isEmpty else {
+            return
+        }
+        let isWorse =
+            notice.severity == .critical
+            && news.contains {
+                earlier == Severity.critical.rank || $0.pages.wasCritical || $0.outage?.hasWorsened == true
+            }
+        let hasFailedRun = group.contains { [.failed, .escalated].contains($0.endedRuns.last?.outcome) }
+        notice.escalation = MonitorNotice.Escalation(
+            problem: self.id(of: self.host(of: first) ?? first.key),
+            worsening: isWorse ? "at \(self.now.milliseconds)" : nil,
+            paging: isWorse ? nil : asking != nil ? .approval : hasFailedRun ? .failure : nil
+        )
+    }
+
+    /// Returns the problem under which `status` lists an outage, if that is another one.
+    private func host(of outage: Problem) -> Problem.Key? {
+        guard outage.outage != nil else {
+            return nil
+        }
+        return self.attempting.first { $0.incident == outage.incident && $0.outageKeys.contains(outage.key) }?.key
+    }
+
+    /// Records that operators have got a notice about some problems.
+    mutating func noteSent(_ notice: MonitorNotice, about group: [Problem]) {
+        guard notice.severity != .info, let incident = group.first?.incident else {
+            return
+        }
+        // The pages for an approval end with it, and the next notice must then start those of the problem.
+        let severity = notice.escalation?.paging == .approval ? .warning : notice.severity
+        for problem in group + self.outages(namedBy: group) {
+            self.open[problem.key]?.outage?.noteReport(notice.severity)
+            self.open[problem.key]?.pages.escalation = problem.pages.escalation == .critical ? .critical : severity
+            self.open[problem.key]?.pages.wasCritical = notice.severity == .critical || problem.pages.wasCritical
+            self.escalating[incident, default: []].insert(problem.key)
+        }
+        if let id = notice.escalation?.problem {
+            for key in self.escalating[incident] ?? [] {
+                self.open[key]?.pages.id = id
+            }
+        }
+        self.seal(incident)
+    }
+
+    /// Takes a problem out of its incident's escalation, which ends with the last one.
+    mutating func endEscalation(of key: Problem.Key) {
+        guard let problem = self.open[key], problem.pages.escalation != nil else {
+            return
+        }
+        self.open[key]?.pages.escalation = nil
+        self.escalating[problem.incident]?.remove(key)
+        if self.escalating[problem.incident]?.isEmpty ?? true {
+            self.escalating[problem.incident] = nil
+            self.update.calmedIncidents.append(problem.incident)
+            self.storing = .now
+        }
+    }
+}
+
+extension Problem.Source {
+    fileprivate var noticeSource: NoticeSource {
+        switch self {
+        case .node, .symptom, .trigger, .alert, .webhook: .outage
+        case .schedule: .job
+        case .run: .manual
+        case .daemon, .freeze: .daemon
+        }
+    }
+}

@@ -1,0 +1,144 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Writes the page of an outage: what is wrong, the cause, what is being done, and what was tried.
+extension ProblemMachine {
+    private static let symptomsListed = 10
+
+    mutating func report(
+        _ group: [Problem],
+        as severity: Severity,
+        _ sightings: [Problem.Key: Sighting],
+        _ details: OutageDetails
+    ) {
+        guard let first = group.min(by: { $0.since < $1.since }) else {
+            return
+        }
+        var sentences = Self.sentences(about: group, lasting: self.now.elapsed(since: first.since).rounded, details)
+        // The repair of any node may restore a service that only a symptom shows to be lost.
+        let isLost = group.contains { $0.key.source == .symptom && $0.outage?.harm == .lostService }
+        let keys = group.map(\.key) + (isLost ? self.keys(of: .node) : [])
+        let working = keys.lazy.compactMap { sightings[$0] }.first { $0.attempt != nil && $0.excuse == nil }
+        let reason: String
+        if let attempt = working?.attempt {
+            reason = attempt
+            sentences.append("Now: \(reason)")
+        } else {
+            reason = self.reasonForNoRun(on: group, details.inaction)
+            let isBlind = group.allSatisfy { $0.outage?.subject == .blindness }
+            sentences.append(
+                isBlind
+                    ? "Until this is fixed, \(reason)"
+                    : "Nothing is healing \(group.count == 1 ? "it" : "them"): \(reason)"
+            )
+        }
+        if let last = self.open.values.filter({ $0.incident == first.incident }).flatMap(\.endedRuns)
+            .max(by: { ($0.at, $0.run) < ($1.at, $1.run) })
+        {
+            sentences.append("Tried: run \(last.run), which ended as \(last.outcome.rawValue)")
+        }
+        let message = sentences.joined(separator: ". ") + "."
+        for problem in group {
+            self.obstruct(problem.key, .unhandled, reason)
+            self.report(problem.key, severity, message)
+            self.open[problem.key]?.pages.unsent?.askingRun = working?.askingRun
+        }
+    }
+
+    private static func sentences(
+        about group: [Problem],
+        lasting span: String,
+        _ details: OutageDetails
+    ) -> [String] {
+        let (failed, symptoms) = (group.filter { $0.key.source == .node }, group.filter { $0.key.source == .symptom })
+        var sentences: [String] = []
+        if failed.count == 1 {
+            sentences.append("\(failed[0].summary), and has been for \(span)")
+        } else if !failed.isEmpty {
+            sentences += ["\(failed.count) nodes have failed within the last \(span)", details.troubles].filter {
+                !$0.isEmpty
+            }
+        }
+        if let text = details.lapse {
+            sentences.append("The outage outlasts its hold: \(text)")
+        }
+        if !symptoms.isEmpty {
+            let texts = symptoms.prefix(self.symptomsListed).map { problem in
+                guard let finding = problem.outage?.finding, finding.isShared else {
+                    return problem.summary
+                }
+                return "\(problem.summary), as reported by \(finding.reporters.sorted().abbreviatedList)"
+            }
+            let more = symptoms.count > texts.count ? "; and \(symptoms.count - texts.count) more" : ""
+            sentences.append("\(failed.isEmpty ? "For \(span)" : "Also"): \(texts.joined(separator: "; "))\(more)")
+        }
+        if let loss = details.loss {
+            sentences.append("Lost service: \(loss)")
+        }
+        if let cause = details.cause, !sentences.joined().contains(cause.trimmingPrefix("Cause: ")) {
+            sentences.append(cause)
+        }
+        return sentences
+    }
+
+    private func reasonForNoRun(on group: [Problem], _ inaction: OutageDetails.Inaction) -> String {
+        switch inaction {
+        case .waiting(let reason): return reason
+        case .unhandled(let reason):
+            let nodes = Set(group.filter { $0.key.source == .node }.flatMap(\.nodes))
+            let stuck = self.attempting.first { $0.obstacle != nil && !nodes.isDisjoint(with: $0.nodes) }
+            guard let runbook = stuck?.key.runbook, let obstacle = stuck?.obstacle else {
+                return reason
+            }
+            return "'\(runbook)': \(obstacle.text)"
+        }
+    }
+
+    /// Returns the outages that a notification about these problems names: their own, and those that they attempt.
+    func outages(namedBy group: [Problem]) -> [Problem] {
+        var seen: Set<Problem.Key> = []
+        return group.flatMap { problem in
+            problem.outage != nil
+                ? [problem]
+                : problem.outageKeys.compactMap { self.open[$0] }
+                    .filter { $0.incident == problem.incident && $0.outage?.harm != nil }
+        }.filter { seen.insert($0.key).inserted }
+    }
+
+    /// Names the subject and the harm of the attempt for which a run starts, if they are known.
+    package func headline(of key: Problem.Key, _ sightings: [Problem.Key: Sighting]) -> String? {
+        guard let problem = self.open[key] else {
+            return nil
+        }
+        let outages = problem.outageKeys.compactMap { key -> Problem? in
+            var outage = self.open[key]
+            if let sighting = sightings[key] {
+                outage?.outage?.see(sighting, at: self.now)
+            }
+            return outage
+        }
+        return outages.isEmpty && [.alert, .webhook].contains(key.source) ? problem.summary : Self.headline(of: outages)
+    }
+
+    /// Names the subjects and the harm of some outages in a few words.
+    package static func headline(of problems: [Problem]) -> String? {
+        let outages = problems.compactMap(\.outage)
+        let harm = outages.compactMap(\.harm).max()
+        guard let worst = outages.first(where: { $0.harm == harm }) else {
+            return nil
+        }
+        let nodes = problems.filter { $0.key.source == .node }
+        guard let first = nodes.first?.outage else {
+            return outages.count > 1 ? "\(worst.headline), and \(outages.count - 1) more" : worst.headline
+        }
+        guard nodes.count > 1 else {
+            return [first.headline, worst.lostService].compactMap { $0 }.joined(separator: "; ")
+        }
+        let state = nodes.allSatisfy { $0.severity == .critical } ? "down" : "failing"
+        let subject = "\(nodes.flatMap(\.nodes).sorted().abbreviatedList) are \(state)"
+        return [worst.lostService, subject].compactMap { $0 }.joined(separator: ": ")
+    }
+}

@@ -1,0 +1,53 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+package import RunVocabulary
+
+/// The runs of an attempt, or the one run that a problem is about.
+package struct Work: Hashable, Sendable {
+    package struct EndedRun: Hashable, Sendable, Codable {
+        package internal(set) var run: RunID
+        package internal(set) var outcome: RunOutcome
+        package internal(set) var at: Instant
+        package internal(set) var hasActed: Bool
+        /// Whether it did its job and asked for nothing.
+        package internal(set) var isUnremarkable: Bool
+
+        /// Whether it asked a person; `nil` means `false`.
+        package internal(set) var hasAsked: Bool?
+        package internal(set) var leftBehind: String?
+
+        /// Whether it may have left a change half done.
+        package var hasFailedHalfway: Bool { self.hasActed && (self.outcome == .failed || self.outcome == .escalated) }
+
+        private enum CodingKeys: String, CodingKey {
+            case run = "run"
+            case outcome = "outcome"
+            case at = "at"
+            case hasActed = "has_acted"
+            case isUnremarkable = "is_unremarkable"
+            case hasAsked = "has_asked"
+            case leftBehind = "left_behind"
+        }
+    }
+
+    /// The unfinished runs.
+    package internal(set) var runs: [RunID] = []
+    /// The latest ended runs, newest last.
+    var ended: [EndedRun] = []
+    /// The ``digest(_:_:)`` of the latest run.
+    var digest: String?
+    /// The time at which to check whether the latest run has helped.
+    package internal(set) var checkAt: Instant?
+    /// The observation that ended its cause; the problem then stays open only for its unfinished runs.
+    package internal(set) var resolution: String?
+    /// The time of `resolution`, if that was a recovery.
+    var recoveredAt: Instant?
+
+    /// Returns a digest that all runs of a runbook with these parameters share.
+    package static func digest(_ runbook: String, _ parameters: [String: Fact]) -> String {
+        let values = parameters.sorted { $0.key < $1.key }.flatMap { [JSON.string($0.key), .string($0.value.text)] }
+        return ContentDigest(ofCanonical: .array([.string(runbook)] + values)).short
+    }
+}

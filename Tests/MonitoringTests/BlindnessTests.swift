@@ -1,0 +1,162 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import ProblemTracking
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+import Testing
+import WatchSettings
+
+/// Tests monitors that cannot read their nodes.
+@Suite struct BlindnessTests {
+    private static let names: [NodeName] = ["n1", "n2", "n3"]
+
+    private static func expired(_ node: NodeName) -> [String: Fact] {
+        ["problem": .string("\(node):9093: connect: certificate has expired")]
+    }
+
+    private static func inventory(_ symptoms: [String], isOptional: Bool = false) -> Inventory {
+        var inventory = MonitorFixture.inventory(nodes: 3)
+        inventory.nodes = inventory.nodes.map { node in
+            var node = node.reporting(symptoms)
+            node.symptomMonitors?[0].isOptional = isOptional
+            return node
+        }
+        return inventory
+    }
+
+    private static func watching(
+        _ symptom: String,
+        blind: [NodeName] = names,
+        isOptional: Bool = false,
+        _ plans: [Plan] = []
+    ) -> MonitorFixture {
+        var watching = MonitorFixture(plans, inventory: self.inventory([symptom], isOptional: isOptional))
+        watching.report(symptom, .bool(false), from: "n1", "n2", "n3")
+        watching.wait(.minutes(1))
+        for node in blind {
+            watching.symptoms[node] = self.expired(node)
+        }
+        return watching
+    }
+
+    @Test(arguments: [
+        ("refused_writes", names, [Severity.critical]), ("refused_writes", ["n1"], [.warning]),
+        ("disk_full", ["n1"], [.warning, .critical]), ("reassigning", names, [.warning]),
+    ])
+    func `blindness pages at the deadline of what no other monitor observes`(
+        symptom: String,
+        blind: [NodeName],
+        expected: [Severity]
+    ) {
+        var watching = Self.watching(symptom, blind: blind)
+        watching.wait(.seconds(90))
+        #expect(watching.notices.map(\.severity) == [expected[0]])
+        #expect(watching.notified.first?.contains("certificate has expired") == true)
+        #expect(
+            watching.machine.openProblems.map(\.nodes) == [blind]
+                && watching.machine.openProblems.first?.state == .needsOperator
+        )
+        watching.wait(.minutes(10))
+        #expect(watching.notices.map(\.severity) == expected && watching.resolved == [])
+        watching.report(symptom, .bool(false), from: "n1", "n2", "n3")
+        watching.wait(.seconds(30))
+        #expect(watching.resolved == [watching.notices.first?.incident] && watching.machine.openProblems.isEmpty)
+    }
+
+    @Test func `each cause is one problem, which replaces the reports of the triggers`() throws {
+        let plans = try ["one", "two"].map {
+            try PlanFixture.plan(
+                """
+                runbook: \($0)
+                targets: { nodes: { role: node } }
+                triggers: [{ condition: "nodes.exists(n, has_symptom(n, 'disk_full'))" }]
+                autonomy: automatic
+                steps: [{ pause: 1s }]
+                """
+            )
+        }
+        var watching = Self.watching("disk_full", plans)
+        watching.symptoms["n3"] = ["problem": .string("n3:22 refused user 'ops'")]
+        watching.wait(.minutes(30))
+        #expect(
+            Set(watching.machine.openProblems.map(\.nodes)) == [["n1", "n2"], ["n3"]]
+                && watching.machine.openProblems.count == 2
+        )
+        #expect(watching.notices.map(\.severity) == [.warning, .critical] && watching.launches.isEmpty)
+    }
+
+    @Test(arguments: [
+        ["answered": Fact.bool(true), "symptoms.offline_partitions": .bool(false)],
+        ["problem": .string("n1 has no SSH access in the configuration; add 'ssh:' to it")],
+        ["problem": .string("its log directories are not configured (set the label 'log_dirs')")],
+    ])
+    func `what a cluster does not offer is not blindness`(facts: [String: Fact]) {
+        var watching = MonitorFixture(
+            [],
+            inventory: Self.inventory(["offline_partitions", "refused_writes", "hanging_transaction"])
+        )
+        watching.symptoms = ["n1": facts, "n2": facts, "n3": facts]
+        watching.wait(.minutes(30))
+        #expect(watching.notified == [] && watching.machine.openProblems.isEmpty)
+    }
+
+    @Test func `an optional monitor, and a node that is down or held, open no problem for it`() {
+        var optional = Self.watching("refused_writes", isOptional: true)
+        optional.wait(.minutes(30))
+        #expect(optional.notified == [] && optional.machine.openProblems.isEmpty)
+
+        var watching = Self.watching("disk_full", blind: ["n1", "n2"])
+        let hold = Hold(
+            nodes: ["n2"],
+            by: "ada",
+            reason: "keys",
+            since: watching.now,
+            until: watching.now + .minutes(60)
+        )
+        watching.send(.holdsChanged([hold], at: watching.now))
+        watching.answer(["serving": .bool(false)], from: "n1")
+        watching.wait(.minutes(30))
+        #expect(watching.notices.map(\.title) == ["n1 is down"] && watching.machine.openProblems.count == 1)
+    }
+
+    @Test func `nodes that answer are not unreachable, and do not make our connectivity suspect`() {
+        var watching = MonitorFixture([])
+        for node in Self.names {
+            watching.answers[node] = Self.expired(node)
+        }
+        watching.wait(.seconds(90))
+        #expect(watching.notices.map(\.title) == ["the monitor 'socket' cannot read n1, n2, n3"])
+        #expect(watching.notices.first?.severity == .critical && watching.machine.connectivityProblem == nil)
+    }
+
+    @Test func `a short silence of most nodes blocks starts, and pages no one`() {
+        var watching = MonitorFixture([])
+        watching.answer(MonitorFixture.silence, from: "n1", "n2")
+        watching.wait(.seconds(20))
+        #expect(watching.machine.connectivityProblem != nil)
+        watching.answer(["serving": .bool(true)], from: "n1", "n2")
+        watching.wait(.minutes(5))
+        #expect(watching.notified == [])
+    }
+
+    @Test func `neither a restart nor changing words move the deadline`() throws {
+        var first = Self.watching("disk_full")
+        first.wait(.minutes(8))
+        var next = MonitorFixture(
+            [],
+            inventory: Self.inventory(["disk_full"]),
+            problems: try JSONDecoding.decode(ProblemSnapshot.self, from: JSONEncoding.encode(first.problems)),
+            records: try JSONDecoding.decode(StoredNodes.self, from: JSONEncoding.encode(first.records)),
+            at: first.now
+        )
+        next.wait(.seconds(150))
+        #expect(next.notices.map(\.severity) == [.critical] && next.resolved == [])
+        #expect(
+            next.notices.first?.incident == first.notices.first?.incident
+                && next.notified.first?.contains("timed out") == true
+        )
+    }
+}
