@@ -61,4 +61,11 @@ import Testing
         #expect(await self.check(.stop, "running", isCancelled: true) == (.failed("running"), 1))
         #expect(await self.check(.stop, "lost") == (.unverified, 1))
     }
+
+    @Test func `a result never rests on an earlier reading`() async {
+        #expect(await self.check(.stop, "running lost") == (.unverified, 63))
+        #expect(
+            await self.check(.start, String(repeating: "absent ", count: 15) + "lost gone") == (.failed("gone"), 17)
+        )
+    }
 }

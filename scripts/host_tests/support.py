@@ -31,9 +31,10 @@ class HostCase(Case):
         super().setUp()
         self.host.set_sudoers()
 
-    def configure(self, service: object, **ssh: object) -> None:
-        """Writes a configuration in which this is the service 'web'."""
-        cluster = {"name": "test", "nodes": [{"name": "web1", "host": "web1", "roles": ["web"]}]}
+    def configure(self, service: object, port: int | None = None, **ssh: object) -> None:
+        """Writes a configuration in which this is the service 'web'; with a port, the node has a monitor."""
+        node: dict[str, object] = {"name": "web1", "host": "web1", "roles": ["web"]}
+        cluster = {"name": "test", "nodes": [node | {"port": port} if port else node]}
         access = self.site.ssh_settings() | ssh
         self.write("selfheal.yaml", {"cluster": cluster, "ssh": access, "services": {"web": service}})
 

@@ -33,15 +33,17 @@ class Dependents(FleetCase):
         # Two more voters, which are down.
         self.nodes += [{"name": f"broker{n}", "host": "operator", "port": n, "roles": ["broker"]} for n in (2, 3)]
         self.configure(roles=QUORUM)
-        script = {"run": {"targets": "keepers", "script": "sudo -n systemctl stop between", "effect": "changes"}}
-        for step in (RESTART, script):
+        self.hosts[0].shell("ln -s keeper.service /etc/systemd/system/nickname.service; systemctl daemon-reload")
+        action = {"targets": "keepers", "effect": "changes", "env": {"UNIT": "keeper"}}
+        units = ("between", "nickname", '"$UNIT"', '"$(echo keeper)"')
+        for step in (RESTART, *({"run": action | {"script": f"sudo -n systemctl stop {unit}"}} for unit in units)):
             self.write_job(step)
             self.assertIn("without broker1", self.selfheal("run", "job.yaml", "--dry-run"))
             self.assertIn("without broker1", self.selfheal("run", "job.yaml", status=1))
         self.assertEqual(self.processes("broker"), self.before)
 
     def test_doctor_names_a_running_dependent(self) -> None:
-        self.configure(watch={"manual": ["job.yaml"]})
+        self.configure()
         self.assertRegex(self.selfheal("doctor"), "also takes down 'broker'.* broker1 depends on keeper1")
         self.hosts[0].run("systemctl", "stop", "broker")
         self.assertNotIn("also takes down", self.selfheal("doctor"))

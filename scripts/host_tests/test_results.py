@@ -1,6 +1,12 @@
 """A service verb is done when real systemd shows the service in that state."""
 
+import json
+
+from deploy_tests.support import wait_until
+
 from .test_systemd import SLEEP, UnitCase
+
+CLOSED_PORT = 9
 
 # Its stop only asks the daemon to exit, which first runs the script /run/NAME.delay.
 INIT_SCRIPT = """#!/bin/sh
@@ -33,6 +39,15 @@ class InitScripts(UnitCase):
         self.configure({"systemctl": self.name, "sudo": True})
         self.grant()
 
+    def monitor_as_down(self) -> None:
+        self.configure({"systemctl": self.name, "sudo": True}, port=CLOSED_PORT)
+
+    def replace_script(self, text: str) -> None:
+        self.systemctl("kill", "--signal=KILL")
+        self.systemctl("stop")
+        self.host.write(self.script, f"#!/bin/sh\n{text}\n", 0o755)
+        self.systemctl("start")
+
     def is_alive(self) -> bool:
         return self.host.attempt(self.script, "status").returncode == 0
 
@@ -40,9 +55,34 @@ class InitScripts(UnitCase):
         self.systemctl("kill", "--signal=KILL")
         self.reach("SubState", "exited")
         self.assertIs(self.probe()["running"], False)
+        self.do("start")
+        self.assertIn("not verified", self.ending())
+        self.assertFalse(self.is_alive())
+        self.monitor_as_down()
         self.do("status", status=1)
         self.do("start")
         self.assertTrue(self.is_alive())
+
+    def test_a_script_without_a_daemon_is_not_restarted(self) -> None:
+        self.replace_script('echo "$1" >>/run/firewall')
+        self.do("start")
+        self.assertIn("not verified because its unit has no process", self.ending())
+        self.do("status")
+        # The monitor of a node says nothing about its other services.
+        self.monitor_as_down()
+        site = json.loads(self.read("selfheal.yaml"))
+        site["services"] = {"firewall": site["services"]["web"], "web": {"systemctl": "web"}}
+        self.write("selfheal.yaml", site)
+        self.run_steps({"run": {"targets": "web", "service": "firewall", "do": "start"}})
+        self.assertEqual(self.host.run("cat", "/run/firewall").split(), ["start"])
+
+    def test_a_helper_may_outlive_the_daemon(self) -> None:
+        launch = "setsid sleep infinity >/dev/null 2>&1 &"
+        start = f"{launch} {launch} echo $! >/run/main"
+        self.replace_script(f"case $1 in start) {start} ;; stop) kill $(cat /run/main) ;; esac")
+        old = self.host.run("cat", "/run/main")
+        self.do("restart", timeout="15s")
+        self.assertNotEqual(self.host.run("cat", "/run/main"), old)
 
     def test_a_stop_waits_for_the_daemon(self) -> None:
         self.do("stop")
@@ -57,11 +97,13 @@ class InitScripts(UnitCase):
     def test_pgrep_does_not_find_its_own_caller(self) -> None:
         self.host.set_sudoers(f"selfheal ALL=(root) NOPASSWD: {self.script}")
         self.configure({"stop": ["sudo", "-n", self.script, "stop"], "status": ["pgrep", "-f", self.name]})
-        self.assertNotIn("not verified", self.do("stop"))
+        self.do("stop")
+        self.assertNotIn("not verified", self.ending())
         self.assertFalse(self.is_alive())
 
     def test_a_restart_that_finds_the_dying_daemon_fails(self) -> None:
         self.host.shell('echo "until [ -e $1.found ]; do sleep 0.05; done" >"$1.delay"', f"/run/{self.name}")
+        self.monitor_as_down()
         self.assertIn("has no process", self.do("restart", status=1))
         self.assertFalse(self.is_alive())
 
@@ -81,8 +123,33 @@ class Units(UnitCase):
         self.do("start")
         self.unit(*lines, "RemainAfterExit=yes")
         self.systemctl("start")
-        self.assertNotIn("not verified", self.do("start"))
+        self.do("start")
+        self.assertNotIn("not verified", self.ending())
         self.assertEqual(self.host.run("cat", "/run/oneshot").split(), ["ran", "ran"])
+
+    def test_a_unit_that_remains_after_exit_runs_only_with_a_process(self) -> None:
+        self.unit("RemainAfterExit=yes", "ExecStart=/bin/sh -c 'sleep infinity &'")
+        self.grant()
+        self.do("start")
+        self.assertNotIn("not verified", self.ending())
+        self.systemctl("kill", "--signal=KILL")
+        wait_until("it is not running", lambda: self.probe()["running"] is False)
+        self.configure({"systemctl": self.name, "sudo": True}, port=CLOSED_PORT)
+        self.do("start")
+        self.assertIs(self.probe()["running"], True)
+
+    def test_a_skipped_oneshot_unit_has_not_completed(self) -> None:
+        self.unit("Type=oneshot", "ExecStart=/bin/true", "[Unit]", "ConditionPathExists=/run/condition")
+        self.grant()
+        self.do("start")
+        self.assertIn("may have skipped it", self.ending())
+        # systemd remembers the result only while another unit refers to this one.
+        self.host.add_unit("referrer", f"[Unit]\nWants={self.name}.service\n[Service]\n{SLEEP}\n")
+        self.host.run("systemctl", "start", "referrer")
+        self.assertIn("a condition of its unit is not met", self.do("start", status=1))
+        self.host.run("touch", "/run/condition")
+        self.do("start")
+        self.assertNotIn("not verified", self.ending())
 
     def test_a_changed_unit_file_is_used_or_reported(self) -> None:
         def setting() -> bool:
@@ -96,7 +163,8 @@ class Units(UnitCase):
         self.assertFalse(setting())
         self.assertIn("is not in use without 'systemctl daemon-reload': web1", self.ending())
         self.host.set_sudoers("selfheal ALL=(root) NOPASSWD: /usr/bin/systemctl")
-        self.assertNotIn("daemon-reload", self.do("restart"))
+        self.do("restart")
+        self.assertNotIn("daemon-reload", self.ending())
         self.assertTrue(setting())
 
     def test_a_stop_that_ends_in_a_kill_is_reported(self) -> None:

@@ -15,6 +15,23 @@ package struct RunbookNeeds: Sendable {
 
     package init() {}
 
+    package var isEmpty: Bool { self.runbooks.isEmpty }
+
+    /// Adds the search for the dependents of each node's units, which any runbook may stop.
+    package mutating func addDependents(in inventory: Inventory) {
+        for node in inventory.nodes where node.ssh != nil && node.pod == nil {
+            for service in inventory.possibleServices(of: node) {
+                if let unit = service.unit,
+                    UnitDependents(of: [unit], on: node.name, in: inventory)?.possibleNodes.contains(where: {
+                        $0 != node.name
+                    }) == true
+                {
+                    self.runbooks[Need(node: node.name, kind: .dependents(service.name)), default: []].formUnion([])
+                }
+            }
+        }
+    }
+
     /// Adds a runbook and those that it calls, in the configuration's selected cluster.
     ///
     /// Parameters have their defaults, unless a trigger supplies them.

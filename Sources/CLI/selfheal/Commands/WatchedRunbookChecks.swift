@@ -32,7 +32,8 @@ struct WatchedRunbookChecks {
 
     /// Adds the results to a report that has those of the hosts, and leaves out what another finding explains.
     func add(to report: inout DoctorReport) async throws {
-        guard !(self.configuration.watchedRunbooks + self.configuration.manualRunbooks).isEmpty else {
+        let needs = self.needs
+        guard !(self.configuration.watchedRunbooks + self.configuration.manualRunbooks).isEmpty || !needs.isEmpty else {
             return
         }
         let (prober, client, transfer) = (try SocketProber(), try SSHClient(), CurlTransfer())
@@ -49,7 +50,7 @@ struct WatchedRunbookChecks {
         let failed = report.hosts.filter { $0.grade == .wrong }
         var check = ReadinessCheck(inventory: inventory, probes: runner, clock: SystemWallClock())
         check.unreachable = Set(failed.filter { $0.marks[.login]?.grade != .fine }.map { NodeName($0.node) })
-        let readiness = await check.report(on: self.needs, within: self.timeout)
+        let readiness = await check.report(on: needs, within: self.timeout)
         report.readiness = readiness.facts
         report.explainedHosts = Set(
             inventory.nodes.filter { readiness.hasFailure(ofUser: $0.ssh?.become?.user, on: $0.name) }.map(\.name.text)
@@ -100,6 +101,9 @@ struct WatchedRunbookChecks {
             for cluster in served.configurations where homes.contains(cluster.inventory.home) {
                 needs.add(plan, in: cluster)
             }
+        }
+        for cluster in self.clusters {
+            needs.addDependents(in: cluster.inventory)
         }
         return needs
     }

@@ -46,7 +46,7 @@ extension Inventory {
     }
 
     /// Returns the node's own services, or if none of them is defined, all that it could run.
-    func possibleServices(of node: Node) -> [Service] {
+    package func possibleServices(of node: Node) -> [Service] {
         let own = self.ownServices(of: node).compactMap { self.service($0, on: node) }
         return own.isEmpty ? node.services + self.services : own
     }

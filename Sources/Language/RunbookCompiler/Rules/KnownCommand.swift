@@ -6,7 +6,7 @@ import RunVocabulary
 /// The known effect of a command, regardless of what its step declares.
 struct KnownCommand: Hashable, Sendable {
     private let program: String
-    private let argument: String?
+    let argument: String?
     var effect: EffectClass
     /// The service that a service manager controls, without `.service`, if the command waits for completion.
     let service: String?
@@ -299,7 +299,7 @@ struct KnownCommand: Hashable, Sendable {
         }
     }
 
-    private static func isRedirection(_ word: String) -> Bool {
+    static func isRedirection(_ word: String) -> Bool {
         word.drop(while: \.isNumber).hasPrefix(">")
     }
 

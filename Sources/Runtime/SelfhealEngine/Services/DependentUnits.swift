@@ -39,6 +39,10 @@ struct DependentUnits: ActionStage {
         }
         var act = act
         act.dependents = await self.nodes(dependingOn: takedown.units, on: target)
+        if takedown.hasUnknownUnits {
+            let all = UnitDependents(of: ["*"], on: target, in: self.binding.inventory)?.possibleNodes ?? []
+            act.dependents = all.filter { $0 != target || act.dependents.contains($0) }
+        }
         if !act.dependents.isEmpty, !act.effectClass.takesDown {
             act.effectClass = takedown.effect
         }
@@ -59,9 +63,12 @@ struct DependentUnits: ActionStage {
     }
 
     private func takedown(by act: Action) -> UnitTakedown? {
-        switch act.command {
-        case .arguments(let words): UnitTakedown(arguments: words)
-        case .script(let text, _): UnitTakedown(script: text)
+        func values(_ own: [Action.Variable]) -> [String: String] {
+            Dictionary((act.setting.environment + own).map { ($0.name, $0.value) }) { $1 }
+        }
+        return switch act.command {
+        case .arguments(let words): UnitTakedown(arguments: words, environment: values([]))
+        case .script(let text, let variables): UnitTakedown(script: text, environment: values(variables))
         case .request: nil
         }
     }

@@ -33,27 +33,31 @@ struct ServiceCheck {
     func run() async -> (result: Result, reading: ServiceReading) {
         let began = self.clock.now
         var process: (since: Instant, restarts: Int64?)?
-        var wrong: ServiceReading?
+        var awaitedUntil: Instant?
         while true {
-            var reading = await self.read()
-            // One lost reading does not end the wait for a service that was seen in another state.
-            reading = reading.isRunning == nil ? wrong ?? reading : reading
+            let reading = await self.read()
             let now = self.clock.now
             if reading.isRunning != true {
                 process = nil
             } else if process == nil || process?.restarts != reading.restarts {
                 process = (now, reading.restarts)
             }
-            let (result, time) =
+            var (result, time) =
                 self.verb == .stop
                 ? self.judge(stopped: reading, since: began)
                 : self.judge(started: reading, since: process?.since ?? began)
-            wrong = result == .seen ? nil : reading
+            if reading.isRunning != nil {
+                time = result == .seen ? time : min(time, self.deadline)
+                awaitedUntil = result == .seen ? nil : time
+            } else if let awaitedUntil {
+                // A lost reading does not end the wait for a service that was seen in another state, even at its end.
+                time = awaitedUntil + Self.settlingTime
+            }
             // A process that has just been started is watched in full, but not one that keeps being replaced.
             if result == .seen, now < time, now >= max(self.deadline, began) + Self.settlingTime * 2 {
                 return (.failed("keeps exiting"), reading)
             }
-            if now >= (result == .seen ? time : min(time, self.deadline)) {
+            if now >= time {
                 return (result, reading)
             }
             guard await self.clock.sleep(for: Self.interval), !self.isCancelled() else {

@@ -21,7 +21,7 @@ extension ServiceCommands {
         let name = "the service '\(subject.service.name)'"
         guard subject.verb != .status else {
             // `systemctl status` succeeds for every active unit.
-            if subject.driver?.unit != nil, case let reading = await self.reader(subject).reading(),
+            if subject.driver?.unit != nil, case let reading = await self.reading(ofStarted: subject),
                 reading.isRunning == false
             {
                 report.ending = .exited(status: 3)
@@ -37,37 +37,50 @@ extension ServiceCommands {
                 hasVerify: act.hasVerify,
                 deadline: deadline,
                 clock: self.clock,
-                read: { await self.reader(subject).reading() },
+                read: {
+                    await subject.verb == .stop ? self.reader(subject).reading() : self.reading(ofStarted: subject)
+                },
                 isCancelled: { self.isCancelled(act.effect) }
             ).run()
             (result, unit) = (check.result, check.reading.unit)
         }
         if case .failed(let state) = result {
-            guard subject.verb != .stop, unit?.isActiveWithoutProcess == true, await self.isServing(after: act) else {
-                let log = subject.verb == .stop ? nil : await self.reader(subject).causeInLog()
-                let hint =
-                    unit?.isActiveWithoutProcess == true ? " (a service without a daemon needs a 'status' command)" : ""
-                report.ending = .exited(status: act.failureStatus)
-                report.add(
-                    errorLine: "after the \(subject.verb.rawValue), \(name) \(state)\(hint)"
-                        + (log.map { "; its log says: \($0)" } ?? "")
-                )
-                return report
-            }
-            result = .unverified
+            let log = subject.verb == .stop ? nil : await self.reader(subject).causeInLog()
+            report.ending = .exited(status: act.failureStatus)
+            report.add(
+                errorLine: "after the \(subject.verb.rawValue), \(name) \(state)"
+                    + (log.map { "; its log says: \($0)" } ?? "")
+            )
+            return report
         }
+        let doubt = act.hasVerify ? nil : await self.doubt(about: result, unit, subject)
         if subject.service.driver(for: .status) == nil {
             unit = await self.reader(subject).unit()
         }
         var remarks = await self.remarks(on: report, unit, subject)
-        if result == .unverified, !act.hasVerify {
-            let cause =
-                subject.service.driver(for: .status) == nil
-                ? "without a working 'status' command" : "because it could not be read"
-            remarks.append("the state of '\(subject.service.name)' is not verified \(cause)")
+        if let doubt {
+            remarks.append("the state of '\(subject.service.name)' is not verified \(doubt)")
         }
         report.remark = remarks.isEmpty ? nil : remarks.joined(separator: ", and ")
         return report
+    }
+
+    /// Returns the reason that a verb which has not failed is not verified, or `nil`.
+    private func doubt(about result: ServiceCheck.Result, _ unit: SystemdUnit?, _ subject: Subject) async -> String? {
+        if subject.verb != .stop, let unit {
+            // A oneshot unit needs no process, but it may have launched the daemon that a monitor misses.
+            if unit.isActiveWithoutProcess, await result == .unverified ? true : self.isServing(subject) == false {
+                return "because its unit has no process"
+            }
+            if unit.hasCompleted, !unit.hasRun, await self.reader(subject).mayHaveCondition() {
+                return "because a condition of its unit may have skipped it"
+            }
+        }
+        guard result == .unverified else {
+            return nil
+        }
+        return subject.service.driver(for: .status) == nil
+            ? "without a working 'status' command" : "because it could not be read"
     }
 
     private func remarks(on report: CommandReport, _ unit: SystemdUnit?, _ subject: Subject) async -> [String] {

@@ -48,7 +48,7 @@ final class ServiceCommands: ActionStage {
         self.cancellations.withLock { $0[act.effect] = false }
         defer { self.cancellations.withLock { $0[act.effect] = nil } }
         var sent = subject
-        if call.maySend, await self.needsRestart(toStart: subject, act) {
+        if call.maySend, await self.needsRestart(toStart: subject) {
             // The guard rails have admitted a start, which must take nothing down.
             let dependents = await DependentUnits(binding: self.binding, probes: self.probes)
                 .nodes(dependingOn: subject.service.unit.map { [$0] } ?? [], on: subject.node.name)
@@ -109,23 +109,43 @@ final class ServiceCommands: ActionStage {
         )
     }
 
-    /// Whether the target's monitors show the action's service serving, as a daemon can that has left its unit.
-    func isServing(after act: Action) async -> Bool {
-        guard let target = act.target, act.effectOnNode(in: self.inventory) == act.effectClass else {
-            return false
+    /// Returns whether the node's monitors show the service serving; `nil` if they have no result or watch another service.
+    func isServing(_ subject: Subject) async -> Bool? {
+        let (node, name) = (subject.node, subject.service.name)
+        guard !node.allMonitors.isEmpty,
+            self.inventory.ownServices(of: node).contains(name)
+                || self.inventory.possibleServices(of: node).allSatisfy({ $0.name == name }),
+            case .bool(let isServing)? = await self.probes.observe([node.name], in: self.inventory).first?.facts[
+                "serving"
+            ]
+        else {
+            return nil
         }
-        return await self.probes.observe([target], in: self.inventory).first?.facts["serving"] == .bool(true)
+        return isServing
     }
 
-    /// Whether the service is dead while its unit is active, so that systemd would ignore the start.
-    private func needsRestart(toStart subject: Subject, _ act: Action) async -> Bool {
+    /// Reads a service that should be running.
+    ///
+    /// An active unit without a process may have no daemon, or one that has left it, so only a monitor can show it down.
+    func reading(ofStarted subject: Subject) async -> ServiceReading {
+        var reading = await self.reader(subject).reading()
+        if reading.isRunning == false, reading.unit?.isActiveWithoutProcess == true,
+            await self.isServing(subject) != false
+        {
+            reading.isRunning = nil
+        }
+        return reading
+    }
+
+    /// Whether a monitor or the status command shows the service down while systemd would ignore its start.
+    private func needsRestart(toStart subject: Subject) async -> Bool {
         guard subject.verb == .start, subject.driver != nil, subject.service.driver(for: .restart) != nil,
             await self.reader(subject).unit()?.isActiveWithoutProcess == true,
-            await self.reader(subject).reading().isRunning == false
+            await self.reading(ofStarted: subject).isRunning == false
         else {
             return false
         }
-        return await !self.isServing(after: act)
+        return await self.isServing(subject) != true
     }
 
     private func send(_ call: ActionCall, as subject: Subject?, next: Next) async -> CommandReport {

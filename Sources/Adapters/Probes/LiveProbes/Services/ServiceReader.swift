@@ -114,6 +114,18 @@ package struct ServiceReader: Sendable {
         return (try? await self.run(command, on: self.node.becoming(BecomeChoice.none)))?.status == 0
     }
 
+    /// Returns whether the unit's files may have a condition, by which systemd skips a start without an error.
+    package func mayHaveCondition() async -> Bool {
+        let command = ["systemctl", "cat", "--", self.service.driver?.unit ?? ""]
+        guard let reply = try? await self.run(command, on: self.node.becoming(BecomeChoice.none)), reply.status == 0
+        else {
+            return true
+        }
+        return reply.lines.map { $0.drop(while: \.isWhitespace) }.contains {
+            $0.hasPrefix("Condition") || $0.hasPrefix("ExecCondition")
+        }
+    }
+
     // MARK: State
 
     private func reading(ofUnit unit: String) async throws(NoReply) -> ServiceReading? {

@@ -11,11 +11,23 @@ package struct SystemdUnit: Sendable {
         "ExecMainCode", "ExecMainStatus", "ExecMainStartTimestamp", "ExecMainStartTimestampMonotonic",
         "ExecMainExitTimestampMonotonic", "ActiveExitTimestampMonotonic", "InactiveEnterTimestampMonotonic",
         "InactiveExitTimestampMonotonic", "Type", "RemainAfterExit", "NeedDaemonReload", "TimeoutStopUSec",
-        "TriggeredBy", "StandardOutput",
+        "TriggeredBy", "StandardOutput", "ControlGroup", "ConditionResult",
+        "ConditionTimestampMonotonic",
     ]
 
+    /// Shows a unit, and adds `HasProcess=yes` if a process has outlived its command; systemd does not always count them.
+    private static let script = #"""
+        facts=$(systemctl show "$@")
+        printf '%s\n' "$facts"
+        case $facts in *SubState=exited*) ;; *) exit ;; esac
+        group=$(printf '%s\n' "$facts" | sed -n 's/^ControlGroup=//p')
+        [ -z "$group" ] || for root in '' /unified /systemd; do
+            ! grep -qs . "/sys/fs/cgroup$root$group/cgroup.procs" || echo HasProcess=yes
+        done
+        """#
+
     static func command(showing unit: String) -> [String] {
-        ["systemctl", "show", unit, "--property=\(self.names.joined(separator: ","))"]
+        ["sh", "-c", self.script, "state", unit, "--property=\(self.names.joined(separator: ","))"]
     }
 
     private var properties: [Substring: Substring] = [:]
@@ -46,10 +58,10 @@ package struct SystemdUnit: Sendable {
     private func state(of unit: String, at now: String) -> ServiceReading? {
         let restarts = self.number("NRestarts")
         switch (self["ActiveState"], self["LoadState"]) {
-        // The unit of an init script stays active after its daemon has died.
-        case ("active", _) where self.isActiveWithoutProcess && self["Type"] == "forking":
+        // With `RemainAfterExit=yes`, which every init script has, a unit stays active after its daemon has died.
+        case ("active", _) where self.isActiveWithoutProcess && self["Type"] != "oneshot":
             return ServiceReading(isRunning: false, "has no process, although its unit is active")
-        case ("active", _) where self.isActiveWithoutProcess: return ServiceReading(uptime: nil)
+        case ("active", _) where self["SubState"] == "exited": return ServiceReading(uptime: nil)
         case ("active", _), ("reloading", _), ("refreshing", _):
             // Such as "Thu 2026-01-15 09:00:00 UTC".
             let words = self["ExecMainStartTimestamp"].split(separator: " ")
@@ -64,6 +76,8 @@ package struct SystemdUnit: Sendable {
         case (_, "bad-setting"), (_, "error"):
             return ServiceReading(.missing, "is missing: the file of the unit '\(unit)' is invalid")
         case (_, "masked"): return ServiceReading(.stopped, "is stopped, and its unit is masked")
+        case ("inactive", _) where self.wasSkipped:
+            return ServiceReading(stoppedOnRequest: false, "a condition of its unit is not met")
         case ("inactive", _): return ServiceReading(stoppedOnRequest: self.wasAskedToStop, nil)
         case ("failed", _): return self.failure
         default: return nil
@@ -128,9 +142,22 @@ extension SystemdUnit {
     private static let restartGap: Int64 = 5_000_000
 
     /// Whether systemd ignores a start although nothing runs.
-    package var isActiveWithoutProcess: Bool { self["ActiveState"] == "active" && self["SubState"] == "exited" }
-    /// Whether it is meant to exit, and has done so without an error.
-    package var hasCompleted: Bool { self["Type"] == "oneshot" && self["Result"] == "success" }
+    package var isActiveWithoutProcess: Bool {
+        self["ActiveState"] == "active" && self["SubState"] == "exited" && self["HasProcess"] != "yes"
+    }
+
+    /// Whether it is meant to become inactive, and shows neither an error nor a skipped start.
+    package var hasCompleted: Bool {
+        self["Type"] == "oneshot" && self["Result"] == "success" && self["RemainAfterExit"] != "yes" && !self.wasSkipped
+    }
+
+    private var wasSkipped: Bool {
+        self["Result"] == "exec-condition"
+            || self["ConditionResult"] == "no" && self.number("ConditionTimestampMonotonic") ?? 0 > 0
+    }
+
+    /// Whether systemd remembers that its command ran; it forgets an inactive unit that no other refers to.
+    package var hasRun: Bool { self.startTime > 0 }
     /// Whether its file has changed since systemd read it.
     package var isOutdated: Bool { self["NeedDaemonReload"] == "yes" }
     /// Whether it is stopped, and that took a kill.

@@ -1,0 +1,21 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunbookCompiler
+import Testing
+
+@Suite struct UnitTakedownTests {
+    /// A question mark stands for unknown units.
+    @Test(arguments: [
+        ("sudo systemctl restart \"${UNIT}.service\" >/dev/null 2>&1", "keeper"), ("U=a; service $U stop", "a"),
+        ("for u in a $UNIT; do systemctl stop $u; done", "a keeper"), ("systemctl stop app.target", "app.target"),
+        ("systemctl stop $OTHER", "?"), ("UNIT=$(cat name); systemctl stop $UNIT", "keeper ?"),
+        ("cat names | xargs systemctl stop", "?"), ("systemctl stop 'app@*'", "?"),
+        ("systemctl stop a $(cat names)", "a ?"),
+        ("systemctl --user stop $OTHER", ""), ("systemctl start $OTHER", ""),
+    ])
+    func `a variable stands for each value that it can have`(script: String, units: String) {
+        let takedown = UnitTakedown(script: script, environment: ["UNIT": "keeper"])
+        #expect((takedown.units + (takedown.hasUnknownUnits ? ["?"] : [])).joined(separator: " ") == units)
+    }
+}
