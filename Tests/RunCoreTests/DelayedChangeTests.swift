@@ -146,4 +146,50 @@ import Testing
         #expect(try run.work() == (hasBegun ? ["stop web on web1"] : []))
         #expect(run.finish?.outcome == (hasBegun ? .succeeded : .cancelled))
     }
+
+    @Test(arguments: [true, false], [true, false])
+    func `after an outage, silence does not confirm a condition`(isConfirmed: Bool, hasStarted: Bool) throws {
+        var run = try Transcript.onFleet(Self.stop) { ($0.incident, $0.triggerFacts) = ("i1", [:]) }
+        if !hasStarted {
+            try run.send(.resumed(at: run.now + .minutes(1)))
+        }
+        try run.start()
+        try run.look()
+        if hasStarted {
+            try run.restart(after: .minutes(1))
+        }
+        #expect(try run.look() + run.clock(after: .minutes(4)) == [])
+        #expect(run.machine.triggerConfirmation == .awaited && run.held.isEmpty)
+        if isConfirmed {
+            try run.unpause(.trigger)
+        }
+        #expect(try run.keepLooking().first?.hasPrefix(isConfirmed ? "act stop" : "finish cancelled") == true)
+    }
+
+    @Test func `a message says what the trigger saw, and a guard probes afresh`() throws {
+        let message =
+            "  - { id: say, notify: { channels: [oncall], message: 'Down: ${{ web.filter(n, !n.serving) }}.' } }\n"
+        func started(_ steps: String) throws -> [RunEffect] {
+            var binding = try Transcript.onFleet(steps).binding
+            binding.triggerFacts = ["web1": true, "web2": false, "web3": true].mapValues { ["serving": .bool($0)] }
+            var machine = RunMachine(binding: binding)
+            return try machine.handle(.started(at: Instant(milliseconds: 0)))
+        }
+        let texts = try started(message).compactMap { if case .notify(let notice) = $0 { notice.message } else { nil } }
+        #expect(texts == ["Down: [web2]."])
+        #expect(
+            try started(Self.ensure).contains {
+                if case .observe(_, let nodes) = $0 { nodes.count == 3 } else { false }
+            }
+        )
+    }
+
+    @Test func `an operator accepts a departed node once for all of its commands`() throws {
+        var run = try Self.started(Self.install + Self.stop)
+        try Self.deferNext(in: &run, by: .question)
+        #expect(try run.unpause(.release).isEmpty && run.restart().isEmpty)
+        try run.unpause()
+        try run.work()
+        #expect(run.acts.map(\.acceptedDepartures) == [[], ["web1"], ["web1"]])
+    }
 }

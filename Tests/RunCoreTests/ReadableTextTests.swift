@@ -118,4 +118,18 @@ import Testing
         #expect(mermaid.contains("-.->|\"no, unknown\"| there_are_three_members_Escalated"), "\(mermaid)")
         #expect(![mermaid, dot].contains { $0.contains("size(") } && !dot.contains("\"escalate\""))
     }
+
+    @Test(arguments: [("web[1]", "changes web2"), ("brokers[0]", "wipes b1")])
+    func `an approval and a graph show a guessed effect only where it applies`(node: String, line: String) throws {
+        var run = try Transcript.onFleet(
+            """
+              - { id: ask, approve: { message: Go?, from: ['role:sre'], timeout: 10m, on_timeout: refused } }
+              - { id: tidy, run: { targets: '[\(node)]', command: [rm, -r, /srv/logs], effect: changes } }
+            """
+        )
+        try run.start()
+        #expect(run.machine.openGates.first?.gate.message.contains(line) == true)
+        let graph = MermaidDrawing(of: PlanDrawing(of: run.binding.plan)).text
+        #expect(graph.contains("run: changes") && graph.contains("wipes if it reaches a node"))
+    }
 }

@@ -278,4 +278,36 @@ import Testing
         try run.look(down: ["zk1"])
         #expect(run.held == ["zk1"] && run.finish == nil)
     }
+
+    @Test(arguments: [true, false])
+    func `a cancel does not skip the last round of probes`(isUp: Bool) throws {
+        var run = try Self.afterFirstCommand(
+            Self.roll("first", command: "systemctl, restart, web") + "  - { id: rest, pause: 1m }"
+        )
+        try run.look()
+        try run.wake()
+        try run.cancel()
+        #expect(run.finish == nil)
+        try run.look(down: isUp ? [] : ["web1"])
+        #expect(run.finish?.outcome == (isUp ? .succeeded : .escalated))
+    }
+
+    @Test func `the restart of another unit does not wait for a restarted peer`() throws {
+        let other =
+            "  - { id: other, run: { targets: '[web[1]]', command: [systemctl, restart, other], effect: changes } }"
+        var run = try Self.afterFirstCommand(Self.roll("first") + other)
+        #expect(try run.look(down: ["web1"]) == ["act systemctl restart other on web2"])
+    }
+
+    @Test(arguments: [true, false])
+    func `a deletion that the engine has found to be a wipe halts at its damage`(isUp: Bool) throws {
+        var run = try Transcript.onFleet(
+            "  - { id: rm, run: { targets: '[web[1], web[2]]', command: [rm, -r, /link/], effect: changes } }"
+        )
+        try run.start()
+        try run.look()
+        try run.complete()
+        try run.keepLooking(down: isUp ? [] : ["web2"])
+        #expect(run.acts.count == (isUp ? 2 : 1))
+    }
 }

@@ -80,6 +80,10 @@ package struct Action: Hashable, Sendable {
     package var affectsMachine = false
     /// The nodes whose units systemd takes down with those of the command, once the engine has asked.
     package var dependents: [NodeName] = []
+    /// The paths that it is known to delete although its step declares no wipe.
+    package var deletedPaths: [String] = []
+    /// The nodes that an operator lets the run change although they have left the inventory.
+    package var acceptedDepartures: Set<NodeName> = []
     /// Whether its step has a `verify`.
     package var hasVerify = false
     /// The nodes that a local command or a request is known to be about.
@@ -121,6 +125,11 @@ package struct Action: Hashable, Sendable {
 }
 
 extension Action {
+    /// Its target, the nodes that it is about, and those that it drains or returns.
+    package var namedNodes: Set<NodeName> {
+        Set([self.target.map { [$0] } ?? [], self.subjects, self.traffic.drained, self.traffic.returned].joined())
+    }
+
     /// The values of a step's `drains` and `returns` for one action.
     package struct Traffic: Hashable, Sendable {
         package var drained: [NodeName]

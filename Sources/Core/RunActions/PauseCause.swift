@@ -9,7 +9,7 @@ package enum PauseCause: String, Hashable, Sendable {
     case restore = "restore"
     /// The run pauses before each command.
     case step = "step"
-    /// A retry differs from the earlier run.
+    /// A retry differs from the earlier run, or the node of the next command has left the inventory.
     case question = "question"
     /// An approval that expired during the pause was not given again.
     case approval = "approval"

@@ -105,13 +105,15 @@ package struct RunMachine: Hashable, Sendable {
             self.context.track(.received(event))
         }
         switch (self.stage, event) {
+        // These precede the start of a triggered run that has waited for a lock.
+        case (.ready, .resumed) where self.binding.triggerFacts != nil: break
+        case (.ready, .triggerCleared) where self.binding.followsFourthRules: self.context.isTriggerResolved = true
+        case (.ready, _) where self.context.isTriggerResolved && self.context.dependsOnTrigger:
+            self.endUnstarted(as: .cancelled, reason: "its trigger resolved before it could start")
         case (.ready, .started):
             self.start()
         case (.ready, .refused(let reason, _)):
-            self.context.startedAt = self.context.now
-            self.context.reason = reason
-            self.stage = .over(.failed)
-            self.context.ask(for: .finish(.failed, reason: reason))
+            self.endUnstarted(as: .failed, reason: reason)
         case (.ready, _):
             throw ReplayError("the first event of a run must be 'started'")
         case (.over, .settled(let key, let settlement, _)):
@@ -186,6 +188,13 @@ package struct RunMachine: Hashable, Sendable {
         let runbook = RunbookMachine(self.context.plan.runbookRegions, startedAt: self.context.now)
         self.stage = .running(runbook)
         self.move { runbook, context in runbook.begin(&context) }
+    }
+
+    private mutating func endUnstarted(as outcome: RunOutcome, reason: String) {
+        self.context.startedAt = self.context.now
+        self.context.reason = reason
+        self.stage = .over(outcome)
+        self.context.ask(for: .finish(outcome, reason: reason))
     }
 
     private mutating func move(_ body: (inout RunbookMachine, inout RunContext) -> RunbookMachine.Ending?) {

@@ -69,6 +69,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var revision: ProjectRevision?
     /// The interval of the monitors that have none of their own, or `nil` for the default.
     package var monitorInterval: Milliseconds?
+    /// The facts on which its trigger's condition fired, by the node's name; `nil` unless a condition has started it.
+    package var triggerFacts: [String: [String: Fact]]?
 
     package init(
         run: RunID,
@@ -133,7 +135,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
             onEvidence: self.onEvidence,
             headline: self.headline,
             revision: self.revision,
-            monitorInterval: self.monitorInterval
+            monitorInterval: self.monitorInterval,
+            triggerFacts: self.triggerFacts
         )
         let values = try JSONEncoding.encode(rest).members ?? []
         var members = values.map { (name: $0.name, bytes: $0.value.canonicalBytes) }
@@ -170,6 +173,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let headline: String?
         let revision: ProjectRevision?
         let monitorInterval: Milliseconds?
+        let triggerFacts: [String: [String: Fact]]?
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -190,6 +194,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case headline = "headline"
             case revision = "revision"
             case monitorInterval = "monitorInterval"
+            case triggerFacts = "triggerFacts"
         }
     }
 
@@ -222,6 +227,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case headline = "headline"
         case revision = "revision"
         case monitorInterval = "monitorInterval"
+        case triggerFacts = "triggerFacts"
     }
 }
 

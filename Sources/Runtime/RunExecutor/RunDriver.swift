@@ -107,9 +107,14 @@ package struct RunDriver: Sendable {
     /// - Parameters:
     ///   - history: The durable events from before a restart.
     ///   - refusal: The reason to refuse a run that has not started.
+    ///   - prelude: The events that such a run has missed, which are journaled together with its start.
     /// - Returns: The run's outcome.
     /// - Throws: A journal error or ``ReplayError``. The run then stops where it is and reports that.
-    package func run(history: [RunEvent] = [], refusal: String? = nil) async throws -> RunOutcome {
+    package func run(
+        history: [RunEvent] = [],
+        refusal: String? = nil,
+        prelude: [RunEvent] = []
+    ) async throws -> RunOutcome {
         var position = Position(machine: RunMachine(binding: self.binding))
         var ended: RunMachine?
         defer { self.handle.inbox.close(showing: ended) }
@@ -130,7 +135,7 @@ package struct RunDriver: Sendable {
         }
         let now = self.dependencies.clock.now
         let beginning = refusal.map { RunEvent.refused(reason: $0, at: now) } ?? .started(at: now)
-        var batch: [Input] = [Input(history.isEmpty ? beginning : .resumed(at: now))]
+        var batch = (history.isEmpty ? prelude + [beginning] : [.resumed(at: now)]).map { Input($0) }
         return try await withThrowingDiscardingTaskGroup { work in
             // When a run ends, only approval requests and flush timers can still be running.
             defer { work.cancelAll() }

@@ -89,11 +89,6 @@ extension Engine {
         await self.handle(of: run)?.snapshot()?.doubts ?? []
     }
 
-    /// Notifies a run that its trigger has resolved, even if a daemon that has just started has not resumed it yet.
-    package func notifyTriggerCleared(_ run: RunID, what: String) async throws {
-        _ = try await self.reaching(run) { try await $0.submit { .triggerCleared(what: what, at: $0) } }
-    }
-
     /// Returns the time up to which a daemon last monitored, or `nil` if none ever has.
     ///
     /// After a restore that is unknown, so it is taken to be the time of the restore.

@@ -65,6 +65,8 @@ package final class Engine: Sendable {
     let journalTurns = RunTurns()
     /// The runs of this engine that a hold may have paused.
     let heldRuns = Mutex<Set<RunID>>([])
+    /// The resolved triggers of the runs that wait for a lock, and so have no journal yet.
+    let earlyResolutions = Mutex<[RunID: String]>([:])
     let encodingCache = EncodingCache()
     private let state = Mutex(State())
     /// The daemon holds the engine, so ``close()`` releases it.
@@ -428,7 +430,14 @@ package final class Engine: Sendable {
         // A run that has not started cannot have any operator events.
         let history = isFresh ? [] : try await self.store.events(of: run)
         trace?.replay(history)
-        let outcome = try await driver.run(history: history, refusal: refusal)
+        let needsConfirmation = !isFresh && binding.triggerFacts != nil
+        var prelude: [RunEvent] = needsConfirmation ? [.resumed(at: self.clock.now)] : []
+        if let what = self.earlyResolutions.withLock({ $0.removeValue(forKey: run) }), binding.followsFourthRules {
+            prelude.append(.triggerCleared(what: what, at: self.clock.now))
+        }
+        let confirmation = needsConfirmation ? Task { await self.confirmTrigger(of: run, in: clusters.scope) } : nil
+        defer { confirmation?.cancel() }
+        let outcome = try await driver.run(history: history, refusal: refusal, prelude: prelude)
         try await self.locks.releaseLocks(binding.clusterLocks, of: run)
         await receipts.sweep(by: StoredSweeps(store: self.store), within: Self.sweepTimeout)
         return outcome

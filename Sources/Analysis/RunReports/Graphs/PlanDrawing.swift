@@ -180,13 +180,26 @@ private struct Drawer {
             "its cleanup \(self.effects(in: [$0]).last?.rawValue ?? EffectClass.reads.rawValue)"
         }
         let asks = (state.asks ?? []).map { "if \($0.outcomes.first?.rawValue ?? ""), asks \($0.from.text)" }
-        return conditions + [undo, cleanup].compactMap { $0 } + asks
+        return conditions + [undo, cleanup, self.guessRemark(on: state)].compactMap { $0 } + asks
+    }
+
+    /// Names the effect that depends on the configuration, which a drawing does not read.
+    private func guessRemark(on state: PlanState) -> String? {
+        var regions = [state.undo, state.cleanup].compactMap { $0 }
+        if case .call = state.action {
+            regions += state.action.regions
+        }
+        let certain = self.effects(in: regions)
+        let nested = self.effects(in: regions, withGuesses: true).last { !certain.contains($0) }
+        let own = state.action.guess == nil ? nil : state.action.acting?.effect
+        return (own ?? nested).map { "\($0.rawValue) if it reaches a node" }
     }
 
     private func kind(of action: PlanAction) -> PlanDrawing.Kind {
         switch action {
         case .probe, .wait: .probeStep(verb: action.verb)
-        case .run(let run): run.fullEffect.isMutating ? .act(run.fullEffect) : .probeStep(verb: action.verb)
+        case .run(let run):
+            run.fullEffect.isMutating ? .act(run.guess?.otherwise ?? run.fullEffect) : .probeStep(verb: action.verb)
         case .request(let request):
             request.fullEffect.isMutating ? .act(request.fullEffect) : .probeStep(verb: action.verb)
         case .parallel(let parallel):
@@ -204,13 +217,13 @@ private struct Drawer {
     }
 
     /// Returns the effects of the steps in the regions, including nested steps.
-    private func effects(in regions: [RegionID]) -> [EffectClass] {
+    private func effects(in regions: [RegionID], withGuesses: Bool = false) -> [EffectClass] {
         var effects: Set<EffectClass> = []
         var waiting = regions
         while let region = waiting.popLast() {
             for state in self.plan[region].states {
                 switch state.action {
-                case .run(let run): effects.insert(run.fullEffect)
+                case .run(let run): effects.insert((withGuesses ? nil : run.guess?.otherwise) ?? run.fullEffect)
                 case .request(let request): effects.insert(request.fullEffect)
                 default: waiting += state.action.regions
                 }

@@ -66,7 +66,7 @@ extension Simulation {
             for change in body(&self.watches[index], self.now) {
                 self.record(change, of: index)
                 if case .fired = change.finding {
-                    self.fire(giving: change.parameters ?? [:])
+                    self.fire(giving: change.parameters ?? [:], on: self.watches[index].facts(of: change.instance))
                     return
                 }
             }
@@ -87,7 +87,7 @@ extension Simulation {
         }
     }
 
-    private mutating func fire(giving given: [String: Fact]) {
+    private mutating func fire(giving given: [String: Fact], on facts: [String: [String: Fact]]) {
         let name = self.plan.runbook
         switch self.plan.autonomy {
         case .observe:
@@ -97,9 +97,10 @@ extension Simulation {
         case .approve:
             self.startAlone(
                 because: "fired: \(name) starts; the daemon would request approval first ('autonomy: approve')",
-                given: given
+                given: given,
+                triggerFacts: facts
             )
-        case .automatic: self.startAlone(because: "fired: \(name) starts", given: given)
+        case .automatic: self.startAlone(because: "fired: \(name) starts", given: given, triggerFacts: facts)
         }
     }
 }

@@ -369,7 +369,11 @@ package struct Simulation {
         }
     }
 
-    mutating func startAlone(because reason: String, given: [String: Fact] = [:]) {
+    mutating func startAlone(
+        because reason: String,
+        given: [String: Fact] = [:],
+        triggerFacts: [String: [String: Fact]]? = nil
+    ) {
         guard self.machine == nil else {
             return
         }
@@ -377,14 +381,21 @@ package struct Simulation {
         self.watches = []
         let onEvidence: RunBinding.EvidenceStart? =
             self.scenario.watch?.repairsUnattended == true ? .unattendedRepairs : nil
-        self.start("rehearsal", of: self.plan, self.parameters.merging(given) { $1 }, onEvidence: onEvidence)
+        self.start(
+            "rehearsal",
+            of: self.plan,
+            self.parameters.merging(given) { $1 },
+            onEvidence: onEvidence,
+            triggerFacts: triggerFacts
+        )
     }
 
     mutating func start(
         _ run: RunID,
         of plan: Plan,
         _ parameters: [String: Fact],
-        onEvidence: RunBinding.EvidenceStart? = nil
+        onEvidence: RunBinding.EvidenceStart? = nil,
+        triggerFacts: [String: [String: Fact]]? = nil
     ) {
         self.runs.append(SimulationResult.Run(startedAt: self.now, endedAt: self.now, ending: nil))
         var binding = RunBinding(
@@ -395,6 +406,7 @@ package struct Simulation {
             requestedBy: "selfheal"
         )
         binding.onEvidence = onEvidence
+        binding.triggerFacts = triggerFacts
         binding.monitorInterval = self.scenario.monitors.every
         binding.incident = self.scenario.start == .onTrigger ? run.text : nil
         self.machine = RunMachine(

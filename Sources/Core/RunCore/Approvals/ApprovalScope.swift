@@ -32,7 +32,7 @@ struct ApprovalScope {
         /// `on_failure` or `finally`, if the step is in one of those lists, or `cleanup` for the step's cleanup.
         var ending: RegionRole?
         /// The effect on the nodes, or `nil` for a called runbook, which can have several.
-        let effect: EffectClass?
+        var effect: EffectClass?
         var place: Place
         /// Whether the approval restricts this step to these nodes.
         var isBound = true
@@ -209,7 +209,19 @@ struct ApprovalScope {
                 touches.append(touch)
             }
         }
-        return touches
+        return touches.map { self.resolvingGuess(of: $0, in: context.inventory) }
+    }
+
+    /// Replaces a guessed effect with the strongest one that the step has on its nodes.
+    private func resolvingGuess(of touch: Touch, in inventory: Inventory) -> Touch {
+        guard let guess = self.plan[touch.state].action.guess else {
+            return touch
+        }
+        let targets: [Node?] = touch.nodes?.map { inventory[$0] } ?? [nil]
+        let effects = Set(targets.map { guess.effect(on: $0, in: inventory) })
+        var touch = touch
+        touch.effect = [.wipes, guess.withUnits].first(where: effects.contains) ?? guess.otherwise
+        return touch
     }
 
     /// Returns the steps whose targets are set after the gate, but are already known to be empty.

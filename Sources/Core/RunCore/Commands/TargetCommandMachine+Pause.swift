@@ -40,10 +40,15 @@ extension TargetCommandMachine {
         guard case .paused(let digest) = self.phase else {
             return
         }
-        if context.endedPause?.value.isAbandoned == true, self.heldAction != nil,
+        // The engine asks a question only about a node that has left the inventory.
+        let hasDeparture = self.report?.value.deferredBy == .question
+        if hasDeparture, context.endedPause?.value.answer == .resume {
+            context.acceptedDepartures.formUnion(self.lastAct?.value.namedNodes ?? [])
+        }
+        if context.endedPause?.value.isAbandoned == true, self.heldAction != nil || hasDeparture,
             case .notSent(let reason)? = self.report?.value.ending
         {
-            // A cancel does not stop a cleanup or `finally`, which would wait for the hold again.
+            // A cancel does not stop a cleanup or `finally`, which would pause again.
             return self.finish(.refused, reason: "not sent: \(reason)", step, &context)
         }
         guard !self.isUndecidedRetry else {
@@ -58,7 +63,8 @@ extension TargetCommandMachine {
             self.released = digest
             context.work?.value.supersede(step.key, on: self.target)
             self.check(step, &context)
-        case .unfreeze, .release, nil: self.attempt == 0 ? self.begin(step, &context) : self.check(step, &context)
+        case .unfreeze, .release, .trigger, nil:
+            self.attempt == 0 ? self.begin(step, &context) : self.check(step, &context)
         }
     }
 }

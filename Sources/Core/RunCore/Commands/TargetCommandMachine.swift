@@ -339,6 +339,8 @@ struct TargetCommandMachine: Hashable, Sendable {
         }
         act.hasVerify = step.planned.acting?.verify != nil
         act.affectsMachine = step.planned.state.action.affectsMachine
+        act.deletedPaths = step.planned.state.action.guess?.paths ?? []
+        act.acceptedDepartures = context.acceptedDepartures
         act.subjects = self.target == nil && step.planned.isMutating ? context.subjects : []
         if case let question?? = context.consult({ $0.question(before: &act, of: step, &$1) }) {
             context.add(question)

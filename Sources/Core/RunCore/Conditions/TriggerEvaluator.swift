@@ -127,6 +127,16 @@ package struct TriggerEvaluator: Hashable, Sendable {
         self.view.values(of: self.trigger, instance, in: self.context).map { ": \($0)" } ?? ""
     }
 
+    /// Returns the facts that the condition of an instance reads, by the node's name.
+    package func facts(of instance: Instance) -> [String: [String: Fact]] {
+        self.view.facts(of: instance)
+    }
+
+    /// The parameters of the instances that this evaluator has itself found true, for however long.
+    package var trueInstances: Set<[String: Fact]> {
+        Set(self.spans.values.map(\.parameters))
+    }
+
     /// Returns the trigger's objection to a start now, or `nil` if it has no such expression.
     package func objection(of instance: Instance) -> String? {
         self.view.objection(of: self.trigger, instance, in: self.context)

@@ -180,6 +180,19 @@ struct TriggerView: Hashable, Sendable {
 
     private static let listedNodeLimit = 5
 
+    /// Returns the facts that the condition of an instance reads, by the node's name.
+    func facts(of instance: TriggerEvaluator.Instance) -> [String: [String: Fact]] {
+        var all: [String: [String: Fact]] = [:]
+        for (place, snapshot) in self.snapshots.enumerated()
+        where snapshot.at != nil && (snapshot.isListed || place == instance - 1) {
+            var facts = Dictionary(uniqueKeysWithValues: zip(self.observed, snapshot.observedFact))
+                .compactMapValues { $0 }
+            facts["problem"] = snapshot.problem
+            all[snapshot.node.name.text] = facts
+        }
+        return all
+    }
+
     var failedNodes: [NodeName] {
         self.snapshots.indices.filter { !self.excused.contains($0) }.map { self.snapshots[$0] }.filter { snapshot in
             zip(self.observed, snapshot.observedFact).contains { $0 == "health" && $1 == .string("down") }

@@ -17,7 +17,10 @@ extension RunContext {
             switch part {
             case .literal(let literal): text += literal
             case .expression(let interpolation):
-                let value = self.sentValue(of: interpolation.expression, with: extra)
+                var value = self.sentValue(of: interpolation.expression, with: extra)
+                if self.binding.triggerFacts != nil, value.innerUncertainty != nil, let seen = self.withTriggerFacts {
+                    value = seen.sentValue(of: interpolation.expression, with: extra)
+                }
                 guard !self.isUndecided(value) else {
                     text += interpolation.expression.placeholder
                     continue

@@ -54,6 +54,10 @@ struct RunContext: Hashable, Sendable {
     var thirdRulesState: CopyOnWriteBox<ThirdRules.State>?
     /// Whether a change may have reached its target.
     var hasChanged = false
+    /// The nodes that an operator lets the run change although they have left the inventory.
+    var acceptedDepartures: Set<NodeName> = []
+    /// The steps whose deletion has reached a node's data through a symbolic link.
+    var linkedWipes: Set<StateID> = []
     /// The loops that had no elements, at most one for each step of the plan.
     var emptyLoops: [EmptyLoop] = []
     var remarks = CommandRemarks()
@@ -327,6 +331,22 @@ struct RunContext: Hashable, Sendable {
     var withoutObservations: RunContext {
         var context = self
         context.observations = []
+        return context
+    }
+
+    /// A copy for messages, in which the nodes that the run has not probed are as its trigger saw them.
+    ///
+    /// It is `nil` once the run has changed something.
+    var withTriggerFacts: RunContext? {
+        guard let facts = self.binding.triggerFacts, !self.hasChanged else {
+            return nil
+        }
+        let unseen = facts.filter { self.pinned.place(of: NodeName($0.key)).flatMap(self.observation) == nil }
+        var context = self
+        context.observe(
+            unseen.map { ProbeReport(target: NodeName($0.key), facts: $0.value) },
+            asked: self.touched.question(at: self.startedAt)
+        )
         return context
     }
 

@@ -74,7 +74,7 @@ extension RunContext {
         }
     }
 
-    private mutating func endDrains(of node: NodeName, where isEnded: (DrainedNode) -> Bool) {
+    mutating func endDrains(of node: NodeName, where isEnded: (DrainedNode) -> Bool) {
         self.stopped.drained.removeAll { $0.node == node && isEnded($0) }
         if !self.stopped.holds(node) {
             self.note(.returned(node))

@@ -10,9 +10,9 @@ struct Change: Hashable, Sendable {
     let lane: FactFreshness.Lane
     let effect: EffectClass
     let traffic: Action.Traffic
-    /// The stop or restart of a unit that no node is known to use, if the target has a monitor.
+    /// The stop or restart of a unit that no node is known to use, or an effect that only a host has shown.
     ///
-    /// The run holds nothing for it, but checks that the nodes of the machine still serve.
+    /// It is no takedown: the run holds nothing, and waits only for a node that a probe then finds down.
     let suspectedEffect: EffectClass?
     /// The nodes on which it has its effect.
     ///
@@ -35,8 +35,9 @@ struct Change: Hashable, Sendable {
         self.lane = FactFreshness.Lane(step: step.key, target: target)
         (self.effect, self.traffic, self.affected) = (effect, traffic, affected)
         let isMonitored = target.flatMap { context.inventory[$0] }?.allMonitors.isEmpty == false
-        self.suspectedEffect =
-            isMonitored && !effect.takesDown ? step.planned.state.action.guess?.possibleTakedown : nil
+        let guess = step.planned.state.action.guess
+        let suspected = guess?.possibleTakedown ?? (context.linkedWipes.contains(step.state) ? .wipes : nil)
+        self.suspectedEffect = isMonitored && !effect.takesDown ? suspected : nil
         self.concerned = Set([affected, subjects, traffic.drained, traffic.returned].joined())
         let bringsBack =
             switch effect {
@@ -49,9 +50,9 @@ struct Change: Hashable, Sendable {
             || step.planned.isReversal(in: context.plan)
     }
 
-    /// The nodes that it may take down, and those that it drains.
+    /// The nodes that it takes down, and those that it drains.
     var removed: [NodeName] {
-        (self.effect.takesDown || self.suspectedEffect != nil ? self.affected : []) + self.traffic.drained
+        (self.effect.takesDown ? self.affected : []) + self.traffic.drained
     }
 
     /// The nodes that it starts, restarts or returns.

@@ -40,6 +40,8 @@ struct Conditions: Hashable, Sendable {
         var round: Int?
         /// The reason that its last check failed.
         var lapse: String?
+        /// Whether it is a stop that an undeclared start may have reversed since the run last waited for an operator.
+        var mayBeReversed = false
 
         var nodes: [NodeName] { self.facts.compactMap(\.target) }
 
@@ -61,20 +63,18 @@ struct Conditions: Hashable, Sendable {
     private static let guardLimit = 100
     /// The number of lapses that a question names.
     private static let lapseLimit = 10
-    /// The time that a daemon gets after its outage to see whether the run's trigger still fires.
-    private static let reassessmentTime = Milliseconds.seconds(30)
 
     private var entries: [Entry] = []
     private var changesInProgress: [FactFreshness.Lane: Change] = [:]
     private var lastChangeAt = Instant(milliseconds: 0)
     /// Set while the run's first change must wait for the daemon's view of the trigger.
-    private(set) var reassessedAt: Instant?
+    var doubt: TriggerDoubt?
 
     // MARK: Recording
 
     mutating func begin(_ context: RunContext) {
         if context.isTriggered, context.binding.isScheduled != true {
-            self.entries.append(Entry(subject: .trigger, checkedAt: context.now))
+            self.entries.append(Entry(subject: .trigger, checkedAt: self.doubt == nil ? context.now : nil))
         }
         if context.binding.onEvidence != nil {
             self.entries.append(Entry(subject: .evidence, checkedAt: context.now))
@@ -130,7 +130,7 @@ struct Conditions: Hashable, Sendable {
 
     /// Records a change that may have reached its target.
     mutating func record(_ change: Change, _ context: RunContext) {
-        (self.lastChangeAt, self.reassessedAt) = (context.now, nil)
+        (self.lastChangeAt, self.doubt) = (context.now, nil)
         self.entries.removeAll { entry in
             switch entry.subject {
             // The effects of a stop, a start or a promotion spread to other nodes, and take their time.
@@ -155,6 +155,18 @@ struct Conditions: Hashable, Sendable {
                 self.entries[index].round = nil
             }
         }
+    }
+
+    /// Lets further plain changes pass the stop of a node that this one may start.
+    mutating func allowReturn(of node: NodeName) {
+        for index in self.entries.indices where self.entries[index].subject == .stop(node) {
+            self.entries[index].mayBeReversed = true
+        }
+    }
+
+    /// Forgets the stop of a node that the run itself has brought back.
+    mutating func dropStop(of node: NodeName) {
+        self.entries.removeAll { $0.subject == .stop(node) }
     }
 
     /// Forgets the guards, because an operator may have changed their nodes on purpose.
@@ -187,17 +199,22 @@ struct Conditions: Hashable, Sendable {
         for index in self.entries.indices where !hasBegun || self.entries[index].subject != .evidence {
             self.entries[index].checkedAt = nil
         }
-        if self.entries.contains(where: { $0.subject == .trigger }), context.plan.needsFiringTrigger {
-            self.reassessedAt = context.now + Self.reassessmentTime
+        if context.isTriggered, context.binding.isScheduled != true, !context.hasChanged,
+            context.plan.needsFiringTrigger
+        {
+            self.doubt = TriggerDoubt(context)
         }
     }
 
     /// Ends the wait for the daemon's view of the trigger if it is over, and returns whether it did.
     mutating func endReassessment(_ context: RunContext) -> Bool {
-        guard let moment = self.reassessedAt, moment <= context.now || context.isTriggerResolved else {
+        guard let doubt = self.doubt, doubt.end.map({ $0 <= context.now }) == true || context.isTriggerResolved else {
             return false
         }
-        self.reassessedAt = nil
+        if case .condition = doubt, let index = self.entries.firstIndex(where: { $0.subject == .trigger }) {
+            self.entries[index].lapse = "the daemon has not found its trigger true again"
+        }
+        self.doubt = nil
         return true
     }
 
@@ -217,6 +234,9 @@ struct Conditions: Hashable, Sendable {
             guard let checkedAt = entry.checkedAt, entry.lapse == nil else {
                 return true
             }
+            guard !entry.mayBeReversed || change.effect != .changes else {
+                return false
+            }
             let since = entry.isGuard && !change.removed.isEmpty ? checkedAt : max(checkedAt, self.lastChangeAt)
             return context.now.elapsed(since: since) > context.fresh
         }
@@ -231,6 +251,9 @@ struct Conditions: Hashable, Sendable {
     ///
     /// The run probes them as it begins to wait for an operator, so that it can tell a later lapse from its own work.
     mutating func requestAltered(in round: Int) -> [NodeName] {
+        for index in self.entries.indices {
+            self.entries[index].mayBeReversed = false
+        }
         let altered = self.entries.indices.filter { !self.entries[$0].altered.isEmpty && self.entries[$0].round == nil }
         return self.request(altered, in: round)
     }

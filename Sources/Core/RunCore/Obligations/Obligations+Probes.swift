@@ -24,8 +24,12 @@ extension Obligations {
             let own = self.returns.machines(of: missing.isEmpty ? Set(change.removed) : change.concerned)
             nodes += [unseen, own, missing].joined().filter(\.isMonitored).map(\.name)
         }
+        // Only a node that was seen out of service can show that a change has brought it back.
+        nodes += self.undeclared.candidates(of: change, in: self.returns, context).filter { $0.health == .serving }.map(
+            \.name
+        )
         if self.needsPeers(change), !isPartial {
-            nodes += self.returns.recheck(before: change, at: context.now)
+            nodes += self.returns.recheck(before: change, including: self.undeclared.undecided, at: context.now)
         }
         return Check(round: self.probe(nodes).round, isPartial: isPartial, isRepeated: isRepeated)
     }
@@ -55,7 +59,7 @@ extension Obligations {
     mutating func sendProbes(_ context: inout RunContext) {
         let polled = self.returns.polled(context)
         let isEarly = polled.contains { $0.oldProcess != nil || context.now < $0.since + WatchedNode.settlingTime }
-        var names = polled.map(\.name)
+        var names = polled.map(\.name) + self.undeclared.settling(in: self.returns)
         if case .open(let nodes, _) = self.question {
             names += nodes
         }
@@ -72,6 +76,8 @@ extension Obligations {
         case .probed(let request, let reports, _) where request == self.rounds.request:
             self.returns.judge(replicas: reports, of: self.rounds.current, &context)
             self.closeRound()
+        case .continued(let continuation, _) where continuation.kind == .trigger:
+            (self.conditions.doubt, self.hasNews) = (nil, true)
         case .resumed:
             self.checks = [:]
             self.closeRound()
@@ -105,7 +111,7 @@ extension Obligations {
     }
 
     func wakeAt(_ context: RunContext) -> Instant? {
-        var moments = [self.rounds.pollAt, self.conditions.reassessedAt]
+        var moments = [self.rounds.pollAt, self.conditions.doubt?.end]
         if case .open(_, let deadline) = self.question {
             moments.append(deadline)
         }

@@ -15,6 +15,7 @@ extension Obligations {
                     || state.action.guess?.possibleTakedown != nil
             }
             self.conditions.begin(context)
+            self.undeclared.begin(context)
             self.returns.begin(&self.rounds, &context)
         case .received(let event): self.receive(event, &context)
         case .handledEvent(let awaitsOperator):
@@ -32,6 +33,10 @@ extension Obligations {
             if let change = Change(on: act.target, by: step, context) {
                 self.checks[change.lane] = nil
                 self.conditions.begin(change)
+                for node in self.undeclared.candidates(of: change, in: self.returns, context) {
+                    self.conditions.allowReturn(of: node.name)
+                }
+                self.undeclared.record(change, by: step.state, in: self.returns, context)
                 self.returns.begin(change, as: act, of: step, round: self.rounds.next, context)
             }
             context.beginStops(on: act.target, by: step)
@@ -42,6 +47,11 @@ extension Obligations {
                 self.returns.withdraw(change)
             }
         case .ran(let act, let report, let step):
+            // The engine reports these nodes only for a command that it has admitted as a takedown.
+            if report.servingBefore != nil, !act.effectClass.takesDown, !act.deletedPaths.isEmpty {
+                context.linkedWipes.insert(step.state)
+                self.hasTakedowns = true
+            }
             guard let change = Change(on: act.target, by: step, context) else {
                 break
             }
@@ -57,10 +67,11 @@ extension Obligations {
             self.returns.failToReverse(stops.map(\.node) + drains.map(\.node), because: "its iteration failed")
         case .succeeding: context.releaseRunningNodes(except: Set(self.returns.missing.map(\.name)))
         case .lastWaitCancelled(let person):
-            for node in self.returns.missing where node.state == .awaited || node.state == .unchecked {
-                self.returns.update(node.name) { ($0.state, $0.problem) = (.overdue, "\(person) cancelled the wait") }
+            (self.canceller, self.hasNews) = (person, true)
+            self.abandonWaits()
+            if self.returns.missing.contains(where: { $0.state == .overdue }) {
+                self.checks[Self.ending] = Check(round: 0)
             }
-            (self.checks[Self.ending], self.hasNews) = (Check(round: 0), true)
         }
     }
 
@@ -108,6 +119,9 @@ extension Obligations {
         }
         guard let node = lane.target.flatMap({ context.inventory[$0] }) else {
             return
+        }
+        if let act = lane.lastAct?.value {
+            self.recordStartCommand(act, &context)
         }
         if change.effect == .stops, self.returns.nodes[node.name]?.before == .serving {
             self.conditions.add(stopOf: step.planned.service, on: node, context)

@@ -38,6 +38,7 @@ struct Obligations: ObligationRules {
 
     var conditions = Conditions()
     var returns = Returns()
+    var undeclared = UndeclaredReturns()
     var rounds = ProbeRounds()
     var checks: [FactFreshness.Lane: Check] = [:]
     /// The iterations whose first change has been sent.
@@ -49,6 +50,8 @@ struct Obligations: ObligationRules {
     var hasTakedowns = false
     var lastDrivenAt = Instant(milliseconds: 0)
     var hasNews = false
+    /// The operator who has cancelled the last wait, after which the ending needs only its round of probes.
+    var canceller: PersonName?
 
     mutating func clearance(
         on target: NodeName?,
@@ -62,11 +65,18 @@ struct Obligations: ObligationRules {
         var check = (isNew ? nil : self.checks[change.lane]) ?? self.probe(for: change, isRepeated: false, context)
         defer { self.checks[change.lane] = check }
         while self.rounds.answered >= check.round {
+            if self.needsPeers(change), let reason = self.decideReturns(before: change, mayWait: true, &context) {
+                return self.wait(reason, in: &check, at: change.lane, &context)
+            }
             let missing = self.needsPeers(change) ? self.returns.missing(before: change, context) : []
             if !missing.isEmpty {
                 return self.clearance(awaiting: missing, in: &check, at: change.lane, &context)
             }
-            if self.conditions.reassessedAt != nil, !change.isCompletion {
+            if self.conditions.doubt != nil, !change.isCompletion {
+                // A held node fires no trigger, so an attempt that the outage kept from being sent must hold none.
+                context.withdrawDrains(by: step.key, through: target)
+                self.record(.notSent(to: target, step), &context)
+                self.conditions.doubt?.beginWait(context)
                 let reason = "the daemon is checking whether the trigger still fires"
                 return self.wait(reason, in: &check, at: change.lane, &context)
             }
@@ -91,9 +101,11 @@ struct Obligations: ObligationRules {
     }
 
     /// Whether a change waits for the peers of its nodes: a takedown, a drain, or the first change of an iteration.
+    ///
+    /// One with a suspected effect waits only for the damage of such changes.
     func needsPeers(_ change: Change) -> Bool {
         let beginsIteration = change.lane.step.iteration.map { !self.begunIterations.contains($0) } == true
-        return self.mayHarm(change) && (!change.removed.isEmpty || beginsIteration)
+        return self.mayHarm(change) && (!change.removed.isEmpty || beginsIteration || change.suspectedEffect != nil)
     }
 
     mutating func clearance(toEndAs outcome: RunOutcome, isNew: Bool, _ context: inout RunContext) -> Clearance {
@@ -103,9 +115,20 @@ struct Obligations: ObligationRules {
         guard outcome != .cancelled || context.isRollingBack else {
             return .clear
         }
+        if isNew {
+            self.undeclared.renewTrials()
+        }
         var check = self.checks[Self.ending] ?? self.probe(toEndAs: outcome, context)
         defer { self.checks[Self.ending] = check }
         while self.rounds.answered >= check.round {
+            if let reason = self.decideReturns(
+                before: nil,
+                mayWait: !outcome.isEarly && self.canceller == nil,
+                &context
+            ) {
+                return self.wait(reason, in: &check, at: Self.ending, &context)
+            }
+            self.abandonWaits()
             let missing = self.returns.missing.filter {
                 outcome.isEarly ? $0.state == .awaited : $0.state != .unconfirmed
             }
@@ -123,6 +146,16 @@ struct Obligations: ObligationRules {
             check = self.probe(toEndAs: outcome, context)
         }
         return .wait
+    }
+
+    /// Gives up the awaited nodes if the last wait was cancelled.
+    mutating func abandonWaits() {
+        guard let person = self.canceller else {
+            return
+        }
+        for node in self.returns.missing where node.state == .awaited || node.state == .unchecked {
+            self.returns.update(node.name) { ($0.state, $0.problem) = (.overdue, "\(person) cancelled the wait") }
+        }
     }
 
     private mutating func clearance(

@@ -17,22 +17,28 @@ extension Returns {
 
     /// Returns the missing nodes that a change must wait for.
     func missing(before change: Change, _ context: RunContext) -> [WatchedNode] {
+        self.peers(of: change, among: self.missing, context)
+    }
+
+    /// Returns those of some nodes whose absence adds to the capacity that a change costs.
+    func peers(of change: Change, among nodes: [WatchedNode], _ context: RunContext) -> [WatchedNode] {
         func isOut(_ node: WatchedNode) -> Bool {
             node.health == .down || node.health == .unknown && (node.isMissing || context.stopped.holds(node.name))
         }
         // A node that the run has already taken out costs no more capacity, and its repair must not wait for the others.
         let subjects = self.subjects(of: change).filter { !isOut($0) || $0.state == .untouched }
         let atRisk = (change.removed.isEmpty ? subjects : self.machines(of: subjects.map(\.name))).filter { !isOut($0) }
-        return self.missing.filter(self.peerTest(for: change, atRisk: atRisk))
+        return nodes.filter(self.peerTest(for: change, atRisk: atRisk))
     }
 
-    /// Returns the nodes that were seen back, and that a change probes again.
+    /// Returns the nodes that were seen back or are undecided, and that a change probes again.
     ///
     /// These are the previous batch, the voters, and those of the others that have not been probed for a monitor's interval.
-    func recheck(before change: Change, at now: Instant) -> [NodeName] {
+    func recheck(before change: Change, including undecided: Set<NodeName>, at now: Instant) -> [NodeName] {
         let isPeer = self.peerTest(for: change, atRisk: self.machines(of: self.subjects(of: change).map(\.name)))
         let peers = self.nodes.values.filter {
-            ($0.state == .back || $0.state == .excused && $0.before == .unknown) && isPeer($0)
+            ($0.state == .back || $0.state == .excused && $0.before == .unknown || undecided.contains($0.name))
+                && isPeer($0)
         }
         guard let latest = peers.lazy.map(\.takedown.round).max() else {
             return []
@@ -61,6 +67,7 @@ extension Returns {
         return { node in
             guard !subjects.contains(node.name),
                 isTakedown || node.takedown.node == nil || node.takedown.step.isInIteration(before: change.lane.step)
+                    || change.suspectedEffect != nil && node.takedown.isSuspected
             else {
                 return false
             }

@@ -146,9 +146,7 @@ struct Returns: Hashable, Sendable {
         let hasSucceeded = lane.outcome == .succeeded
         for node in renewed.compactMap({ self.nodes[$0] })
         where node.state != .unreversed || hasSucceeded && change.restored.contains(node.name) {
-            let mayBeStopped = change.suspectedEffect == .stops && [.untouched, .postponed].contains(node.state)
-            let isPostponed =
-                isLocalStop || mayBeStopped || !self.absences(around: node, context).isSubset(of: node.servesDespite)
+            let isPostponed = isLocalStop || self.isKeptOut(node, context)
             self.update(node.name) { node in
                 if isPostponed {
                     node.postpone(from: rounds.next)
@@ -161,6 +159,9 @@ struct Returns: Hashable, Sendable {
                 }
             }
         }
+        if change.suspectedEffect != nil {
+            self.suspect(change, round: rounds.next, context)
+        }
         for name in change.restored where self.nodes[name]?.before == nil {
             context.releaseStarted(name)
         }
@@ -168,6 +169,47 @@ struct Returns: Hashable, Sendable {
         for name in change.concerned where hasSucceeded && self.nodes[name]?.state != .unchecked {
             self.update(name) { $0.extendWait(by: WatchedNode.settlingTime, at: context.now) }
         }
+    }
+
+    /// Has the nodes of a machine probed again after a change that may have harmed them.
+    private mutating func suspect(_ change: Change, round: Int, _ context: RunContext) {
+        self.watch(change.affected, context)
+        let takedown = WatchedNode.Takedown(
+            step: change.lane.step,
+            node: change.lane.target,
+            round: round,
+            isSuspected: true
+        )
+        for node in self.machines(of: change.affected)
+        where node.isMonitored && (node.before ?? .serving) == .serving && !self.isKeptOut(node, context)
+            && [.untouched, .back, .postponed].contains(node.state)
+        {
+            // Without a configured service, the stopped unit may be the node's own, and its outage intended.
+            let hasService = context.inventory[node.name].map(context.inventory.ownServices)?.isEmpty == false
+            self.update(node.name) { node in
+                (node.takedown, node.before) = (takedown, node.before ?? .unknown)
+                let mayBeStopped = change.suspectedEffect == .stops && !hasService
+                let staysOut = mayBeStopped || node.state == .postponed && change.suspectedEffect != .restarts
+                staysOut ? node.postpone(from: round) : node.presumeServing(from: round)
+            }
+        }
+    }
+
+    /// Waits for the nodes of a machine on which a plain change has reversed a stop or a drain.
+    mutating func expect(
+        around name: NodeName,
+        within time: Milliseconds,
+        _ rounds: inout ProbeRounds,
+        _ context: RunContext
+    ) {
+        for node in self.machines(of: [name]) where node.state == .postponed && !self.isKeptOut(node, context) {
+            self.update(node.name) { $0.expect(within: time, from: rounds.next, at: context.now) }
+            rounds.want(node.isMonitored ? [node.name] : [])
+        }
+    }
+
+    private func isKeptOut(_ node: WatchedNode, _ context: RunContext) -> Bool {
+        !self.absences(around: node, context).isSubset(of: node.servesDespite)
     }
 
     /// Records a takedown or a drain with its nodes and their monitored neighbours, and returns them all.
@@ -225,7 +267,7 @@ struct Returns: Hashable, Sendable {
         self.fullStop.contains(where: context.stopped.keepsDown)
     }
 
-    private func absences(
+    func absences(
         around node: WatchedNode,
         onlyCertain: Bool = false,
         _ context: RunContext

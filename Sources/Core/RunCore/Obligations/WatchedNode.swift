@@ -46,6 +46,8 @@ struct WatchedNode: Hashable, Sendable {
         var node: NodeName?
         /// The first round after the command was sent.
         var round = 0
+        /// Whether the command had only a suspected effect.
+        var isSuspected = false
     }
 
     /// A stop, a fence or a drain that can keep a node from serving.
@@ -122,6 +124,11 @@ struct WatchedNode: Hashable, Sendable {
 
     mutating func postpone(from round: Int) {
         (self.state, self.firstRound) = (.postponed, round)
+    }
+
+    /// Takes it to be serving until a probe from this round on shows otherwise.
+    mutating func presumeServing(from round: Int) {
+        (self.state, self.firstRound) = (.back, round)
     }
 
     /// Begins to wait for it, unless it is excused.

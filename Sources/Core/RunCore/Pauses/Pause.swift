@@ -47,6 +47,8 @@ package struct Continuation: Hashable, Sendable {
         case unfreeze = "unfreeze"
         /// The holds that paused the run have ended; other pauses remain.
         case release = "release"
+        /// The run's trigger is confirmed after an outage; all pauses remain.
+        case trigger = "trigger"
 
         /// Whether an operator has asked for it.
         package var isManual: Bool {
@@ -58,6 +60,7 @@ package struct Continuation: Hashable, Sendable {
             case .resume, .skip: cause != .freeze
             case .unfreeze: cause == .freeze
             case .release: cause == .hold
+            case .trigger: false
             }
         }
     }
@@ -76,6 +79,7 @@ package struct Continuation: Hashable, Sendable {
         case .skip: "continued by \(self.by), who skips the command"
         case .unfreeze: "the freeze was lifted"
         case .release: "the hold has ended"
+        case .trigger: "the trigger is confirmed by \(self.by)"
         }
     }
 }

@@ -26,9 +26,7 @@ package struct EffectGuess: Hashable, Sendable, Codable {
         if let configured = inventory.originals?.first, target.map({ configured[$0.name] != nil }) != false {
             return self.effect(on: target.flatMap { configured[$0.name] }, in: configured)
         }
-        let nodes = inventory.nodes.filter { node in
-            target.map { node.host == $0.host || node.sharesMachine(with: $0) } ?? true
-        }
+        let nodes = inventory.nodes(beside: target)
         if self.paths.contains(where: { path in nodes.contains { inventory.mayKeepData(of: $0, at: path) } }) {
             return .wipes
         }
@@ -55,7 +53,26 @@ extension PlanAction {
     }
 }
 
+extension Node {
+    fileprivate var kafkaLogDirectories: [String] {
+        self.labels["log_dirs"]?.split(separator: ",").map { String($0.drop(while: \.isWhitespace)) } ?? []
+    }
+
+    fileprivate var dataDirectories: [String] {
+        self.kafkaLogDirectories + [self.labels["metadata_dir"], self.dataDir, self.logDir].compactMap { $0 }
+    }
+}
+
 extension Inventory {
+    /// Returns the configured data directories of all nodes on a target's machine.
+    package func dataDirectories(beside target: Node) -> [String] {
+        self.nodes(beside: target).flatMap(\.dataDirectories)
+    }
+
+    fileprivate func nodes(beside target: Node?) -> [Node] {
+        self.nodes.filter { node in target.map { node.host == $0.host || node.sharesMachine(with: $0) } ?? true }
+    }
+
     /// Whether a node is assumed to use every path or unit while its own are unknown.
     private func isVoterOrBroker(_ node: Node) -> Bool {
         node.has(.kafkaBroker) || self.traits(of: node).contains(where: \.hasQuorum)
@@ -78,8 +95,7 @@ extension Inventory {
     }
 
     fileprivate func mayKeepData(of node: Node, at path: String) -> Bool {
-        let logs = node.labels["log_dirs"]?.split(separator: ",").map { String($0.drop(while: \.isWhitespace)) } ?? []
-        let directories = logs + [node.labels["metadata_dir"], node.dataDir, node.logDir].compactMap { $0 }
+        let (logs, directories) = (node.kafkaLogDirectories, node.dataDirectories)
         // The directories of a container have other names on its host.
         let isContained =
             node.pod != nil || self.possibleServices(of: node).contains { $0.driver != nil && $0.unit == nil }

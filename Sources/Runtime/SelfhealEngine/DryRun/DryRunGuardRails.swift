@@ -74,7 +74,8 @@ struct DryRunGuardRails {
             return .admitted
         }
         let isKnown = act.target?.isPlaceholder != true
-        let act = await self.dependents.completing(act)
+        let links = LinkedData(inventory: self.admission.inventory, probes: self.probes.runner)
+        let act = await self.dependents.completing(links.completing(act))
         var rails = self
         let verdict = isKnown ? await rails.admit(act) : .undetermined
         if isCertain, isKnown {

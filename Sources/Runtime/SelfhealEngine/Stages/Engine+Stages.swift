@@ -46,10 +46,16 @@ extension Engine {
         var actions: [String: any ActionStage] = ["kafka": KafkaCommands(inventory: inventory)]
         actions["failover"] = lock.map { FailoverCommands(lock: $0) }
         let kubernetes = inventory.kubernetes.map { KubernetesClient($0, transfer: self.transfer, secrets: secrets) }
+        let departures = DepartedNodes(pinned: inventory, initial: isFresh ? self.configuration.spanningInventory : nil)
+        {
+            self.configuration.spanningInventory
+        }
 
         let stages: [(any ActionStage)?] = [
             MeasuredActions(run: run, controls: self.debugControls),
             history.map { Reconciliation(history: $0, guardRails: guardRails, receipts: receipts) },
+            binding.followsFourthRules ? departures : nil,
+            LinkedData(inventory: inventory, probes: probes),
             DependentUnits(binding: binding, probes: probes),
             guardRails,
             EngineActions(registered: actions),
