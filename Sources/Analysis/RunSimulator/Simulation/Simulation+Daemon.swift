@@ -165,7 +165,13 @@ extension Simulation {
         self.watch?.machine.lockConflicts[runbook] = Self.oneRunAtATime
         self.note(.trigger, "fired: \(runbook) starts\(launch.plan == self.plan ? "" : " if approved")")
         self.reportToMonitor(.runBegan(run, runbook: runbook, subject: launch.subject, at: self.now))
-        self.start(run, of: launch.plan, launch.parameters, onEvidence: launch.onEvidence)
+        self.start(
+            run,
+            of: launch.plan,
+            launch.parameters,
+            onEvidence: launch.onEvidence,
+            triggerFacts: launch.triggerFacts
+        )
     }
 
     /// Accepts cron occurrences, and numbers them as the store would.

@@ -133,6 +133,8 @@ package struct Launch: Hashable, Sendable {
     package var headline: String?
     /// Set if it needs no approval because of its trigger's evidence.
     package var onEvidence: RunBinding.EvidenceStart?
+    /// `nil` unless a condition has fired.
+    package var triggerFacts: [String: [String: Fact]]?
 
     package init(
         plan: Plan,

@@ -187,6 +187,9 @@ extension MonitorMachine {
         )
         launch.headline = self.headline(of: key)
         launch.onEvidence = onEvidence
+        if case .condition(let firing) = asker {
+            launch.triggerFacts = runbook.conditions.facts(of: firing.place)
+        }
         self.effects.append(.start(launch))
         return true
     }

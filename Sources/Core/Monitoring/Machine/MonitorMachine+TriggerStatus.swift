@@ -1,7 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunPlan
+import RunCore
+package import RunPlan
 package import RunVocabulary
 
 /// The triggers of one watched runbook, and their current state.
@@ -17,6 +18,8 @@ package struct TriggerStatus: Hashable, Sendable {
     package let outlook: String?
     /// The unfinished runs.
     package let runs: [RunID]
+    /// The parameters for which this daemon's own probes show a condition true now.
+    package var trueInstances: Set<[String: Fact]> = []
 }
 
 extension MonitorMachine {
@@ -32,7 +35,8 @@ extension MonitorMachine {
                 decision: self.decision(on: runbook.name),
                 isSilenced: self.held.silences[runbook.name] != nil,
                 outlook: self.outlook(of: runbook.name),
-                runs: self.unended(of: runbook.name).map(\.run)
+                runs: self.unended(of: runbook.name).map(\.run),
+                trueInstances: Set(runbook.conditions.evaluators.flatMap(\.trueInstances))
             )
         }
     }

@@ -50,6 +50,11 @@ struct ConditionSet: Hashable, Sendable {
         self.evaluators[self.index(of: key)].valuesText(of: self.instance(of: key))
     }
 
+    /// Returns the facts that an instance reads, by the node's name.
+    func facts(of key: Key) -> [String: [String: Fact]] {
+        self.evaluators[self.index(of: key)].facts(of: self.instance(of: key))
+    }
+
     /// Returns the node of an instance of a trigger with `for_each`.
     func node(of key: Key) -> NodeName? {
         self.evaluators[self.index(of: key)].node(of: self.instance(of: key))

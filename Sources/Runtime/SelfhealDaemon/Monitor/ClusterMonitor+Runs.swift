@@ -34,6 +34,7 @@ extension ClusterMonitor {
         draft.revision = self.current.all.first { $0.plan.runbook == name }?.revision
         draft.isScheduled = launch.alert?.alert.kind == .cron ? true : nil
         draft.onEvidence = launch.onEvidence
+        draft.triggerFacts = launch.triggerFacts
         let choices = HoldChoices(skipsHeld: launch.onEvidence != nil && launch.plan.isForMassFailure)
         let isPersisted = Atomic(false)
         let observer = self.observer(of: run, name)

@@ -45,6 +45,10 @@ extension Engine {
 
     /// Returns who confirms a run's trigger: the daemon, or without one the operator who has resumed the run.
     private func witness(for binding: RunBinding, _ scope: MonitorScope) async -> PersonName? {
-        self.monitor(scope) == nil ? "selfheal resume" : nil
+        guard let monitor = self.monitor(scope) else {
+            return "selfheal resume"
+        }
+        let instances = await monitor.triggers().first { $0.runbook == binding.plan.runbook }?.trueInstances ?? []
+        return instances.contains { $0.allSatisfy { binding.parameters[$0.key] == $0.value } } ? Self.daemonName : nil
     }
 }
