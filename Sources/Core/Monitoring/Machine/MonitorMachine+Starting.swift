@@ -190,6 +190,9 @@ extension MonitorMachine {
         )
         launch.headline = self.problems.headline(of: key, self.sightings)
         launch.onEvidence = onEvidence
+        if case .condition(let firing) = asker {
+            launch.triggerFacts = runbook.conditions.facts(of: firing.place)
+        }
         self.effects.append(.start(launch))
         return true
     }
