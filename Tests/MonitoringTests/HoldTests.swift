@@ -228,7 +228,7 @@ import WatchSettings
 
     @Test func `a retry takes over the holds of the run that it continues`() throws {
         let now = Instant(milliseconds: 5)
-        var records = NodeRecords(stored: [Self.runHold("n1", endedAt: now)])
+        var records = NodeClaims(stored: [Self.runHold("n1", endedAt: now)])
         var retry = RunBinding(
             run: "retry",
             plan: try Self.healer(),
@@ -240,7 +240,7 @@ import WatchSettings
         #expect(HoldRules(retry, isTriggered: false).refusalToStart(under: records.holds(at: now), at: now) == nil)
         records.follow(.started(at: now), causing: [], of: retry)
         #expect(records.holds(at: now).map { $0.text(at: now) } == ["n1 is held by run retry of 'heal'"])
-        #expect(throws: NodeRecords.Refusal.self) { try records.release(["n1"], at: now) }
+        #expect(throws: NodeClaims.Refusal.self) { try records.release(["n1"], at: now) }
         let deferred = RunEvent.ended(EffectID("restart"), CommandReport(deferredBy: .hold, reason: "held"), at: now)
         records.follow(deferred, causing: [.note(.returned("n1"))], of: retry)
         #expect(records.holds(at: now).map(\.run) == ["retry"])
@@ -249,12 +249,12 @@ import WatchSettings
     }
 
     @Test func `the number of holds is limited`() throws {
-        var records = NodeRecords()
-        for number in 1...NodeRecords.holdLimit {
+        var records = NodeClaims()
+        for number in 1...NodeClaims.holdLimit {
             try records.place(Self.hold([NodeName("n\(number)")]))
         }
         let full = records.stored
-        #expect(throws: NodeRecords.Refusal.self) { try records.place(Self.hold(["another"])) }
+        #expect(throws: NodeClaims.Refusal.self) { try records.place(Self.hold(["another"])) }
         #expect(records.stored == full)
     }
 
@@ -276,7 +276,7 @@ import WatchSettings
         var machine = RunMachine(binding: binding, hasObligations: false)
         let acts = try machine.handle(.started(at: now)).compactMap { if case .act(let act) = $0 { act } else { nil } }
         var (admission, records) = (
-            Admission(binding, isUnattended: false, panicThreshold: 40), NodeRecords(stored: [Self.hold(["n1"])])
+            Admission(binding, isUnattended: false, panicThreshold: 40), NodeClaims(stored: [Self.hold(["n1"])])
         )
         var ticket = records.announce(try #require(acts.first), in: inventory, at: now)
         var seen = Admission.Observations()

@@ -102,7 +102,7 @@ import WatchSettings
             """
         )
         var watching = MonitorFixture([], inventory: inventory)
-        var records = NodeRecords()
+        var records = NodeClaims()
         records.follow(
             .started(at: watching.now),
             causing: inventory.nodes.map { .note(.tookDown($0.name, "stop")) },

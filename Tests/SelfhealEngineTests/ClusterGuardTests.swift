@@ -60,7 +60,7 @@ import WatchSettings
         observations.monitored = binding.inventory.nodes.map { node in
             ProbeReport(target: node.name, facts: ["serving": .bool(!down.contains(node.name.text))])
         }
-        var records = NodeRecords()
+        var records = NodeClaims()
         var ticket = records.announce(act, in: binding.inventory, at: Self.now)
         let evidence = Admission.Evidence(now: Self.now, limits: BlastRadiusLimits(), observations: observations)
         let refusal = admission.admit(&ticket, given: evidence, records: &records)
@@ -81,7 +81,7 @@ import WatchSettings
         observations.monitored = binding.inventory.nodes.map { node in
             ProbeReport(target: node.name, facts: ["serving": .bool(!down.contains(node.name.text))])
         }
-        var records = NodeRecords()
+        var records = NodeClaims()
         var ticket = records.announce(act, in: binding.inventory, at: Self.now)
         let evidence = Admission.Evidence(now: Self.now, limits: BlastRadiusLimits(), observations: observations)
         let refusal = admission.admit(&ticket, given: evidence, records: &records)
@@ -94,7 +94,7 @@ import WatchSettings
         let binding = try Self.run("targets: a1").binding
         var admission = Admission(binding, isUnattended: false, panicThreshold: 40)
         admission.nodesElsewhere = ["c1"]
-        var records = NodeRecords()
+        var records = NodeClaims()
         records.add(["c1": LastChange(at: Self.now, isByJob: false)])
         var admitted: [Bool] = []
         for target in ["a1", "b1", "a2"] {

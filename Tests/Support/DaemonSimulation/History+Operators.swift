@@ -179,14 +179,14 @@ extension History {
 
     /// Derives the holds of the unfinished runs from their journals, as a new engine does.
     mutating func restoreHolds() {
-        var loaded = NodeRecords(stored: self.holds.stored)
+        var loaded = NodeClaims(stored: self.holds.stored)
         for run in self.runs where run.ended == nil && self.fault != .holdsNothingForRuns {
             var machine = RunMachine(binding: run.machine.binding, digest: "digest")
             for event in run.journal {
                 loaded.follow(event, causing: (try? machine.handle(event)) ?? [], of: machine.binding)
             }
         }
-        self.holds = NodeRecords()
+        self.holds = NodeClaims()
         self.holds.adopt(self.inventory)
         self.holds.restore(from: loaded)
     }

@@ -116,7 +116,7 @@ package struct History {
     var storedNodes: StoredNodes?
     var storedConditions: [String: ConditionSnapshot] = [:]
     var freeze: Freeze?
-    var holds = NodeRecords()
+    var holds = NodeClaims()
 
     // The process.
     var daemon: SimulatedProcess?

@@ -29,7 +29,7 @@ final class SimulatedDaemon {
     var lastAlert: Int64 = 0
     var isAsking = false
     var remarks = RunRemarks()
-    var holds = NodeRecords()
+    var holds = NodeClaims()
     /// The outcome and end time of the last run, until the next one starts.
     var lastEnd: (ending: SimulationResult.Ending, at: Instant)?
 

@@ -21,7 +21,7 @@ extension Simulation {
     }
 
     /// Announces an action, and returns its ticket with the reason why it is refused, if it is.
-    mutating func admit(_ act: Action) -> (ticket: NodeRecords.Ticket, refusal: String?) {
+    mutating func admit(_ act: Action) -> (ticket: NodeClaims.Ticket, refusal: String?) {
         var ticket = self.records.announce(act, in: self.clusterState.inventory, at: self.now)
         guard self.scenario.guardRails.areApplied else {
             return (ticket, nil)
@@ -43,7 +43,7 @@ extension Simulation {
         return (ticket, refusal)
     }
 
-    mutating func release(_ ticket: NodeRecords.Ticket, wasSent: Bool) {
+    mutating func release(_ ticket: NodeClaims.Ticket, wasSent: Bool) {
         var records = self.records
         let now = self.now
         self.admission?.finish(ticket, wasSent: wasSent, at: now, records: &records)

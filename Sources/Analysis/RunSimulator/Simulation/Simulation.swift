@@ -88,7 +88,7 @@ package struct Simulation {
     var skipsIdleRounds = true
     var quiet = IdleFastForward()
     var admission: Admission?
-    var records = NodeRecords()
+    var records = NodeClaims()
     var healthChecks: [RequestID: HealthCheck] = [:]
     var probeCounts: [ProbeSite: Int] = [:]
     /// The facts that `probe_results` last gave for each node's monitors.
@@ -144,7 +144,7 @@ package struct Simulation {
 
     struct RunningAction: Sendable {
         let act: Action
-        let ticket: NodeRecords.Ticket
+        let ticket: NodeClaims.Ticket
         var report: CommandReport
         var happens: Bool
         var isRefused = false

@@ -10,7 +10,7 @@ package import WatchSettings
 /// Decides whether the guard rails allow an action of one run.
 ///
 /// The live engine, the simulator and the dry run all follow the same steps: announce the action in the
-/// ``NodeRecords``, execute its ``checks(for:)``, call ``admit(_:given:records:)``, and call
+/// ``NodeClaims``, execute its ``checks(for:)``, call ``admit(_:given:records:)``, and call
 /// ``finish(_:wasSent:at:records:)`` whether or not the action was sent.
 package struct Admission: Sendable {
     /// The probes that must run right before an action.
@@ -155,9 +155,9 @@ package struct Admission: Sendable {
 
     /// Counts the action against the blast-radius limits and returns `nil`, or returns the reason why it must not be sent.
     package mutating func admit(
-        _ ticket: inout NodeRecords.Ticket,
+        _ ticket: inout NodeClaims.Ticket,
         given evidence: Evidence,
-        records: inout NodeRecords
+        records: inout NodeClaims
     ) -> String? {
         guard ticket.act.effectClass.isMutating else {
             return nil
@@ -177,7 +177,7 @@ package struct Admission: Sendable {
     }
 
     /// Counts an action against the blast-radius limits without checking it, as for one that was already sent.
-    package mutating func count(_ ticket: inout NodeRecords.Ticket, at moment: Instant, records: inout NodeRecords) {
+    package mutating func count(_ ticket: inout NodeClaims.Ticket, at moment: Instant, records: inout NodeClaims) {
         if let target = ticket.act.changedTarget(in: self.inventory) {
             self.changed[target, default: 0] += 1
             records.count(&ticket, changing: target, isJob: self.isJob, at: moment)
@@ -187,7 +187,7 @@ package struct Admission: Sendable {
     /// Returns the report with which the run pauses for a hold, or `nil` if no hold is in the way or the run fails at it.
     ///
     /// A triggered run pauses only to finish work that it has begun. Otherwise its trigger decides again after the hold.
-    package func deferral(of act: Action, at moment: Instant, records: inout NodeRecords) -> CommandReport? {
+    package func deferral(of act: Action, at moment: Instant, records: inout NodeClaims) -> CommandReport? {
         let binding = self.holdRules.binding
         guard binding.followsThirdRules, self.hasActed || !self.holdRules.isTriggered,
             let obstacle = self.holdRules.obstacle(to: act, in: records, at: moment), obstacle.hold.isActive(at: moment)
@@ -217,7 +217,7 @@ package struct Admission: Sendable {
     /// Whether a run has left a node down, so that this one takes over the duty to see it back.
     ///
     /// A voter is exempt, because it may serve only once the others have been restarted too.
-    package func inheritsOutage(of name: NodeName, in records: NodeRecords, at moment: Instant) -> Bool {
+    package func inheritsOutage(of name: NodeName, in records: NodeClaims, at moment: Instant) -> Bool {
         self.inventory[name].map(self.inventory.quorums)?.isEmpty == true
             && records.holds(on: name, for: self.holdRules.binding, at: moment).contains {
                 $0.run != nil && $0.until != nil
@@ -234,10 +234,10 @@ package struct Admission: Sendable {
     ///
     /// An action that was never sent does not count as a change.
     package mutating func finish(
-        _ ticket: NodeRecords.Ticket,
+        _ ticket: NodeClaims.Ticket,
         wasSent: Bool,
         at moment: Instant,
-        records: inout NodeRecords
+        records: inout NodeClaims
     ) {
         records.close(ticket, wasSent: wasSent, at: moment)
         self.hasActed = self.hasActed || wasSent && ticket.act.effectClass.isMutating
@@ -248,9 +248,9 @@ package struct Admission: Sendable {
     }
 
     private func availabilityRefusal(
-        _ ticket: NodeRecords.Ticket,
+        _ ticket: NodeClaims.Ticket,
         _ seen: Observations,
-        _ records: NodeRecords,
+        _ records: NodeClaims,
         at moment: Instant
     ) -> String? {
         guard ticket.act.effectClass.takesDown else {
@@ -300,7 +300,7 @@ package struct Admission: Sendable {
             + "accept writes (min.insync.replicas)"
     }
 
-    private func blastRadiusRefusal(_ target: NodeName, _ evidence: Evidence, _ records: NodeRecords) -> String? {
+    private func blastRadiusRefusal(_ target: NodeName, _ evidence: Evidence, _ records: NodeClaims) -> String? {
         let limits = self.limits(evidence.limits)
         let changed = Set(self.changes(self.changed, inClusterOf: target).keys)
         if self.changed[target] == nil, let refusal = limits.refusal(of: target, after: changed, in: self.inventory) {

@@ -42,7 +42,7 @@ package struct HoldRules: Sendable {
     }
 
     /// Returns the hold that keeps a command from being sent, or `nil`.
-    package func obstacle(to act: Action, in records: NodeRecords, at moment: Instant) -> Obstacle? {
+    package func obstacle(to act: Action, in records: NodeClaims, at moment: Instant) -> Obstacle? {
         // The manual runs of released versions are checked only at their start.
         guard self.isTriggered || self.binding.followsThirdRules else {
             return nil
@@ -67,7 +67,7 @@ package struct HoldRules: Sendable {
     /// Whether a command that a hold has deferred may go on without an operator.
     ///
     /// A hold that has lapsed has left its node in an unknown state.
-    package func isReleased(_ act: Action, in records: NodeRecords, at moment: Instant) -> Bool {
+    package func isReleased(_ act: Action, in records: NodeClaims, at moment: Instant) -> Bool {
         self.obstacle(to: act, in: records, at: moment) == nil
             && act.concernedNodes(in: self.binding.inventory).allSatisfy { node in
                 records.holds(on: node, for: self.binding, at: moment).allSatisfy { $0.isActive(at: moment) }

@@ -31,7 +31,7 @@ struct MaintenanceService {
             case .start(let start): text = try await self.start(start, as: principal)
             case .end(let subject): text = try await self.end(subject, as: principal)
             }
-        } catch let refusal as NodeRecords.Refusal {
+        } catch let refusal as NodeClaims.Refusal {
             throw ControlFailure(.conflict, refusal.text)
         }
         let failure = await self.silences.update(under: self.configuration)

@@ -19,7 +19,7 @@ struct DryRunGuardRails {
     }
 
     private var admission: Admission
-    private var records: NodeRecords
+    private var records: NodeClaims
     private let limits: BlastRadiusLimits
     private let freezes: Freezes
 

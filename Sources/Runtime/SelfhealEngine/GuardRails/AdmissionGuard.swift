@@ -148,7 +148,7 @@ final class AdmissionGuard: ActionStage {
         }
     }
 
-    private func update<Value: Sendable>(_ body: (inout Admission, inout NodeRecords) -> Value) -> Value {
+    private func update<Value: Sendable>(_ body: (inout Admission, inout NodeClaims) -> Value) -> Value {
         self.admission.withLock { admission in self.records.update { body(&admission, &$0) } }
     }
 }

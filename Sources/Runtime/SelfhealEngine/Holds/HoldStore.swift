@@ -11,7 +11,7 @@ package import RunVocabulary
 import Synchronization
 import SystemIO
 
-/// Loads the ``NodeRecords`` of a store, and persists their holds.
+/// Loads the ``NodeClaims`` of a store, and persists their holds.
 ///
 /// The holds of unfinished runs are derived from their journals, so taking a node down costs no further write.
 package final class HoldStore: Sendable {
@@ -107,7 +107,7 @@ package final class HoldStore: Sendable {
     /// Ends holds for an operator; `body` removes and returns them.
     package func end(
         by person: PersonName,
-        _ body: @Sendable (inout NodeRecords) throws -> [Hold]
+        _ body: @Sendable (inout NodeClaims) throws -> [Hold]
     ) async throws -> [Hold] {
         try await self.change { records in
             let ended = try body(&records)
@@ -140,7 +140,7 @@ package final class HoldStore: Sendable {
 
     /// Applies `body` to a copy, and once its holds are durable to the records, which commands keep changing meanwhile.
     private func change<Value: Sendable>(
-        _ body: @Sendable (inout NodeRecords) throws -> (Value, [AuditEvent])
+        _ body: @Sendable (inout NodeClaims) throws -> (Value, [AuditEvent])
     ) async throws -> Value {
         try await self.turns.takingTurn(in: Self.turn) {
             let old = try await self.loaded()
@@ -162,11 +162,11 @@ package final class HoldStore: Sendable {
         }
     }
 
-    func loaded() async throws -> NodeRecords {
+    func loaded() async throws -> NodeClaims {
         guard !self.isLoaded.withLock({ $0 }) else {
             return self.records.current
         }
-        var records = NodeRecords(stored: try await self.store.value(for: StateKeys.holds) ?? [])
+        var records = NodeClaims(stored: try await self.store.value(for: StateKeys.holds) ?? [])
         for summary in try await self.store.runs(.unfinished) where summary.state != RunState.stopped.rawValue {
             do {
                 let binding = try await self.store.binding(of: RunID(summary.id))

@@ -5,12 +5,12 @@ import Monitoring
 import RunVocabulary
 import Synchronization
 
-/// The ``NodeRecords`` that all runs of one engine share.
+/// The ``NodeClaims`` that all runs of one engine share.
 final class SharedRecords: Sendable {
-    private let records = Mutex(NodeRecords())
+    private let records = Mutex(NodeClaims())
     private let reading = Mutex<Task<Void, any Error>?>(nil)
 
-    var current: NodeRecords {
+    var current: NodeClaims {
         self.records.withLock { $0 }
     }
 
@@ -35,7 +35,7 @@ final class SharedRecords: Sendable {
         }
     }
 
-    func update<Value: Sendable>(_ body: (inout NodeRecords) throws -> Value) rethrows -> Value {
+    func update<Value: Sendable>(_ body: (inout NodeClaims) throws -> Value) rethrows -> Value {
         try self.records.withLock { try body(&$0) }
     }
 }

@@ -59,9 +59,9 @@ package struct StoreState {
     }
 
     /// Returns the records of the nodes, which are empty if there is no store yet.
-    package func nodeRecords() async -> NodeRecords {
+    package func nodeRecords() async -> NodeClaims {
         let inventory = self.configuration.spanningInventory
-        return await self.read { try await HoldStore(store: $0, inventory: inventory).loaded() } ?? NodeRecords()
+        return await self.read { try await HoldStore(store: $0, inventory: inventory).loaded() } ?? NodeClaims()
     }
 
     /// Describes the active freezes: the author, start time and reason of each.

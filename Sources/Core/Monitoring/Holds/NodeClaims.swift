@@ -6,11 +6,11 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// The record of each node in one store: who has taken it out of service, and which commands have changed it lately.
+/// The engine's list of who has taken each node out of service, and which commands have changed it lately.
 ///
 /// Operators and the journals of runs write it. The guard rails, the monitors and the console read it. A run claims a
 /// node with the command that takes it down, and gives it up when it has seen the node back.
-package struct NodeRecords: Sendable {
+package struct NodeClaims: Sendable {
     /// The reason that an operator's request changes nothing.
     package struct Refusal: Error, Hashable, Sendable {
         package let text: String
@@ -272,7 +272,7 @@ package struct NodeRecords: Sendable {
     }
 
     /// Takes the holds and claims that were read from the store, in which the journals come one after the other.
-    package mutating func restore(from loaded: NodeRecords) {
+    package mutating func restore(from loaded: NodeClaims) {
         self.stored = loaded.stored
         self.claims = loaded.claims.mapValues { $0.sorted { $0.hold.since < $1.hold.since } }
         if let inventory = self.inventory {

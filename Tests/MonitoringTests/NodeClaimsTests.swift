@@ -11,7 +11,7 @@ import Testing
 import WatchSettings
 
 /// Tests the holds that each command of a run meets.
-@Suite struct NodeRecordsTests {
+@Suite struct NodeClaimsTests {
     private static let now = Instant(milliseconds: 100)
 
     /// Three voters, the first of which shares its SSH endpoint with an application server.
@@ -49,7 +49,7 @@ import WatchSettings
             on node: String = "app",
             run: String = "targets: parameters.node, command: [bounce], effect: restarts",
             isTriggered: Bool = false,
-            in records: inout NodeRecords,
+            in records: inout NodeClaims,
             _ change: (inout RunBinding) -> Void = { _ in }
         ) throws {
             let text = "{ runbook: job, parameters: { node: { type: node } }, steps: [{ id: act, run: { \(run) } }] }"
@@ -57,7 +57,7 @@ import WatchSettings
                 run: id,
                 plan: try PlanFixture.plan(text),
                 parameters: ["node": .string(node)],
-                inventory: NodeRecordsTests.inventory,
+                inventory: NodeClaimsTests.inventory,
                 requestedBy: "lin"
             )
             change(&binding)
@@ -69,12 +69,12 @@ import WatchSettings
             self.admission = Admission(binding, isUnattended: isTriggered, panicThreshold: 100)
         }
 
-        func pause(_ records: inout NodeRecords) -> String? {
+        func pause(_ records: inout NodeClaims) -> String? {
             let report = self.admission.deferral(of: self.act, at: now, records: &records)
             return if report?.deferredBy == .hold, case .notSent(let reason)? = report?.ending { reason } else { nil }
         }
 
-        mutating func refusal(_ records: inout NodeRecords, down: NodeName? = nil) -> String? {
+        mutating func refusal(_ records: inout NodeClaims, down: NodeName? = nil) -> String? {
             var seen = Admission.Observations()
             seen.monitored = self.binding.inventory.nodes.map {
                 ProbeReport(target: $0.name, facts: ["serving": .bool($0.name != down)])
@@ -86,7 +86,7 @@ import WatchSettings
             return refusal
         }
 
-        func isReleased(_ records: NodeRecords) -> Bool {
+        func isReleased(_ records: NodeClaims) -> Bool {
             self.admission.holdRules.isReleased(self.act, in: records, at: now)
         }
     }
@@ -100,7 +100,7 @@ import WatchSettings
         ] as [(NodeName, String)]
     )
     func `a manual run pauses at a hold until it ends`(held: NodeName, command: String) throws {
-        var records = NodeRecords(stored: [Self.hold(held)])
+        var records = NodeClaims(stored: [Self.hold(held)])
         let run = try Run(run: command, in: &records)
         #expect(run.pause(&records)?.hasPrefix("\(held) is held by ada") == true && !run.isReleased(records))
         _ = try records.release([held], at: Self.now)
@@ -108,20 +108,20 @@ import WatchSettings
     }
 
     @Test func `a triggered run that has changed nothing is refused instead`() throws {
-        var records = NodeRecords(stored: [Self.hold("app")])
+        var records = NodeClaims(stored: [Self.hold("app")])
         var run = try Run(isTriggered: true, in: &records)
         #expect(run.pause(&records) == nil && run.refusal(&records)?.hasPrefix("app is held by ada") == true)
     }
 
     @Test(arguments: [(50, false), (70, true)] as [(Int64, Bool)])
     func `--force covers only the holds that it found`(since: Int64, pauses: Bool) throws {
-        var records = NodeRecords(stored: [Self.hold("app", since: since)])
+        var records = NodeClaims(stored: [Self.hold("app", since: since)])
         let run = try Run(in: &records) { $0.forcedAt = Instant(milliseconds: 60) }
         #expect((run.pause(&records) != nil) == pauses)
     }
 
     @Test func `of two runs that claim a node, the later one waits, and needs an operator after a lapse`() throws {
-        var records = NodeRecords()
+        var records = NodeClaims()
         let (first, second) = (try Run("first", in: &records), try Run("second", in: &records))
         #expect(first.pause(&records) == nil && second.pause(&records) == "app is held by run first of 'job'")
         records.follow(.clockReached(at: Self.now), causing: [.note(.returned("app"))], of: second.binding)
@@ -131,7 +131,7 @@ import WatchSettings
     }
 
     @Test func `after a later hold has expired, a run waits for an operator, and may then start its node`() throws {
-        var records = NodeRecords()
+        var records = NodeClaims()
         let run = try Run(isTriggered: true, in: &records)
         try records.place(Self.hold("app", since: 200))
         let (rules, later) = (run.admission.holdRules, Self.now + .minutes(90))
@@ -144,14 +144,14 @@ import WatchSettings
     }
 
     @Test func `a run does not start what a forced run has taken over`() throws {
-        var records = NodeRecords()
+        var records = NodeClaims()
         let first = try Run("first", in: &records)
         let forced = try Run("forced", in: &records) { $0.forcedAt = Self.now }
         #expect(forced.pause(&records) == nil && first.pause(&records) == "app is held by run forced of 'job'")
     }
 
     @Test func `two runs that wait for each other are reported`() throws {
-        var records = NodeRecords()
+        var records = NodeClaims()
         _ = (try Run("a", on: "v1", in: &records), try Run("b", on: "v2", in: &records))
         let (first, second) = (try Run("a", on: "v2", in: &records), try Run("b", on: "v1", in: &records))
         #expect(first.pause(&records) == "v2 is held by run b of 'job'")
@@ -159,7 +159,7 @@ import WatchSettings
     }
 
     @Test func `a reboot counts for the voter on its machine`() throws {
-        var records = NodeRecords()
+        var records = NodeClaims()
         var restart = try Run(in: &records)
         var reboot = try Run(run: "targets: parameters.node, command: [reboot], effect: restarts", in: &records)
         #expect(restart.refusal(&records, down: "v3") == nil)
@@ -168,7 +168,7 @@ import WatchSettings
     }
 
     @Test func `a node that is left out counts as down, and no reboot reaches it`() throws {
-        var records = NodeRecords()
+        var records = NodeClaims()
         var voter = try Run(on: "v2", in: &records) { $0.leaveOut(["v1"], skippingHeld: false, under: []) }
         #expect(voter.refusal(&records)?.hasPrefix("without v2 there would be no quorum") == true)
         var reboot = try Run(run: "targets: parameters.node, command: [reboot], effect: restarts", in: &records) {
@@ -178,10 +178,10 @@ import WatchSettings
     }
 
     @Test func `a hold follows its node through a rename, also for a run that knows the old name`() throws {
-        var records = NodeRecords()
+        var records = NodeClaims()
         records.adopt(Self.inventory)
         try records.place(Self.hold("app"))
-        records = NodeRecords(stored: try JSONDecoding.decode(from: JSONEncoding.encode(records.stored)))
+        records = NodeClaims(stored: try JSONDecoding.decode(from: JSONEncoding.encode(records.stored)))
         var renamed = Self.inventory
         renamed.nodes[0].name = "front"
         records.adopt(renamed)
