@@ -550,8 +550,9 @@ let package = Package(
         tests(
             "GeneratedFilesTests",
             [
-                "CELExpressions", "KeyTables", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookLanguage",
-                "RunbookTesting", "SelfhealConfiguration", "TestSupport", "selfheal",
+                "CELExpressions", "KeyTables", "Monitoring", "RunPlan", "RunSimulator", "RunVocabulary",
+                "RunbookLanguage", "RunbookTesting", "SelfhealConfiguration", "TestSupport", "WatchSettings",
+                "selfheal",
             ]
         ),
         tests(

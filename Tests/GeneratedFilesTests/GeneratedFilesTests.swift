@@ -41,6 +41,10 @@ import Testing
         expectRecorded(scenario.text, in: "docs/reference/scenarios-and-tests.md")
     }
 
+    @Test func `the table of rules is current`() {
+        expectRecorded(RuleReference.text, in: "docs/reference/rules.md")
+    }
+
     @Test func `the probe reference is current`() throws {
         expectRecorded(ProbeReference.text, in: "docs/reference/probes.md")
     }

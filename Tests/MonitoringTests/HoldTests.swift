@@ -122,8 +122,11 @@ import WatchSettings
         )
         let inventory = MonitorFixture.inventory(nodes: 3)
         let binding = RunBinding(run: "run", plan: plan, parameters: [:], inventory: inventory, requestedBy: "lin")
-        let refusal = HoldRules(binding, isTriggered: true)
-            .refusalToStart(under: [Self.hold(["n2"])], at: Instant(milliseconds: 0))
+        let refusal = RunStart(
+            HoldRules(binding, isTriggered: true),
+            under: [Self.hold(["n2"])],
+            at: Instant(milliseconds: 0)
+        ).obstacle?.reason
         #expect(isRefused ? refusal?.contains("n2 is held by ada") == true : refusal == nil)
     }
 
@@ -237,7 +240,10 @@ import WatchSettings
             requestedBy: "ada"
         )
         retry.retry = EarlierWork(run: "manual")
-        #expect(HoldRules(retry, isTriggered: false).refusalToStart(under: records.holds(at: now), at: now) == nil)
+        #expect(
+            RunStart(HoldRules(retry, isTriggered: false), under: records.holds(at: now), at: now).obstacle?.reason
+                == nil
+        )
         records.follow(.started(at: now), causing: [], of: retry)
         #expect(records.holds(at: now).map { $0.text(at: now) } == ["n1 is held by run retry of 'heal'"])
         #expect(throws: NodeClaims.Refusal.self) { try records.release(["n1"], at: now) }
@@ -283,7 +289,7 @@ import WatchSettings
         seen.monitored = inventory.nodes.map { ProbeReport(target: $0.name, facts: Self.up) }
         let evidence = Admission.Evidence(now: now, limits: BlastRadiusLimits(), observations: seen)
 
-        let refusal = admission.admit(&ticket, given: evidence, records: &records)
+        let refusal = admission.admit(&ticket, given: evidence, records: &records)?.reason
         #expect(isRefused ? refusal?.contains("n1 is held, and so counts as down") == true : refusal == nil)
     }
 }

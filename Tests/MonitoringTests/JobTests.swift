@@ -54,8 +54,68 @@ import WatchSettings
         watching.wait(.minutes(36))
         watching.end(1)
         watching.wait(.minutes(2))
-        #expect(watching.launches.count == runs && watching.answered.count == 3 - runs && watching.notified == [])
-        #expect(watching.machine.openProblems.isEmpty)
+        #expect(watching.launches.count == runs && watching.answered.count == 3 - runs)
+        #expect(watching.notices.map(\.severity) == [.info] && watching.machine.openProblems.count == 1 - runs)
+    }
+
+    @Test func `a failed job is one problem until its next success, and stops no schedule`() throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: backup
+            parameters: { database: { type: string } }
+            triggers:
+              - { cron: "* * * * *", parameters: { database: orders } }
+              - { cron: "* * * * *", parameters: { database: users } }
+            autonomy: automatic
+            steps: [{ id: a, pause: 1s }]
+            """
+        )
+        var watching = MonitorFixture([plan])
+        for minute in 1...11 {
+            watching.wait(.minutes(1))
+            watching.end(minute * 2 - 1, minute <= 10 ? .failed : .succeeded, hasActed: true)
+            watching.end(minute * 2, hasActed: true)
+            #expect(
+                watching.machine.openProblems.map(\.summary) == (minute <= 10 ? ["job 'backup' (database=orders)"] : [])
+            )
+        }
+        #expect(
+            watching.launches.count == 22 && !watching.launches.contains { $0.plan.hasEntryGate }
+                && watching.notified == []
+        )
+        #expect(
+            Set(watching.launches.filter { $0.parameters["database"] == .string("orders") }.map(\.incident)).count == 1
+        )
+    }
+
+    @Test func `a brake that the site has written counts the failures of a job`() throws {
+        var watching = MonitorFixture(
+            [try Self.job()],
+            settings: MonitorFixture.settings { $0.limitsOnJobs = [.askAfter] }
+        )
+        for (number, outcome) in [RunOutcome.succeeded, .failed, .succeeded].enumerated() {
+            watching.wait(.minutes(1))
+            watching.end(number + 1, outcome)
+        }
+        #expect(watching.launches.map(\.plan.hasEntryGate) == [false, false, true])
+    }
+
+    @Test func `a dropped time is notified once with its reason, and does not hide a failure`() throws {
+        var watching = MonitorFixture([try Self.job(cron: "*/10 * * * *")])
+        watching.wait(.minutes(10))
+        watching.end(1, .failed)
+        watching.send(.froze(Freeze(by: "ada", because: "audit", since: watching.now), at: watching.now))
+        watching.wait(.minutes(25))
+        #expect(
+            watching.notices.map(\.severity) == [.warning]
+                && watching.notified.first?.contains("frozen by ada: audit") == true
+        )
+        let problem = try #require(watching.machine.openProblems.first)
+        #expect(problem.detail.hasPrefix("run run-1 ended as failed") && problem.detail.hasSuffix("(2 times in all)"))
+        watching.send(.thawed(by: "ada", at: watching.now))
+        watching.wait(.minutes(5))
+        watching.end(2)
+        #expect(watching.machine.openProblems.isEmpty && watching.closed.map(\.drops?.count) == [2])
     }
 
     @Test func `a job that overruns its schedule leaves one start waiting`() throws {

@@ -13,7 +13,7 @@ import WatchSettings
 
 /// A monitor over simulated nodes, with a clock that the test advances.
 struct MonitorFixture {
-    private(set) var machine: MonitorMachine
+    var machine: MonitorMachine
     /// The answer of each node.
     ///
     /// A node without an entry times out.
@@ -105,10 +105,11 @@ struct MonitorFixture {
         answers: [NodeName: [String: Fact]] = [:],
         problems: ProblemSnapshot? = nil,
         records: StoredNodes? = nil,
+        earlierRuns: Int = 0,
         at moment: Instant = Instant(milliseconds: 0)
     ) {
         let inventory = given ?? Self.inventory(nodes: count)
-        self.now = moment
+        (self.now, self.runs) = (moment, earlierRuns)
         self.machine = MonitorMachine(
             settings: settings,
             inventory: inventory,

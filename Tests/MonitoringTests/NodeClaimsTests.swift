@@ -81,7 +81,7 @@ import WatchSettings
             }
             var ticket = records.announce(self.act, in: self.binding.inventory, at: now)
             let evidence = Admission.Evidence(now: now, limits: BlastRadiusLimits(), observations: seen)
-            let refusal = self.admission.admit(&ticket, given: evidence, records: &records)
+            let refusal = self.admission.admit(&ticket, given: evidence, records: &records)?.reason
             self.admission.finish(ticket, wasSent: refusal == nil, at: now, records: &records)
             return refusal
         }
@@ -136,7 +136,7 @@ import WatchSettings
         try records.place(Self.hold("app", since: 200))
         let (rules, later) = (run.admission.holdRules, Self.now + .minutes(90))
         #expect(
-            rules.obstacle(to: run.act, in: records, at: later) == nil
+            run.admission.lastObstacle(to: run.act, freeze: nil, records: records, at: later) == nil
                 && !rules.isReleased(run.act, in: records, at: later)
         )
         _ = try records.release(["app"], at: later)

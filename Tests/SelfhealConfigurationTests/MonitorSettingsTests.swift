@@ -55,7 +55,7 @@ import WatchSettings
         expected.panicThreshold = 50
         expected.limit = 7
         expected.limitWindow = .minutes(30)
-        expected.limitsOnJobs = [.concurrency, .rate, .cooldown]
+        expected.limitsOnJobs = [.concurrency, .rate, .cooldown, .askAfter, .refuseAfter]
         expected.startsBeforeAsking = 3
         expected.startsBeforeRefusing = 4
         expected.breakerWindow = .minutes(120)

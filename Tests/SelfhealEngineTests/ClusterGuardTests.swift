@@ -63,7 +63,7 @@ import WatchSettings
         var records = NodeClaims()
         var ticket = records.announce(act, in: binding.inventory, at: Self.now)
         let evidence = Admission.Evidence(now: Self.now, limits: BlastRadiusLimits(), observations: observations)
-        let refusal = admission.admit(&ticket, given: evidence, records: &records)
+        let refusal = admission.admit(&ticket, given: evidence, records: &records)?.reason
         #expect((refusal == nil) == isAdmitted)
     }
 
@@ -84,7 +84,7 @@ import WatchSettings
         var records = NodeClaims()
         var ticket = records.announce(act, in: binding.inventory, at: Self.now)
         let evidence = Admission.Evidence(now: Self.now, limits: BlastRadiusLimits(), observations: observations)
-        let refusal = admission.admit(&ticket, given: evidence, records: &records)
+        let refusal = admission.admit(&ticket, given: evidence, records: &records)?.reason
         #expect((refusal == nil) == isAdmitted)
         #expect(admission.checks(for: act).monitored == ["a1", "a2", "a3"])
     }
@@ -95,7 +95,7 @@ import WatchSettings
         var admission = Admission(binding, isUnattended: false, panicThreshold: 40)
         admission.nodesElsewhere = ["c1"]
         var records = NodeClaims()
-        records.add(["c1": LastChange(at: Self.now, isByJob: false)])
+        records.add(["c1": LastChange(at: Self.now, by: .manual)])
         var admitted: [Bool] = []
         for target in ["a1", "b1", "a2"] {
             var ticket = records.announce(try Self.run("targets: \(target)").act, in: binding.inventory, at: Self.now)

@@ -15,6 +15,8 @@ package enum PauseCause: String, Hashable, Sendable {
     case approval = "approval"
     /// An operator or another run holds the node of the next command.
     case hold = "hold"
+    /// A triggered run waits until the blast-radius limit of all runs allows its next command.
+    case limit = "limit"
     /// A guard or a stop from before a delay no longer holds.
     case changed = "changed"
     /// The probes leave open whether a node is back.

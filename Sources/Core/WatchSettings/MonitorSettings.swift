@@ -12,6 +12,9 @@ package struct MonitorSettings: Hashable, Settings {
         case concurrency = "concurrent_runs"
         case rate = "limit"
         case cooldown = "cooldown"
+        case askAfter = "brake.ask_after"
+        case refuseAfter = "brake.refuse_after"
+        case failures = "brake.failures"
     }
 
     /// The site's replacement for a runbook's `autonomy`.
@@ -218,7 +221,7 @@ extension MonitorSettings {
             "concurrent_jobs",
             .int(1...100),
             \Self.concurrentJobs,
-            "The maximum number of scheduled runs at once. If it is written, 'concurrent_runs', 'limit' and 'cooldown' never apply to them."
+            "The maximum number of scheduled runs at once. If it is written, 'concurrent_runs', 'limit', 'cooldown' and 'brake' never apply to them."
         ),
         Key(
             "panic_threshold",
@@ -237,7 +240,11 @@ extension MonitorSettings {
             .table(limitKeys),
             "The rate limit on triggered runs of all runbooks together. It counts scheduled runs only if it is written."
         ),
-        Key("brake", .table(circuitBreakerKeys), "The circuit breaker for repeated runs of one runbook."),
+        Key(
+            "brake",
+            .table(circuitBreakerKeys),
+            "The circuit breaker for repeated runs of one runbook. A limit applies to schedules only if it is written."
+        ),
         Key("flap", .table(flapKeys), "Flap detection. The state of a flapping node is unknown until it is stable."),
         Key("touch", .table(touchKeys), "Blast-radius limits, for manual and triggered runs."),
         Key(

@@ -13,6 +13,7 @@ import RunStorage
 package import RunVocabulary
 import SecretMasking
 import SelfhealConfiguration
+import SystemIO
 import WatchSettings
 
 /// Starts runs in the same flush that creates them.
@@ -42,8 +43,8 @@ extension Engine {
             onPersisted()
             return try await self.drive(binding.run, observer: observer, waitsForLock: waitsForLock)
         }
-        let doubt = try await self.leftInDoubt(by: binding.plan.runbook, inCluster: binding.inventory.home).first
-        let refusal = binding.refusalToStart ?? doubt?.text
+        let doubt = try await self.doubtAgainstStart(of: binding)
+        let refusal = binding.refusalToStart ?? doubt
         let pin = StoredIncarnations.FirstPin(
             receiptsIn: self.receiptDirectory,
             term: Term(self.store.term),
@@ -75,6 +76,12 @@ extension Engine {
                 observer: observer
             )
         }
+    }
+
+    /// Returns the reason that an earlier run's command in doubt keeps a run from starting, or `nil`.
+    func doubtAgainstStart(of binding: RunBinding) async throws -> String? {
+        let doubt = try await self.leftInDoubt(by: binding.plan.runbook, inCluster: binding.inventory.home).first
+        return RunStart(binding.holdRules, doubt: doubt?.text, at: self.clock.now).obstacle?.reason
     }
 
     /// A number that identifies the write in progress, or `nil` if there is none.

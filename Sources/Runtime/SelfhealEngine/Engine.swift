@@ -66,6 +66,8 @@ package final class Engine: Sendable {
     let journalTurns = RunTurns()
     /// The runs of this engine that a hold may have paused.
     let heldRuns = Mutex<Set<RunID>>([])
+    /// The time at which each run that a limit pauses may continue.
+    let limitEnds = Mutex<[RunID: Instant]>([:])
     /// The resolved triggers of the runs that wait for a lock, and so have no journal yet.
     let earlyResolutions = Mutex<[RunID: String]>([:])
     let encodingCache = EncodingCache()
@@ -353,8 +355,7 @@ package final class Engine: Sendable {
         let isNew = records.isEmpty
         var refusal = isNew ? binding.refusalToStart : nil
         if isNew, !despiteDoubt, refusal == nil {
-            refusal = try await self.leftInDoubt(by: binding.plan.runbook, inCluster: binding.inventory.home).first?
-                .text
+            refusal = try await self.doubtAgainstStart(of: binding)
         }
         if refusal == nil {
             refusal = try await self.takeLocks(for: binding, isNew: isNew, waits: waitsForLock)
@@ -426,6 +427,7 @@ package final class Engine: Sendable {
         defer {
             self.state.withLock { $0.handles[run] = nil }
             self.heldRuns.withLock { _ = $0.remove(run) }
+            self.limitEnds.withLock { $0[run] = nil }
             driver.handle.close()
         }
         // A run that has not started cannot have any operator events.

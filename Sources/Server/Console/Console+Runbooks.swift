@@ -168,6 +168,7 @@ extension Console {
         [
             "name": runbook.name, "title": runbook.title, "severity": runbook.severity, "autonomy": runbook.autonomy,
             "clusters": runbook.clusters.joined(separator: ", "), "mayStart": runbook.mayStart,
+            "skipped": runbook.skippedTimes?.counted("time"),
             "schedules": runbook.schedules?.joined(separator: ", "), "next": runbook.nextRunAt.map { Fields.time($0) },
             "last": runbook.lastRun.map { Fields($0) },
         ]

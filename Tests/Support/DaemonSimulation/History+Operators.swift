@@ -136,7 +136,7 @@ extension History {
 
     private mutating func request(_ binding: RunBinding) {
         let rules = HoldRules(binding, isTriggered: false)
-        if let refusal = rules.refusalToStart(under: self.holds.holds(at: self.now), at: self.now) {
+        if let refusal = RunStart(rules, under: self.holds.holds(at: self.now), at: self.now).obstacle?.reason {
             return self.note("an upgrade is refused: \(refusal)")
         }
         self.submit(binding, isAnyway: true)
@@ -172,7 +172,7 @@ extension History {
         let evidence = Admission.Evidence(now: self.now, limits: BlastRadiusLimits(), observations: seen)
         let report =
             run.admission.deferral(of: action, at: self.now, records: &self.holds)
-            ?? run.admission.admit(&ticket, given: evidence, records: &self.holds).map(CommandReport.refused)
+            ?? run.admission.admit(&ticket, given: evidence, records: &self.holds).map { .refused(because: $0.reason) }
         run.admission.finish(ticket, wasSent: report == nil, at: self.now, records: &self.holds)
         return report
     }

@@ -39,7 +39,7 @@ extension Simulation {
             evidence.freeze = Freeze(by: "an operator", because: "set by the scenario", since: since).refusal
         }
         evidence.connectivityProblem = self.watch?.machine.connectivityProblem
-        let refusal = admission.admit(&ticket, given: evidence, records: &self.records)
+        let refusal = admission.admit(&ticket, given: evidence, records: &self.records)?.reason
         return (ticket, refusal)
     }
 

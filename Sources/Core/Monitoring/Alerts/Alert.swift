@@ -143,6 +143,9 @@ package struct Alert: Hashable, Sendable {
 
 /// A persisted alert that has not been handled yet.
 package struct AcceptedAlert: Hashable, Sendable {
+    /// The number of an alert that waits again after its run was blocked; the store has already answered it.
+    static let unstored: Int64 = -1
+
     /// The alert's sequence number in the store.
     package var number: Int64
     /// The runbook that it triggers.

@@ -7,7 +7,7 @@ package import RunPlan
 package import RunVocabulary
 package import WatchSettings
 
-/// Decides whether the guard rails allow an action of one run.
+/// Asks the ``Rules`` about the actions of one run, and counts its changes.
 ///
 /// The live engine, the simulator and the dry run all follow the same steps: announce the action in the
 /// ``NodeClaims``, execute its ``checks(for:)``, call ``admit(_:given:records:)``, and call
@@ -31,7 +31,7 @@ package struct Admission: Sendable {
         }
 
         /// A request to a shared host can concern the quorums of several clusters.
-        fileprivate mutating func add(_ voters: [NodeName], as role: RoleTraits) {
+        mutating func add(_ voters: [NodeName], as role: RoleTraits) {
             let known = self.voters[role] ?? []
             self.voters[role] = known + voters.filter { !known.contains($0) }
         }
@@ -77,12 +77,10 @@ package struct Admission: Sendable {
     /// The nodes of other clusters that the inventory lacks, whose changes count against their own limits.
     package var nodesElsewhere: Set<NodeName> = []
     package var holdRules: HoldRules
-    private let isForMassFailure: Bool
-    private let isAdHoc: Bool
-    private let panicThreshold: Int
-    /// The number of actions that changed each target, including those in progress.
-    private var changed: [NodeName: Int] = [:]
-    private var hasActed = false
+    let panicThreshold: Int
+    /// The effects of the actions that changed each target, including those in progress.
+    private(set) var changed: [NodeName: [EffectClass]] = [:]
+    private(set) var hasActed = false
 
     /// - Parameters:
     ///   - binding: The run.
@@ -93,110 +91,130 @@ package struct Admission: Sendable {
         self.inventory = binding.inventory
         self.isUnattended = isUnattended
         self.holdRules = HoldRules(binding, isTriggered: isUnattended)
-        self.isForMassFailure = binding.plan.isForMassFailure
-        self.isAdHoc = binding.plan.isAdHoc
         self.panicThreshold = panicThreshold
         self.hasActed = !earlier.isEmpty
-        for target in earlier.compactMap({ $0.changedTarget(in: binding.inventory) }) {
-            self.changed[target] = 1
+        for act in earlier {
+            if let target = act.changedTarget(in: binding.inventory) {
+                self.changed[target, default: []].append(act.effectClass)
+            }
         }
     }
 
-    private var isJob: Bool { self.holdRules.binding.isScheduled == true }
-
-    /// The limits that apply to this run; an ad-hoc command has had no review, so it gets those of a triggered run.
-    package func limits(_ configured: BlastRadiusLimits) -> BlastRadiusLimits {
-        self.isUnattended || self.isAdHoc ? configured.unattended : configured
-    }
-
-    // MARK: Checks
-
-    private struct Rules {
-        var quorums: [QuorumMargin]
-        var lostQuorum: LostQuorumRule?
-        var peers: PeerGroupMargin?
-        var keepsPartitions: Bool
-    }
-
-    private func rules(for act: Action, on node: Node) -> Rules {
-        let cluster = self.inventory.cluster(of: node)
-        return Rules(
-            quorums: QuorumMargin.all(taking: node, in: cluster),
-            lostQuorum: self.isForMassFailure ? nil : LostQuorumRule(for: act, on: node, in: cluster),
-            peers: self.isUnattended
-                ? PeerGroupMargin(taking: node, in: cluster, threshold: self.panicThreshold) : nil,
-            keepsPartitions: node.hasPartitionMonitor || node.isBroker && self.isUnattended
+    func applicant(for effect: EffectClass?) -> Rules.Applicant {
+        Rules.Applicant(
+            origin: self.holdRules.origin,
+            isApprovedForMassFailure: self.holdRules.isTriggered && !self.isUnattended,
+            isExec: self.holdRules.binding.plan.isAdHoc,
+            effect: effect
         )
+    }
+
+    /// A host outside every cluster counts as part of the run's own.
+    func isInOneCluster(_ name: NodeName, _ target: NodeName) -> Bool {
+        func cluster(of name: NodeName) -> String? {
+            if let node = self.inventory[name] { node.cluster } else { self.inventory.home }
+        }
+        return !self.nodesElsewhere.contains(name)
+            && (self.inventory.members == nil || cluster(of: name) == cluster(of: target))
+    }
+
+    // MARK: The evidence that the rules need
+
+    /// Returns the limits that can apply to this run, with their defaults.
+    package func limits(_ configured: BlastRadiusLimits) -> BlastRadiusLimits {
+        let rules = Rules.entries(at: .command, for: self.applicant(for: nil)).compactMap {
+            $0.rule as? Rules.BlastRadius
+        }
+        return rules == [.written] ? configured : configured.unattended
     }
 
     package func checks(for act: Action) -> Checks {
         var checks = Checks()
-        var monitored: Set<NodeName> = []
-        for node in act.effectClass.takesDown ? act.changedNodes(in: self.inventory) : [] {
-            let rules = self.rules(for: act, on: node)
-            for margin in rules.quorums {
-                checks.add(margin.voters, as: margin.role)
-                monitored.formUnion(margin.voters)
-            }
-            if let rule = rules.lostQuorum {
-                checks.add(rule.voters, as: rule.role)
-                checks.ports.append(node.name)
-            }
-            monitored.formUnion(rules.peers?.company ?? [])
-            if rules.keepsPartitions {
-                checks.brokers.append(node.name)
-            }
+        guard act.effectClass.takesDown else {
+            return checks
         }
-        checks.monitored = monitored.sorted()
+        let nodes = act.changedNodes(in: self.inventory)
+        for entry in Rules.entries(at: .command, for: self.applicant(for: act.effectClass)) {
+            entry.rule.addChecks(for: nodes, act, of: self.holdRules.binding, to: &checks)
+        }
+        checks.monitored = Set(checks.monitored).sorted()
         return checks
+    }
+
+    /// Whether ``Evidence/connectivityProblem`` can affect the decision about an action of this class.
+    package func dependsOnConnectivity(_ effect: EffectClass) -> Bool {
+        Rules.Connectivity.concerns(effect, hasActed: self.hasActed)
+            && Rules.entries(at: .command, for: self.applicant(for: effect)).contains { $0.rule is Rules.Connectivity }
     }
 
     // MARK: Decision
 
-    /// Counts the action against the blast-radius limits and returns `nil`, or returns the reason why it must not be sent.
+    private func obstacle(
+        to ticket: NodeClaims.Ticket,
+        at stage: Rules.Stage,
+        _ evidence: Evidence,
+        _ records: NodeClaims
+    ) -> Rules.Obstacle? {
+        Rules.obstacle(among: Rules.entries(at: stage, for: self.applicant(for: ticket.act.effectClass))) {
+            $0.rule.answer(
+                to: PendingCommand(ticket: ticket, run: self, evidence: evidence, records: records, entry: $0)
+            )
+        }
+    }
+
+    /// Counts the action against the blast-radius limits and returns `nil`, or returns what keeps it from being sent.
     package mutating func admit(
         _ ticket: inout NodeClaims.Ticket,
         given evidence: Evidence,
         records: inout NodeClaims
-    ) -> String? {
+    ) -> Rules.Obstacle? {
         guard ticket.act.effectClass.isMutating else {
             return nil
         }
-        let target = ticket.act.changedTarget(in: self.inventory)
-        let refusal =
-            self.holdRules.obstacle(to: ticket.act, in: records, at: evidence.now)?.text
-            ?? self.leftOutRefusal(ticket.act)
-            ?? evidence.observations.flatMap { self.availabilityRefusal(ticket, $0, records, at: evidence.now) }
-            ?? target.flatMap { self.blastRadiusRefusal($0, evidence, records) }
-            ?? evidence.freeze
-            ?? self.connectivityRefusal(ticket.act.effectClass, evidence.connectivityProblem)
-        if refusal == nil {
+        let obstacle = self.obstacle(to: ticket, at: .command, evidence, records)
+        if obstacle == nil {
             self.count(&ticket, at: evidence.now, records: &records)
         }
-        return refusal
+        return obstacle
+    }
+
+    /// Asks the rules that are checked again right before an action is sent.
+    package func lastObstacle(
+        to act: Action,
+        freeze: Freeze?,
+        records: NodeClaims,
+        at moment: Instant
+    ) -> Rules.Obstacle? {
+        var evidence = Evidence(now: moment, limits: BlastRadiusLimits(), observations: nil)
+        evidence.freeze = freeze?.refusal
+        return self.obstacle(to: .unannounced(act), at: .send, evidence, records)
+    }
+
+    /// Returns the report with which the run fails at an obstacle, or pauses for it.
+    package func report(of obstacle: Rules.Obstacle, records: inout NodeClaims) -> CommandReport {
+        guard let wait = obstacle.wait else {
+            return .refused(because: obstacle.reason)
+        }
+        let isMutual = wait.holder.map { records.wait(self.holdRules.binding.run, for: $0) } == true
+        let remark = isMutual ? ", which in turn waits for this run, so one of them must be cancelled" : ""
+        return CommandReport(deferredBy: wait.time == nil ? .hold : .limit, reason: wait.reason + remark)
+    }
+
+    /// Returns the report with which the run pauses for a hold, or `nil` if no hold is in the way or the run fails at it.
+    package func deferral(of act: Action, at moment: Instant, records: inout NodeClaims) -> CommandReport? {
+        guard let obstacle = self.lastObstacle(to: act, freeze: nil, records: records, at: moment), obstacle.wait != nil
+        else {
+            return nil
+        }
+        return self.report(of: obstacle, records: &records)
     }
 
     /// Counts an action against the blast-radius limits without checking it, as for one that was already sent.
     package mutating func count(_ ticket: inout NodeClaims.Ticket, at moment: Instant, records: inout NodeClaims) {
         if let target = ticket.act.changedTarget(in: self.inventory) {
-            self.changed[target, default: 0] += 1
-            records.count(&ticket, changing: target, isJob: self.isJob, at: moment)
+            self.changed[target, default: []].append(ticket.act.effectClass)
+            records.count(&ticket, changing: target, by: self.holdRules.origin, at: moment)
         }
-    }
-
-    /// Returns the report with which the run pauses for a hold, or `nil` if no hold is in the way or the run fails at it.
-    ///
-    /// A triggered run pauses only to finish work that it has begun. Otherwise its trigger decides again after the hold.
-    package func deferral(of act: Action, at moment: Instant, records: inout NodeClaims) -> CommandReport? {
-        let binding = self.holdRules.binding
-        guard binding.followsThirdRules, self.hasActed || !self.holdRules.isTriggered,
-            let obstacle = self.holdRules.obstacle(to: act, in: records, at: moment), obstacle.hold.isActive(at: moment)
-        else {
-            return nil
-        }
-        let isMutual = obstacle.hold.run.map { records.wait(binding.run, for: $0) } ?? false
-        let remark = isMutual ? ", which in turn waits for this run, so one of them must be cancelled" : ""
-        return CommandReport(deferredBy: .hold, reason: obstacle.text + remark)
     }
 
     /// Returns the report for a change that has lost its reason in a run of version 0.3.0: a question, or the end of a
@@ -224,12 +242,6 @@ package struct Admission: Sendable {
             }
     }
 
-    /// A command for another target can still reach a node that is left out, through its machine or its URL.
-    private func leftOutRefusal(_ act: Action) -> String? {
-        self.holdRules.binding.leftOut.flatMap { act.concernedNodes(in: self.inventory).first(where: $0.contains) }
-            .map { "the command would change \($0), which is left out of this run" }
-    }
-
     /// Ends an announced action.
     ///
     /// An action that was never sent does not count as a change.
@@ -241,113 +253,12 @@ package struct Admission: Sendable {
     ) {
         records.close(ticket, wasSent: wasSent, at: moment)
         self.hasActed = self.hasActed || wasSent && ticket.act.effectClass.isMutating
-        if !wasSent, let target = ticket.counted?.target {
-            let left = (self.changed[target] ?? 1) - 1
-            self.changed[target] = left > 0 ? left : nil
-        }
-    }
-
-    private func availabilityRefusal(
-        _ ticket: NodeClaims.Ticket,
-        _ seen: Observations,
-        _ records: NodeClaims,
-        at moment: Instant
-    ) -> String? {
-        guard ticket.act.effectClass.takesDown else {
-            return nil
-        }
-        let held = self.holdRules.absentNodes(under: records.holds(at: moment), at: moment)
-        for node in ticket.nodes {
-            let rules = self.rules(for: ticket.act, on: node)
-            let absent = ticket.absent.subtracting([node.name])
-            let quorumRefusals = rules.quorums.compactMap { margin in
-                margin.refusal(
-                    direct: seen.voters[margin.role] ?? [],
-                    monitored: seen.monitored,
-                    besides: absent,
-                    held: held
-                )
-            }
-            let refusal =
-                quorumRefusals.first
-                ?? rules.lostQuorum.flatMap { $0.refusal(voters: seen.voters[$0.role] ?? [], ports: seen.ports) }
-                ?? rules.peers?.refusal(seeing: seen.monitored, besides: absent.union(held))
-            if let refusal {
-                return refusal
-            }
-            if rules.keepsPartitions,
-                let refusal = self.partitionRefusal(node, kept: seen.partitionsKept[node.name], ticket.inProgress)
-            {
-                return refusal
-            }
-        }
-        return nil
-    }
-
-    /// An unknown count refuses nothing: without a controller it is always unknown, and brokers may have to be stopped then.
-    private func partitionRefusal(_ broker: Node, kept count: Int?, _ inProgress: Set<NodeName>) -> String? {
-        let others = inProgress.sorted().compactMap { self.inventory[$0] }.filter { $0.cluster == broker.cluster }
-        if count != nil || broker.hasPartitionMonitor,
-            let other = others.first(where: { $0.name != broker.name && $0.isBroker })
+        if !wasSent, let target = ticket.counted?.target, var left = self.changed[target],
+            let index = left.lastIndex(of: ticket.act.effectClass)
         {
-            return "\(other.name) is being stopped, so the in-sync replicas are unknown until that has finished"
+            left.remove(at: index)
+            self.changed[target] = left.isEmpty ? nil : left
         }
-        guard let count, count > 0 else {
-            return nil
-        }
-        return
-            "without \(broker.name), \(count.counted("partition")) would have too few in-sync replicas to "
-            + "accept writes (min.insync.replicas)"
-    }
-
-    private func blastRadiusRefusal(_ target: NodeName, _ evidence: Evidence, _ records: NodeClaims) -> String? {
-        let limits = self.limits(evidence.limits)
-        let changed = Set(self.changes(self.changed, inClusterOf: target).keys)
-        if self.changed[target] == nil, let refusal = limits.refusal(of: target, after: changed, in: self.inventory) {
-            return refusal
-        }
-        var recent = self.changes(records.lastChanges, inClusterOf: target)
-        // Jobs do not use up the default limit of repairs.
-        if !self.isJob, evidence.limits.together == nil {
-            recent = recent.filter { $0.key == target || !$0.value.isByJob }
-        }
-        return limits.together?.refusal(of: target, after: recent.mapValues(\.at), in: self.inventory, at: evidence.now)
-    }
-
-    /// A host outside every cluster counts as part of the run's own.
-    private func changes<Value>(_ all: [NodeName: Value], inClusterOf target: NodeName) -> [NodeName: Value] {
-        guard self.inventory.members != nil || !self.nodesElsewhere.isEmpty else {
-            return all
-        }
-        func cluster(of name: NodeName) -> String? {
-            if let node = self.inventory[name] { node.cluster } else { self.inventory.home }
-        }
-        let own = cluster(of: target)
-        return all.filter { !self.nodesElsewhere.contains($0.key) && cluster(of: $0.key) == own }
-    }
-
-    /// While our connectivity is suspect, an unattended run changes nothing.
-    ///
-    /// It may still start what it stopped, and clean up.
-    private func connectivityRefusal(_ effect: EffectClass, _ connectivityProblem: String?) -> String? {
-        self.dependsOnConnectivity(effect) ? connectivityProblem : nil
-    }
-
-    /// Whether ``Evidence/blindness`` can affect the decision about an action of this class.
-    package func dependsOnConnectivity(_ effect: EffectClass) -> Bool {
-        self.isUnattended && !(self.hasActed && (effect == .starts || effect == .changes))
-    }
-}
-
-extension Node {
-    fileprivate var isBroker: Bool {
-        self.hasPartitionMonitor || self.has(.kafkaBroker)
-    }
-
-    /// Whether it is a broker, or a combined node, with a kafka monitor.
-    fileprivate var hasPartitionMonitor: Bool {
-        self.allMonitors.contains { if case .kafka = $0.probe { true } else { false } }
-            && (self.has(.kafkaBroker) || !self.has(.kraftController))
     }
 }
 

@@ -31,35 +31,41 @@ extension BlastRadiusLimits {
 }
 
 extension SharedBlastRadiusLimits {
-    /// Returns the reason that another target must not be changed now, or `nil`.
+    /// Returns the reason that another target must not be changed now, and its end.
     ///
     /// `touched` holds the time of each target's last change.
-    package func refusal(
-        of target: NodeName,
+    func wait(
+        for target: NodeName,
         after touched: [NodeName: Instant],
         in inventory: Inventory,
         at moment: Instant
-    ) -> String? {
+    ) -> (reason: String, end: Instant)? {
         let recentOccurrences = touched.filter { moment.elapsed(since: $0.value) < self.window }
         guard recentOccurrences[target] == nil else {
             return nil
         }
         if let most = self.targets, recentOccurrences.count >= most {
-            return self.text(recentOccurrences, "", most, at: moment)
+            return self.wait(recentOccurrences, "", most, at: moment)
         }
         guard let most = self.perDomain, let domain = inventory[target].flatMap(BlastRadiusLimits.domain) else {
             return nil
         }
         let alike = recentOccurrences.filter { inventory[$0.key].flatMap(BlastRadiusLimits.domain) == domain }
-        return alike.count < most ? nil : self.text(alike, " in \(domain)", most, at: moment)
+        return alike.count < most ? nil : self.wait(alike, " in \(domain)", most, at: moment)
     }
 
-    private func text(_ touched: [NodeName: Instant], _ place: String, _ most: Int, at moment: Instant) -> String {
+    private func wait(
+        _ touched: [NodeName: Instant],
+        _ place: String,
+        _ most: Int,
+        at moment: Instant
+    ) -> (String, Instant) {
         // Another target may be changed once only `most - 1` changes remain in the window.
         let frees = touched.values.sorted().dropLast(most - 1).last ?? moment
         let left = (frees + self.window).elapsed(since: moment).rounded
-        return
+        let reason =
             "runs have changed \(touched.count.counted("target"))\(place) within \(self.window), and the "
             + "blast-radius limit is \(most); the next change is allowed in \(left)"
+        return (reason, frees + self.window)
     }
 }

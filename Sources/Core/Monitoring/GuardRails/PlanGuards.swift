@@ -47,7 +47,14 @@ package enum PlanGuards {
                     + "would be down"
             )
         }
-        if !binding.plan.triggers.isEmpty || binding.plan.alerts != nil, let limits = watch.touch.unattended.text {
+        if binding.plan.hasSchedule, let limits = watch.touch.unattended.text,
+            preview.steps.contains(where: {
+                $0.state.action.acting.map { $0.effect.isMutating && ![.changes, .starts].contains($0.effect) } == true
+            })
+        {
+            lines.append("if scheduled, \(limits), not counting the effects 'changes' and 'starts' for the defaults")
+        }
+        if binding.plan.hasRepairTriggers, let limits = watch.touch.unattended.text {
             let unless = binding.plan.isForMassFailure ? " without approval" : ""
             lines.append("if triggered\(unless), \(limits)")
             lines.append(

@@ -6,15 +6,16 @@ import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// Decides what the holds of others allow one run to do.
+/// Finds the holds that are in the way of one run, for ``Rules/Holds``.
 ///
 /// No run changes a node that an operator or another run holds. There are two exceptions for manual runs: the holds
 /// that `--force` has overridden, and the requester's own, because holding a node and then running a runbook on it is
 /// the usual way to maintain it. Neither covers a hold that the run meets only through systemd's dependencies.
 package struct HoldRules: Sendable {
     /// A hold that is in the way of a command.
-    package struct Obstacle: Sendable {
-        package let hold: Hold
+    package struct Conflict: Sendable {
+        let hold: Hold
+        let node: NodeName
         package let text: String
     }
 
@@ -26,23 +27,21 @@ package struct HoldRules: Sendable {
         self.isTriggered = isTriggered
     }
 
-    /// Returns the reason that the run must not start, or `nil`.
-    package func refusalToStart(under holds: [Hold], at moment: Instant) -> String? {
-        self.obstacles(toStartUnder: holds, at: moment).first { !self.overrides($0.hold) }
-            .map { "the runbook may change a node that is out of service: \($0.text)" }
+    package var origin: Rules.Origin {
+        if !self.isTriggered { .manual } else if self.binding.isScheduled == true { .schedule } else { .repair }
     }
 
     /// Returns the holds on the nodes that the run may change, each with one of those nodes.
-    package func obstacles(toStartUnder holds: [Hold], at moment: Instant) -> [Obstacle] {
+    package func conflicts(atStartUnder holds: [Hold], at moment: Instant) -> [Conflict] {
         let holds = holds.filter { self.isObstacle($0, at: moment) }
         let nodes = holds.isEmpty ? [] : self.binding.nodesThatMayChange
         return holds.compactMap { hold in
-            hold.nodes.intersection(nodes).min().map { self.obstacle(hold, on: $0, at: moment) }
+            hold.nodes.intersection(nodes).min().map { self.conflict(hold, on: $0, at: moment) }
         }
     }
 
     /// Returns the hold that keeps a command from being sent, or `nil`.
-    package func obstacle(to act: Action, in records: NodeClaims, at moment: Instant) -> Obstacle? {
+    func conflict(with act: Action, in records: NodeClaims, at moment: Instant) -> Conflict? {
         // The manual runs of released versions are checked only at their start.
         guard self.isTriggered || self.binding.followsThirdRules else {
             return nil
@@ -58,7 +57,7 @@ package struct HoldRules: Sendable {
                     || act.dependents.contains(node) && self.isUnforeseen(hold, at: moment)
             }
             if let hold {
-                return self.obstacle(hold, on: node, at: moment)
+                return self.conflict(hold, on: node, at: moment)
             }
         }
         return nil
@@ -68,7 +67,7 @@ package struct HoldRules: Sendable {
     ///
     /// A hold that has lapsed has left its node in an unknown state.
     package func isReleased(_ act: Action, in records: NodeClaims, at moment: Instant) -> Bool {
-        self.obstacle(to: act, in: records, at: moment) == nil
+        self.conflict(with: act, in: records, at: moment) == nil
             && act.concernedNodes(in: self.binding.inventory).allSatisfy { node in
                 records.holds(on: node, for: self.binding, at: moment).allSatisfy { $0.isActive(at: moment) }
             }
@@ -95,13 +94,13 @@ package struct HoldRules: Sendable {
             && !self.binding.mayChange(anyOf: hold.nodes)
     }
 
-    private func overrides(_ hold: Hold) -> Bool {
+    func overrides(_ hold: Hold) -> Bool {
         self.binding.forcedAt.map { hold.since <= $0 } ?? false
     }
 
-    private func obstacle(_ hold: Hold, on node: NodeName, at moment: Instant) -> Obstacle {
+    private func conflict(_ hold: Hold, on node: NodeName, at moment: Instant) -> Conflict {
         let rule = hold.isActive(at: moment) ? "" : ", so a triggered run needs approval to change it"
-        return Obstacle(hold: hold, text: hold.text(for: node, at: moment) + rule)
+        return Conflict(hold: hold, node: node, text: hold.text(for: node, at: moment) + rule)
     }
 }
 

@@ -6,11 +6,10 @@ package import RunVocabulary
 /// The latest command that has changed a target.
 package struct LastChange: Hashable, Sendable, Comparable {
     package let at: Instant
-    /// Whether a schedule started its run.
-    package let isByJob: Bool
+    let origin: Rules.Origin
 
-    package init(at moment: Instant, isByJob: Bool) {
-        (self.at, self.isByJob) = (moment, isByJob)
+    package init(at moment: Instant, by origin: Rules.Origin) {
+        (self.at, self.origin) = (moment, origin)
     }
 
     package static func < (left: Self, right: Self) -> Bool { left.at < right.at }

@@ -26,6 +26,11 @@ package struct NodeClaims: Sendable {
         let absent: Set<NodeName>
         /// The change that was counted for it, and the time of the target's previous change.
         fileprivate(set) var counted: (target: NodeName, at: Instant, previous: LastChange?)?
+
+        /// Returns a ticket for the rules that need no probes, which does not announce the action.
+        static func unannounced(_ act: Action) -> Self {
+            Self(act: act, nodes: [], inProgress: [], absent: [])
+        }
     }
 
     private struct Claim: Sendable {
@@ -59,7 +64,7 @@ package struct NodeClaims: Sendable {
     /// The time at which each node was stopped, until it is started or ``stopMemory`` has passed.
     private var stopped: [NodeName: Instant] = [:]
     /// Each target's last change that was admitted and may have been sent; it follows from the journals.
-    private(set) var lastChanges: [NodeName: LastChange] = [:]
+    package private(set) var lastChanges: [NodeName: LastChange] = [:]
     /// The configured nodes, whose names all holds and claims have; `nil` if they are not known.
     private var inventory: Inventory?
 
@@ -360,9 +365,10 @@ package struct NodeClaims: Sendable {
         return Ticket(act: act, nodes: nodes, inProgress: inProgress, absent: absent)
     }
 
-    mutating func count(_ ticket: inout Ticket, changing target: NodeName, isJob: Bool, at moment: Instant) {
+    mutating func count(_ ticket: inout Ticket, changing target: NodeName, by origin: Rules.Origin, at moment: Instant)
+    {
         ticket.counted = (
-            target, moment, self.lastChanges.updateValue(LastChange(at: moment, isByJob: isJob), forKey: target)
+            target, moment, self.lastChanges.updateValue(LastChange(at: moment, by: origin), forKey: target)
         )
     }
 

@@ -263,6 +263,8 @@ package struct Decision: Hashable, Sendable, Codable {
     package var at: Instant
     /// A human-readable explanation, including the values.
     package var reason: String
+    /// The name of the rule that has delayed or refused the start, or asked for an approval.
+    var rule: String?
 
     package init(runbook: String, kind: Kind, at: Instant, reason: String) {
         self.runbook = runbook
@@ -276,6 +278,7 @@ package struct Decision: Hashable, Sendable, Codable {
         case kind = "kind"
         case at = "at"
         case reason = "reason"
+        case rule = "rule"
     }
 }
 
@@ -298,7 +301,7 @@ package struct KnownRun: Hashable, Sendable {
     package var parameters: [String: Fact] = [:]
     /// The subject of an alert-triggered run, derived from the parameters that the alert supplied.
     package var subject: String?
-    /// The alert that it handles, for a run from before a restart.
+    /// The alert that it handles.
     package var alert: Alert?
     /// The locks that it holds until it ends.
     package var locks: [String] = []
@@ -329,6 +332,10 @@ package struct KnownRun: Hashable, Sendable {
         self.began = began
         self.ended = ended
         self.outcome = outcome
+    }
+
+    var origin: Rules.Origin {
+        if self.person != nil { .manual } else if self.isScheduled { .schedule } else { .repair }
     }
 
     /// Whether it is known to have changed anything.

@@ -12,7 +12,7 @@ extension MonitorMachine {
     /// An alert without an end time is over if its sender has not repeated it for this long.
     static let alertLifetime = Milliseconds.minutes(24 * 60)
 
-    /// Returns the problem of an alert that has reached a verdict; beyond the limit, all that start no run share one.
+    /// Returns the problem of an alert that the rules have judged; beyond the limit, all that start no run share one.
     mutating func problem(of waiting: AlertQueue.Waiting, startsRun: Bool = false) -> Problem.Key {
         let (alert, runbook) = (waiting.accepted.alert, waiting.accepted.runbook)
         let key = Problem.Key(of: alert, for: runbook)
@@ -29,7 +29,7 @@ extension MonitorMachine {
             attempt,
             as: key,
             severity,
-            alert.summary,
+            alert.summary(for: runbook),
             on: targets.filter(self.isFailing),
             since: waiting.accepted.at
         )
@@ -71,7 +71,7 @@ extension MonitorMachine {
         }
     }
 
-    /// Resolves the problem of an alert that leaves the queue without a verdict.
+    /// Resolves the problem of an alert that leaves the queue without a run.
     mutating func dropProblem(of accepted: AcceptedAlert, _ observation: String) {
         let key = Problem.Key(of: accepted.alert, for: accepted.runbook)
         if self.problems.open[key]?.work.runs.isEmpty == true {
@@ -93,7 +93,16 @@ extension Problem.Key {
 }
 
 extension Alert {
-    var summary: String { self.kind == .cron ? "the schedule '\(self.name)' was due" : self.text }
+    /// Returns the name of its problem; that of a due time is the job with its parameters.
+    func summary(for runbook: String) -> String {
+        guard self.kind == .cron else {
+            return self.text
+        }
+        let values = self.labels.filter { $0.name != PlanAlert.timezoneLabel }.map {
+            "\($0.name.trimmingPrefix(Selection.name(ofParameter: "")))=\($0.value.prefix(60).printable)"
+        }
+        return "job '\(runbook)'" + (values.isEmpty ? "" : " (\(values.joined(separator: ", ")))")
+    }
 
     fileprivate var lifetime: Milliseconds { self.validFor ?? MonitorMachine.alertLifetime }
 }

@@ -45,7 +45,6 @@ extension MonitorMachine {
                     self.effects.append(.answer([accepted.number], callsOff))
                 } else if accepted.alert.kind == .cron {
                     self.effects.append(.answer([accepted.number], "the schedule has been changed or removed"))
-                    self.dropProblem(of: accepted, "the schedule has been changed or removed")
                 } else {
                     let end = known[accepted.number] ?? max(self.now, accepted.at) + Self.unmatchedGracePeriod
                     self.unmatchedAlerts.append(Stray(accepted: accepted, until: end))
@@ -203,57 +202,37 @@ extension MonitorMachine {
         var taken = busy
         var place = 0
         while let (index, waiting) = self.alerts.next(for: name, from: place, at: self.now, busy: taken) {
-            let cause = GuardRails.Cause(waiting)
-            let verdict =
-                self.node(.held, namedBy: waiting).flatMap { self.nodes[$0].hold }.map {
-                    .hold(because: $0.text, until: nil, onlySubject: true)
-                }
-                ?? self.holdForFlapping(waiting)
-                ?? self.guardRails.verdict(on: self.runbooks[self.position(of: name)], cause, at: self.now)
-            if case .hold(let why, let until, let onlySubject) = verdict {
-                self.hold(waiting, because: why, until: until)
-                guard onlySubject else {
-                    self.reportAlerts(behind: waiting, because: why)
-                    self.alertHoldUntil[name] = until
+            let start = self.start(of: self.runbooks[self.position(of: name)], TriggeredStart.Cause(waiting))
+            let obstacle = start.obstacle()
+            if let wait = obstacle?.wait {
+                self.hold(waiting, wait, isExcused: start.namedNode(in: .underWork) != nil)
+                self.decide(
+                    Decision(
+                        runbook: name,
+                        kind: .held,
+                        at: self.now,
+                        reason: "\(self.reason(waiting)); \(wait.reason)"
+                    ),
+                    by: obstacle
+                )
+                guard wait.isForSubject else {
+                    self.reportAlerts(behind: waiting, because: wait.reason)
+                    self.alertHoldUntil[name] = wait.time
                     return true
                 }
-                self.alerts.rest(index, for: name, until: until)
+                self.alerts.rest(index, for: name, until: wait.time)
                 place = index + 1
                 continue
             }
             self.alerts.remove(index, for: name)
             place = index
-            if self.follow(verdict, waiting), let concern = waiting.concern {
+            if self.follow(obstacle, waiting), let concern = waiting.concern {
                 taken.insert(concern)
                 place = self.answerDuplicates(of: waiting) ? 0 : place
             }
         }
         self.alertHoldUntil[name] = self.alerts.wakeAt(for: name, after: self.now)
         return !self.alerts.isEmpty(for: name)
-    }
-
-    /// Returns a node of a group that an alert passes to its runbook.
-    private func node(_ group: NodeStates.Group, namedBy waiting: AlertQueue.Waiting) -> NodeName? {
-        self.nodes.all(group).lazy.filter { name in waiting.values.values.contains { self.mayRefer($0, name) } }.min()
-    }
-
-    /// Defers an alert that passes a flapping node to its runbook, until the node is stable.
-    private func holdForFlapping(_ waiting: AlertQueue.Waiting) -> GuardRails.Verdict? {
-        self.node(.flapping, namedBy: waiting).map {
-            .hold(because: self.nodes.flappingText(of: $0), until: self.nodes.nextStable, onlySubject: true)
-        }
-    }
-
-    /// Whether a label contains the node's name or host, and its port does not select another node on that host.
-    private func mayRefer(_ label: String, _ name: NodeName) -> Bool {
-        let host = String(label.prefix { $0 != ":" })
-        guard let node = self.inventory[name], host == name.text || host == node.host || label == node.host else {
-            return false
-        }
-        let owner = self.inventory.nodes.first {
-            $0.host == host && $0.ports.values.contains { label == "\(host):\($0)" }
-        }
-        return owner.map { $0.name == name } ?? true
     }
 
     /// Answers with one run all queued alerts that differ only in labels that the runbook does not read.
@@ -295,22 +274,22 @@ extension MonitorMachine {
         self.runbooks.firstIndex { $0.name == runbook } ?? 0
     }
 
-    private mutating func hold(_ waiting: AlertQueue.Waiting, because why: String, until end: Instant?) {
+    private mutating func hold(_ waiting: AlertQueue.Waiting, _ wait: Rules.Wait, isExcused: Bool) {
         let name = waiting.accepted.runbook
-        let reason = "\(self.reason(waiting)); \(why)"
         let (runbook, key) = (self.runbooks[self.position(of: name)], self.problem(of: waiting))
-        let isForRun = end == nil && self.guardRails.waitsForOtherRuns(runbook, GuardRails.Cause(waiting), at: self.now)
-        if waiting.trigger.kind == .cron {
-            self.noteWait(ofJobsOf: name, isForRun: isForRun)
+        self.note(wait, ofJobsFrom: waiting)
+        // A due time that is about to be dropped is reported then.
+        if self.isSilenced(key) || isExcused || self.mayDrop(waiting) {
+            self.problems.obstruct(key, .delayed, wait.reason)
+        } else if self.problems.wait(
+            key,
+            because: wait.reason,
+            isForRun: wait.end == .soon,
+            hasKnownEnd: wait.time != nil
+        ) {
+            let severity = self.severity(ofObstacleTo: key, runbook, isBrief: self.isBrief(wait))
+            self.problems.report(key, severity, "'\(name)' is delayed: \(self.reason(waiting)); \(wait.reason)")
         }
-        if self.isSilenced(key) || self.node(.underWork, namedBy: waiting) != nil {
-            self.problems.obstruct(key, .delayed, why)
-        } else if self.problems.wait(key, because: why, isForRun: isForRun, hasKnownEnd: end != nil) {
-            let isBrief = self.isBrief(isForRun: isForRun, until: end)
-            let severity = self.severity(ofObstacleTo: key, runbook, isBrief: isBrief)
-            self.problems.report(key, severity, "'\(name)' is delayed: \(reason)")
-        }
-        self.decide(Decision(runbook: name, kind: .held, at: self.now, reason: reason))
     }
 
     /// Opens the problems of the alerts that are queued behind one whose wait has been reported.
@@ -336,28 +315,26 @@ extension MonitorMachine {
         }
     }
 
-    /// Applies a verdict, and returns whether it requested a start.
-    private mutating func follow(_ verdict: GuardRails.Verdict, _ waiting: AlertQueue.Waiting) -> Bool {
+    /// Applies the rules' answer, and returns whether it requested a start.
+    private mutating func follow(_ obstacle: Rules.Obstacle?, _ waiting: AlertQueue.Waiting) -> Bool {
         let runbook = self.runbooks[self.position(of: waiting.accepted.runbook)]
         let reason = self.reason(waiting)
-        let because: String?
-        switch verdict {
-        case .start, .startOnEvidence: because = nil
-        case .ask(let why): because = why
-        case .observe:
+        switch obstacle?.answer {
+        case nil, .pass, .ask: break
+        case .refuse where obstacle?.rule is Rules.Observation:
             self.answer(waiting, .observed, "\(reason); \(Decision.observationText)")
             let parameters = try? runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
             self.reportPlannedRun(for: self.problem(of: waiting), runbook, parameters ?? runbook.parameters, reason)
             return false
         case .refuse(let why):
-            self.answer(waiting, .refused, "\(reason); \(why)")
+            self.answer(waiting, .refused, "\(reason); \(why)", by: obstacle)
             self.refuse(self.problem(of: waiting), of: runbook, reason, why)
             return false
-        case .hold: preconditionFailure("whoever is held stays in line, which judgeAlerts sees to")
+        case .wait: preconditionFailure("an alert that waits stays in its queue")
         }
         do throws(WatchedRunbook.MissingLabel) {
             let parameters = try runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
-            guard self.launch(runbook, parameters, for: .alert(waiting), asking: because, reason) else {
+            guard self.launch(runbook, parameters, for: .alert(waiting), asking: obstacle, reason) else {
                 self.effects.append(
                     .answer([waiting.accepted.number], "the start needs approval, but no approver is configured")
                 )
@@ -371,8 +348,13 @@ extension MonitorMachine {
         }
     }
 
-    private mutating func answer(_ waiting: AlertQueue.Waiting, _ kind: Decision.Kind, _ reason: String) {
-        self.decide(Decision(runbook: waiting.accepted.runbook, kind: kind, at: self.now, reason: reason))
+    private mutating func answer(
+        _ waiting: AlertQueue.Waiting,
+        _ kind: Decision.Kind,
+        _ reason: String,
+        by obstacle: Rules.Obstacle? = nil
+    ) {
+        self.decide(Decision(runbook: waiting.accepted.runbook, kind: kind, at: self.now, reason: reason), by: obstacle)
         self.effects.append(.answer([waiting.accepted.number], reason))
     }
 

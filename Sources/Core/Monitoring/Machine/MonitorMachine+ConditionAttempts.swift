@@ -71,8 +71,8 @@ extension MonitorMachine {
     }
 
     /// Whether a start waits only for other runs, or no longer than a report would.
-    func isBrief(isForRun: Bool, until end: Instant?) -> Bool {
-        isForRun || end.map { $0 <= self.now + self.problems.settings.delay } ?? false
+    func isBrief(_ wait: Rules.Wait) -> Bool {
+        wait.end == .soon || wait.time.map { $0 <= self.now + self.problems.settings.delay } == true
     }
 
     func hasDownNode(_ problem: Problem) -> Bool {

@@ -64,7 +64,9 @@ extension MonitorMachine {
     /// Records a decision.
     ///
     /// A decision that differs only in its numbers is not reported again.
-    mutating func decide(_ decision: Decision) {
+    mutating func decide(_ decision: Decision, by obstacle: Rules.Obstacle? = nil) {
+        var decision = decision
+        decision.rule = obstacle?.name
         let last = self.decisions.updateValue(decision, forKey: decision.runbook)
         self.history.add(decision)
         if last?.kind != decision.kind || decision.kind == .started || decision.kind == .observed {

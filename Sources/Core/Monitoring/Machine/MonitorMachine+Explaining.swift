@@ -36,7 +36,7 @@ extension MonitorMachine {
         let state = decision.map { decision in
             let isPast = !decision.kind.isIdle && decision.kind != .held
             let age = isPast ? " \(moment.elapsed(since: decision.at).rounded) ago" : ""
-            return "\(decision.kind.word)\(age): \(decision.reason)"
+            return "\(decision.kind.word)\(age): \(decision.reason)" + (decision.rule.map { " (rule '\($0)')" } ?? "")
         }
         let freeze = decision?.kind == .held ? nil : self.freeze.map { "no run can start now: \($0.text)" }
         let hasCondition = self.runbooks.first { $0.name == runbook }?.scope.isEmpty == false

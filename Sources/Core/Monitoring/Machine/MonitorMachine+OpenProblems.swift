@@ -92,7 +92,11 @@ extension MonitorMachine {
         }
         if let run = problem.work.runs.last {
             // A schedule that runs on time is not a problem.
-            return problem.key.source == .schedule ? nil : self.progress(of: run, for: problem, among: active)
+            return problem.key.source == .schedule && problem.jobTrouble == nil
+                ? nil : self.progress(of: run, for: problem, among: active)
+        }
+        if let trouble = problem.jobTrouble, problem.obstacle?.kind != .refused {
+            return (problem.endedRuns.isEmpty ? .delayed : .needsOperator, trouble)
         }
         if let sighting {
             return self.progress(ofOutage: problem, sighting)

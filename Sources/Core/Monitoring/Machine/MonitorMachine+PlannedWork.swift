@@ -11,8 +11,6 @@ extension MonitorMachine {
     /// The holds and the window as they were last applied.
     struct Planning: Hashable, Sendable {
         var holds: [Hold] = []
-        /// The holds that silence runbooks, by their names.
-        fileprivate(set) var silences: [String: Hold] = [:]
         fileprivate var window: Maintenance.Opening?
         /// The second in which the windows were last checked.
         fileprivate var checkedSecond: Int64?
@@ -30,15 +28,10 @@ extension MonitorMachine {
 
     /// Applies the planned work after it, the time or the inventory has changed.
     mutating func applyPlannedWork() {
-        let (window, cluster) = (self.maintenance.opening(for: nil, at: self.now), self.inventory.clusterName)
+        let window = self.maintenance.opening(for: nil, at: self.now)
         let next = self.nodes.plan(self.planning.holds, window: window?.text, at: self.now)
         self.planning.wakeAt = [next, window?.until].compactMap { $0 }.min()
-        (self.planning.window, self.planning.silences) = (window, [:])
-        for hold in self.planning.holds where hold.isActive(at: self.now) && [nil, cluster].contains(hold.cluster) {
-            if let runbook = hold.runbook {
-                self.planning.silences[runbook] = hold
-            }
-        }
+        self.planning.window = window
         self.excuseHeldNodes()
         self.reviewTriggerProblems()
         self.problems.wake(at: self.now)
@@ -80,12 +73,27 @@ extension MonitorMachine {
         }
     }
 
+    func silence(of runbook: String) -> Hold? {
+        self.planning.holds.silence(of: runbook, in: self.inventory, at: self.now)
+    }
+
+    /// The holds, without the nodes that have been seen up since theirs lapsed, which the store forgets a little later.
+    var effectiveHolds: [Hold] {
+        self.planning.holds.map { hold in
+            var hold = hold
+            if !hold.isActive(at: self.now) {
+                hold.nodes.formIntersection(self.nodes.all(.leftDown))
+            }
+            return hold
+        }
+    }
+
     /// Describes the maintenance window, the silence and the holds that concern a runbook.
     func holdTexts(for runbook: String) -> [String] {
         let scope = self.runbooks.first { $0.name == runbook }?.scope ?? []
         let blanket = [
             self.maintenance.opening(for: runbook, at: self.now)?.text(at: self.now),
-            self.planning.silences[runbook]?.text(at: self.now),
+            self.silence(of: runbook)?.text(at: self.now),
         ]
         let nodes = self.nodes.all(.held).union(self.nodes.all(.leftDown)).intersection(scope).sorted()
         let texts = nodes.prefix(Self.holdsShown).compactMap {
@@ -112,7 +120,7 @@ extension MonitorMachine {
 
     /// Whether a deferred start needs no notification, because its runbook is silenced and no node is down.
     func isSilenced(_ key: Problem.Key) -> Bool {
-        key.runbook.flatMap { self.planning.silences[$0] } != nil
+        key.runbook.flatMap { self.silence(of: $0) } != nil
             && self.problems.open[key].map(self.hasDownNode) != true
     }
 }

@@ -35,7 +35,7 @@ extension MonitorMachine {
                     Attempt(alert, seenAt: self.now, targets: nodes),
                     as: key,
                     severity,
-                    alert.summary,
+                    alert.summary(for: run.runbook),
                     on: nodes,
                     since: run.began,
                     continuing: incident
@@ -68,14 +68,8 @@ extension MonitorMachine {
                 self.problems.runSettled(run.run)
             }
         }
-        // The previous daemon may have dropped the start of a removed schedule without storing the end of its wait.
-        for key in self.problems.keys(of: .schedule) where !self.runbooks.contains(where: { $0.name == key.runbook }) {
-            if let problem = self.problems.open[key], problem.work.runs.isEmpty, problem.obstacle?.kind.isWait == true {
-                self.problems.resolve(key, "the schedule has been changed or removed", isRecovery: false)
-            }
-        }
         self.observeFreeze(liftedBy: nil)
-        self.followInventory()
+        self.followConfiguration()
         self.problems.clear(Self.clockProblem, "The daemon has restarted.")
         for key in self.problems.keys(of: .daemon)
         where [Self.connectivity, Self.unmatched].contains(where: {
@@ -85,7 +79,8 @@ extension MonitorMachine {
         }
     }
 
-    mutating func followInventory() {
+    mutating func followConfiguration() {
+        self.followSchedules()
         self.problems.follow(self.inventory, faults: Set(self.settings.faults + self.settings.lostService))
     }
 
@@ -130,7 +125,7 @@ extension MonitorMachine {
     /// Pages if our own connectivity stays suspect for `report_after`; the guard rails do not wait for that.
     mutating func observeConnectivity() {
         let (unseen, all) = self.nodes.reachability
-        let isSuspect = GuardRails.isConnectivitySuspect((unseen, all))
+        let isSuspect = Rules.Connectivity.isSuspect((unseen, all))
         if isSuspect != (self.suspectSince != nil) {
             self.suspectSince = isSuspect ? self.now : nil
             self.effects += self.isPassive ? [] : [.note(isSuspect ? .blind(unseen: unseen, of: all) : .sighted)]

@@ -21,6 +21,7 @@ extension MonitorMachine {
         triggered.subject = start.subject
         triggered.isForCondition = beginning?.condition != nil
         triggered.isScheduled = beginning?.isScheduled ?? false
+        triggered.alert = beginning?.alert?.alert
         triggered.locks = beginning?.locks ?? []
         triggered.isAsked = beginning?.isAsked ?? false
         triggered.parameters = triggered.isAsked ? beginning?.parameters ?? [:] : [:]
@@ -58,7 +59,9 @@ extension MonitorMachine {
         locking locks: [String],
         with parameters: [String: Fact]
     ) {
-        if !isAnyway, let refusal = self.guardRails.refusal(ofManualRun: runbook) {
+        var start = RunStart(.manual)
+        start.others = (runbook, self.unended(of: runbook), self.starting.keys.contains { $0.runbook == runbook })
+        if !isAnyway, let refusal = start.obstacle?.reason {
             self.effects.append(.decline(run, refusal))
             return
         }
@@ -85,7 +88,7 @@ extension MonitorMachine {
         if let observation = self.problems.resolution(for: run) {
             return observation
         }
-        guard let runbook = self.runbooks.first(where: { $0.name == known.runbook }) else {
+        guard self.watchedRunbooks.contains(known.runbook) else {
             return known.person == nil
                 ? "'\(known.runbook)' is no longer loaded, so its guard rails cannot be checked" : nil
         }
@@ -93,16 +96,11 @@ extension MonitorMachine {
             return "the daemon is still running its first health checks"
         }
         self.update(run) { ($0.isWaiting, $0.slotReservedUntil) = (true, nil) }
-        if let obstacle = self.guardRails.obstacle(to: known, of: runbook, at: self.now) {
-            return obstacle
-        }
-        if case .hold(let why, _, _)? = self.guardRails.concurrencyHold(
-            forJob: known.isScheduled,
-            at: self.now,
-            isApproved: true
-        ) {
-            self.update(run) { $0.needsSlot = true }
-            return why
+        var start = self.start(of: known)
+        start?.isApproved = true
+        if let obstacle = start?.obstacle() {
+            self.update(run) { $0.needsSlot = $0.needsSlot || obstacle.rule is Rules.Concurrency }
+            return obstacle.reason
         }
         let end = self.now + Self.slotReservation
         self.update(run) { ($0.slotReservedUntil, $0.slotOfferedUntil, $0.needsSlot) = (end, nil, false) }
@@ -114,14 +112,16 @@ extension MonitorMachine {
 
     /// The reason that our own connectivity is suspect, or `nil`.
     package var connectivityProblem: String? {
-        GuardRails.connectivityProblem(self.nodes.reachability)
+        Rules.Connectivity.problem(self.nodes.reachability)
     }
 
     /// Returns the run that was already started for this failure, possibly by a previous daemon.
     func runAlreadyHealing(_ runbook: String, _ firing: WatchedRunbook.Firing) -> RunID? {
         firing.run
             ?? self.runs.first { run in
-                guard run.runbook == runbook, run.isForCondition, !run.isCauseOver, run.subject == firing.subject else {
+                guard run.runbook == runbook, run.isForCondition, !run.isCauseOver, !run.remarks.wasBlocked,
+                    run.subject == firing.subject
+                else {
                     return false
                 }
                 return run.isResumed
@@ -164,18 +164,42 @@ extension MonitorMachine {
         else {
             return
         }
+        var next = self.start(of: known)
+        // A failed manual run counts against the runbook's repairs, if it has any.
+        if known.origin == .manual, next?.runbook.plan.hasRepairTriggers == true {
+            next?.cause = TriggeredStart.Cause(.repair, given: [:])
+        }
         if outcome != .succeeded, outcome != .notNeeded,
-            let runbook = self.runbooks.first(where: { $0.name == known.runbook }),
-            case .hold(let why, _, _)? = self.guardRails.circuitBreakerHold(runbook, at: now)
+            let why = next?.obstacle(among: { $0 is Rules.RepeatedFailures })?.reason
         {
             self.notify(.critical, of: known, "Automatic starts of '\(known.runbook)' are suspended: \(why).")
+        }
+    }
+
+    /// The number of runs for one firing or alert that the rules may block before its trigger is used up.
+    private static let blockedRunLimit = 3
+
+    /// Lets the trigger of a repair fire again if the rules have kept its run from changing anything.
+    mutating func restoreTrigger(ofBlocked id: RunID, for attempts: [Problem.Key]) {
+        guard let run = self.runs.last(where: { $0.run == id }), run.remarks.wasBlocked, run.origin == .repair,
+            run.outcome != .cancelled,
+            let index = self.runbooks.firstIndex(where: { $0.name == run.runbook }),
+            let problem = attempts.first.flatMap({ self.problems.open[$0] }),
+            problem.endedRuns.count < Self.blockedRunLimit
+        else {
+            return
+        }
+        if let alert = run.alert {
+            self.take([AcceptedAlert(number: AcceptedAlert.unstored, runbook: run.runbook, alert: alert, at: self.now)])
+        } else {
+            self.runbooks[index].restoreFiring(of: id)
         }
     }
 
     /// Offers a free slot to the first approved run that was turned away by the concurrency limit.
     mutating func offerSlot() {
         guard let index = self.runs.indices.first(where: { self.runs[$0].needsSlot && self.runs[$0].ended == nil }),
-            self.guardRails.concurrencyHold(forJob: self.runs[index].isScheduled, at: self.now) == nil
+            self.start(of: self.runs[index])?.obstacle(among: { $0 is Rules.Concurrency }) == nil
         else {
             return
         }

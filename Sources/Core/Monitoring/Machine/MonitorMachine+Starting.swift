@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 import WatchSettings
 
-/// Applies the guard rails' verdicts to conditions that have fired.
+/// Applies the rules' answers to conditions that have fired.
 extension MonitorMachine {
     /// Acts on the first firing that is not deferred, so that one subject's cooldown does not block the others.
     mutating func evaluateFirings(_ index: Int) {
@@ -14,16 +14,10 @@ extension MonitorMachine {
             return
         }
         let runbook = self.runbooks[index]
-        var deferred: [GuardRails.Deferral] = []
-        let next = self.guardRails.nextFiring(of: runbook, at: self.now, deferred: &deferred) {
-            self.runAlreadyHealing(runbook.name, $0)
-        }
-        guard let (firing, verdict, isFree) = next else {
+        guard let (firing, obstacle, onEvidence) = self.nextFiring(of: runbook) else {
             return
         }
-        for (waiting, why, until) in deferred {
-            self.observeWait(of: waiting, of: runbook, because: why, until: until)
-        }
+        let isFree = obstacle?.wait == nil || self.runAlreadyHealing(runbook.name, firing) != nil
         let held = self.now.elapsed(since: firing.since).rounded
         let reason =
             "the trigger has been true for \(held)\(firing.parameterText)\(runbook.conditions.valuesText(of: firing.place))"
@@ -43,33 +37,54 @@ extension MonitorMachine {
                 self.problems.attach(run, to: key, digest: nil)
             }
         } else {
-            self.follow(verdict, on: firing, of: runbook, reason)
+            self.follow(obstacle, onEvidence, on: firing, of: runbook, reason)
         }
     }
 
-    private mutating func observeWait(
-        of firing: WatchedRunbook.Firing,
-        of runbook: WatchedRunbook,
-        because why: String,
-        until end: Instant?
-    ) {
+    private typealias Judged = (
+        firing: WatchedRunbook.Firing, obstacle: Rules.Obstacle?, onEvidence: RunBinding.EvidenceStart?
+    )
+
+    /// Returns the first firing that need not wait or already has a run, or else the oldest one, and records the waits before it.
+    ///
+    /// A mass failure causes thousands of firings, so a wait of a whole trigger is computed only once.
+    private mutating func nextFiring(of runbook: WatchedRunbook) -> Judged? {
+        var waiting: [Judged] = []
+        var triggerWaits: [Int: Rules.Wait] = [:]
+        for firing in runbook.firings {
+            if firing.run == nil, let wait = triggerWaits[firing.index] {
+                self.observe(wait, of: firing, of: runbook)
+                continue
+            }
+            var start = self.start(of: runbook, TriggeredStart.Cause(firing))
+            start.cause.evidence = start.evidence(for: firing)
+            let obstacle = start.obstacle()
+            guard let wait = obstacle?.wait, self.runAlreadyHealing(runbook.name, firing) == nil else {
+                return (firing, obstacle, start.onEvidence)
+            }
+            waiting.append((firing, obstacle, nil))
+            self.observe(wait, of: firing, of: runbook)
+            triggerWaits[firing.index] = wait.isForSubject ? nil : wait
+        }
+        return waiting.first
+    }
+
+    private mutating func observe(_ wait: Rules.Wait, of firing: WatchedRunbook.Firing, of runbook: WatchedRunbook) {
         let key = self.problem(of: firing, of: runbook)
         guard !self.isSilenced(key), !self.isExcused(key, of: runbook) else {
-            return self.problems.obstruct(key, .delayed, why)
+            return self.problems.obstruct(key, .delayed, wait.reason)
         }
-        let isForRun = end == nil && self.guardRails.waitsForOtherRuns(runbook, GuardRails.Cause(firing), at: self.now)
-        guard self.problems.wait(key, because: why, isForRun: isForRun, hasKnownEnd: end != nil),
+        guard self.problems.wait(key, because: wait.reason, isForRun: wait.end == .soon, hasKnownEnd: wait.time != nil),
             let problem = self.problems.open[key]
         else {
             return
         }
         let summary = self.summary(of: firing, of: runbook) ?? problem.summary
-        let message = "'\(runbook.name)' is delayed: \(why). \(self.troubles(of: runbook))Trigger: \(summary)"
-        let isBrief = self.isBrief(isForRun: isForRun, until: end)
+        let message = "'\(runbook.name)' is delayed: \(wait.reason). \(self.troubles(of: runbook))Trigger: \(summary)"
         let down = runbook.scope.filter { self.health(of: $0) == .down }
         self.problems.reportWait(
             key,
-            self.severity(ofObstacleTo: key, runbook, isBrief: isBrief),
+            self.severity(ofObstacleTo: key, runbook, isBrief: self.isBrief(wait)),
             message,
             naming: down
         )
@@ -86,19 +101,19 @@ extension MonitorMachine {
     }
 
     private mutating func follow(
-        _ verdict: GuardRails.Verdict,
+        _ obstacle: Rules.Obstacle?,
+        _ onEvidence: RunBinding.EvidenceStart?,
         on firing: WatchedRunbook.Firing,
         of runbook: WatchedRunbook,
         _ reason: String
     ) {
         let parameters = runbook.parameters.merging(firing.parameters) { $1 }
         let summary = self.summary(of: firing, of: runbook) ?? reason
-        switch verdict {
-        case .start: _ = self.launch(runbook, parameters, for: .condition(firing), asking: nil, reason)
-        case .startOnEvidence(let choice):
-            _ = self.launch(runbook, parameters, for: .condition(firing), asking: nil, onEvidence: choice, reason)
-        case .ask(let why): _ = self.launch(runbook, parameters, for: .condition(firing), asking: why, reason)
-        case .observe:
+        switch obstacle?.answer {
+        case nil, .pass:
+            _ = self.launch(runbook, parameters, for: .condition(firing), asking: nil, onEvidence: onEvidence, reason)
+        case .ask: _ = self.launch(runbook, parameters, for: .condition(firing), asking: obstacle, reason)
+        case .refuse where obstacle?.rule is Rules.Observation:
             self.decide(
                 runbook.decision(
                     .observed,
@@ -108,11 +123,11 @@ extension MonitorMachine {
             )
             self.reportPlannedRun(for: self.problem(of: firing, of: runbook), runbook, parameters, summary)
         case .refuse(let why):
-            self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(why)"))
+            self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(why)"), by: obstacle)
             self.refuse(self.problem(of: firing, of: runbook), of: runbook, summary, why)
-        case .hold(let why, let until, _):
-            self.holdUntil[runbook.name] = until
-            self.decide(runbook.decision(.held, at: self.now, "\(reason); \(why)"))
+        case .wait(let wait):
+            self.holdUntil[runbook.name] = wait.time
+            self.decide(runbook.decision(.held, at: self.now, "\(reason); \(wait.reason)"), by: obstacle)
         }
     }
 
@@ -126,10 +141,11 @@ extension MonitorMachine {
         _ runbook: WatchedRunbook,
         _ parameters: [String: Fact],
         for asker: Requester,
-        asking why: String?,
+        asking question: Rules.Obstacle?,
         onEvidence: RunBinding.EvidenceStart? = nil,
         _ reason: String
     ) -> Bool {
+        let why = question?.reason
         let (subject, waiting, condition): (String?, AlertQueue.Waiting?, String?) =
             switch asker {
             case .condition(let firing): (firing.subject, nil, firing.name)
@@ -176,15 +192,16 @@ extension MonitorMachine {
             condition: condition,
             parameters: parameters,
             locks: runbook.lockNames(given: parameters, in: self.inventory),
-            isAsked: why != nil
+            isAsked: why != nil,
+            alert: waiting?.accepted
         )
         let asked = why.map { "; approval is needed first because \($0)" } ?? ""
-        self.decide(runbook.decision(.started, at: self.now, reason + asked))
+        self.decide(runbook.decision(.started, at: self.now, reason + asked), by: question)
         var launch = Launch(
             plan: plan,
             parameters: parameters,
             reason: reason,
-            alert: waiting?.accepted,
+            alert: waiting?.accepted.number == AcceptedAlert.unstored ? nil : waiting?.accepted,
             subject: subject,
             incident: self.problems.open[key]?.incident
         )

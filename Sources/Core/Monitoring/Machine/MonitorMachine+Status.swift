@@ -34,24 +34,36 @@ extension MonitorMachine {
         Maintenance(windows: self.settings.maintenance, zones: self.zones, offset: self.clockOffset)
     }
 
-    var guardRails: GuardRails {
-        GuardRails(
+    /// Gathers what the rules need to know about a start.
+    func start(of runbook: WatchedRunbook, _ cause: TriggeredStart.Cause) -> TriggeredStart {
+        TriggeredStart(
+            runbook: runbook,
+            cause: cause,
+            now: self.now,
             settings: self.settings,
-            freeze: self.freeze,
-            load: self.load,
-            runs: self.runs,
-            starting: self.starting.map { start, beginning in
-                GuardRails.Coming(
-                    runbook: start.runbook,
-                    locks: beginning.isAsked ? [] : beginning.locks,
-                    isScheduled: beginning.isScheduled
-                )
-            },
+            inventory: self.inventory,
             nodes: self.nodes,
             maintenance: self.maintenance,
-            inventory: self.inventory,
-            lockConflicts: self.lockConflicts,
-            silences: self.planning.silences
+            freeze: self.freeze,
+            holds: self.effectiveHolds,
+            load: self.load,
+            runs: self.runs,
+            coming: self.starting.map { start, beginning in
+                TriggeredStart.Coming(
+                    runbook: start.runbook,
+                    locks: beginning.isAsked ? [] : beginning.locks,
+                    origin: beginning.isScheduled ? .schedule : .repair
+                )
+            },
+            lockConflict: self.lockConflicts[runbook.name],
+            lastChanges: self.lastChanges
         )
+    }
+
+    /// Returns `nil` if the runbook of the run is no longer watched.
+    func start(of run: KnownRun) -> TriggeredStart? {
+        self.runbooks.first { $0.name == run.runbook }.map {
+            self.start(of: $0, TriggeredStart.Cause(run.origin, given: run.parameters))
+        }
     }
 }

@@ -33,7 +33,7 @@ extension MonitorMachine {
                 autonomy: needsApproval ? Autonomy.approve.rawValue : runbook.plan.autonomy.rawValue,
                 triggers: runbook.plan.triggerWords,
                 decision: self.decision(on: runbook.name),
-                isSilenced: self.planning.silences[runbook.name] != nil,
+                isSilenced: self.silence(of: runbook.name) != nil,
                 outlook: self.outlook(of: runbook.name),
                 runs: self.unended(of: runbook.name).map(\.run),
                 trueInstances: Set(runbook.conditions.evaluators.flatMap(\.trueInstances))

@@ -35,8 +35,8 @@ package struct MonitorMachine: Hashable, Sendable {
     var occurrences: [Start: OccurrenceCounter] = [:]
     private(set) var timetable: CronTriggers
     let watchedUntil: Instant?
-    /// The numbers of the due schedules that wait only for other runs.
-    var jobsBehindRuns: Set<Int64> = []
+    /// The latest wait of each due time, by its number.
+    var jobWaits: [Int64: Rules.Wait] = [:]
     var rounds: ProbeRoundCounter
     private var heartbeatAt: Instant?
     private(set) var zones: [String: ZoneRules]
@@ -79,6 +79,8 @@ package struct MonitorMachine: Hashable, Sendable {
     package var isPassive = false
     /// The reason that a runbook's locks are unavailable, by runbook, which covers the runs of other monitors.
     package var lockConflicts: [String: String] = [:]
+    /// The engine's last change of each target in this monitor's cluster.
+    package var lastChanges: [NodeName: LastChange] = [:]
     package private(set) var now = Instant(milliseconds: 0)
     /// The time at which `clockReached` is due, or `nil` before the first event.
     package private(set) var wakeAt: Instant?
@@ -99,6 +101,7 @@ package struct MonitorMachine: Hashable, Sendable {
         let parameters: [String: Fact]
         let locks: [String]
         let isAsked: Bool
+        let alert: AcceptedAlert?
 
         var isScheduled: Bool { self.problems.first?.source == .schedule }
     }
@@ -199,7 +202,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.holdUntil = self.holdUntil.filter { names.contains($0.key) }
         self.alertHoldUntil = [:]
         self.prepareProblems()
-        self.followInventory()
+        self.followConfiguration()
         self.applyPlannedWork()
         self.take((self.unmatchedAlerts.map(\.accepted) + self.alerts.takeAll()).sorted { $0.number < $1.number })
         self.reviewTriggerProblems()
@@ -316,10 +319,10 @@ package struct MonitorMachine: Hashable, Sendable {
             self.schedule.begin(at: self.now)
             self.timetable.begin(at: self.now, watchedUntil: self.watchedUntil)
             self.heartbeatAt = self.settings.heartbeat.map { self.now + $0 }
-            self.keepTime()
             self.prepareProblems()
             self.beginProblems()
             self.applyPlannedWork()
+            self.keepTime()
             if self.runs.contains(where: \.isResumed) {
                 // Alerts cannot start runs until our connectivity is known.
                 self.schedule.expedite(self.nodes)
@@ -350,7 +353,9 @@ package struct MonitorMachine: Hashable, Sendable {
         case .runEnded(let run, let outcome, let remarks, let hasLeftDoubt, _):
             self.update(run) { ($0.remarks, $0.hasLeftDoubt) = (remarks, hasLeftDoubt) }
             self.runEnded(run, outcome)
+            let attempts = self.problems.owners[run, default: []]
             self.problems.runEnded(run, outcome, remarks, hasLeftDoubt: hasLeftDoubt)
+            self.restoreTrigger(ofBlocked: run, for: attempts)
         case .runChanged: break
         case .inspected(let node, let facts, _):
             self.nodes.see(service: facts, of: node, at: self.now)
@@ -377,7 +382,7 @@ package struct MonitorMachine: Hashable, Sendable {
         case .cleared(let name, let message, _): self.problems.clear(name, message)
         }
         self.expireAlerts()
-        self.skipLateJobs()
+        self.dropLateJobs()
         self.judge()
         self.reportUnknownTriggers()
         self.observeUnmatchedAlerts()
@@ -477,7 +482,9 @@ package struct MonitorMachine: Hashable, Sendable {
             return
         }
         let due = self.timetable.due(at: self.now)
-        self.effects += due.missed.map { .note(.missed(runbook: $0.runbook, $0.text)) }
+        for missed in due.missed {
+            self.report(missed)
+        }
         if !due.runRequests.isEmpty {
             self.effects.append(.accept(due.runRequests))
         }

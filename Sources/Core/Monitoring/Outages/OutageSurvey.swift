@@ -68,7 +68,7 @@ struct OutageSurvey {
             )
         }
         // The page about our own connectivity is for the nodes that do not answer.
-        let connectivity = record.state == .unreachable ? GuardRails.connectivityProblem(self.nodes.reachability) : nil
+        let connectivity = record.state == .unreachable ? Rules.Connectivity.problem(self.nodes.reachability) : nil
         let loss = record.stored.hasOutage && connectivity == nil ? self.loss(of: node, losses) : nil
         if let loss {
             (sighting.harm, sighting.since, sighting.severity) = (.lostService, loss.since, .critical)

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CronCalendar
+import ProblemTracking
 import RunPlan
 import RunVocabulary
 
@@ -78,6 +79,10 @@ struct CronTriggers: Hashable, Sendable {
     /// The names of the runbooks that have a schedule.
     var runbooks: [String] { Set(self.entries.map(\.runbook)).sorted() }
 
+    var problemKeys: Set<Problem.Key> {
+        Set(self.entries.map { Problem.Key(of: Alert(cron: $0.trigger, began: ""), for: $0.runbook) })
+    }
+
     var wakeAt: Instant? {
         var soonest = Soonest()
         for index in self.entries.indices {
@@ -101,15 +106,24 @@ struct CronTriggers: Hashable, Sendable {
             }
             self.entries[index].next = entry.next(after: moment)
             let isLate = moment.elapsed(since: due.last) > Self.timeLimit
-            if !isLate || entry.trigger.catchUp == .once {
-                let began = "\(zone.text(due.last)) @\(due.last.milliseconds / 1_000)"
-                runRequests.append(RunRequest(runbook: entry.runbook, alert: Alert(cron: entry.trigger, began: began)))
+            let last = Alert(cron: entry.trigger, began: "\(zone.text(due.last)) @\(due.last.milliseconds / 1_000)")
+            let isRun = !isLate || entry.trigger.catchUp == .once
+            if isRun {
+                runRequests.append(RunRequest(runbook: entry.runbook, alert: last))
             }
             let count = isLate ? due.count : due.count - 1
             if count > 0 {
                 let text = entry.words(count, last: zone.text(due.last), isLate: isLate)
                 self.entries[index].missed = text
-                missed.append(Missed(runbook: entry.runbook, text: text))
+                missed.append(
+                    Missed(
+                        runbook: entry.runbook,
+                        text: text,
+                        last: last,
+                        dropped: due.count - (isRun ? 1 : 0),
+                        isCovered: isRun
+                    )
+                )
             }
         }
         return (runRequests, missed)
@@ -118,6 +132,10 @@ struct CronTriggers: Hashable, Sendable {
     struct Missed: Hashable, Sendable {
         let runbook: String
         let text: String
+        let last: Alert
+        /// The number of times that get no run of their own, and whether the last one has.
+        let dropped: Int
+        let isCovered: Bool
     }
 
     /// Describes the runbook's next and missed occurrences, or returns `nil` if it has no schedule.

@@ -439,6 +439,17 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.conditions.evaluators[firing.index].failedNodes
     }
 
+    /// Makes the firing that a run has consumed unhandled again, if its condition is still true.
+    mutating func restoreFiring(of run: RunID) {
+        self.fired += self.holding.filter { $0.run == run && !self.fired.contains($0.place) }.map(\.place)
+        for (key, episodes) in self.episodes.open {
+            for index in episodes.indices where episodes[index].run == run {
+                self.episodes[key][index].run = nil
+            }
+        }
+        self.summarize()
+    }
+
     /// Consumes a firing that has been handled or dropped.
     mutating func spend(_ key: ConditionSet.Key) {
         self.fired.removeAll { $0 == key }

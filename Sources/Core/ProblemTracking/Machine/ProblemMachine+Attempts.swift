@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import RunPlan
 package import RunVocabulary
 
@@ -67,6 +68,43 @@ extension ProblemMachine {
             let text =
                 "Run \(last.run) of '\(runbook)' ended as \(last.outcome.rawValue), but \(problem.summary) still fires."
             self.report(key, .critical, "\(text) No run starts until it has resolved.")
+        }
+    }
+
+    /// Records that due times of a job get no run; the times of one hour share a notification.
+    package mutating func observeDrops(
+        _ count: Int,
+        of key: Problem.Key,
+        _ text: String,
+        _ severity: Severity,
+        digest: String?
+    ) {
+        guard let problem = self.open[key] else {
+            return
+        }
+        let earlier = problem.work.drops
+        let recent = earlier.flatMap { self.now < $0.reportedAt + Self.reminderInterval ? $0.reportedAt : nil }
+        let drops = Work.Drops(
+            count: count + (earlier?.count ?? 0),
+            lastAt: self.now,
+            last: String(text.prefix(500)),
+            reportedAt: recent ?? self.now
+        )
+        self.open[key]?.work.drops = drops
+        self.open[key]?.work.digest = digest
+        self.usedIncidents.insert(problem.incident)
+        self.storing = .now
+        if recent == nil {
+            var notice = MonitorNotice(
+                severity: severity,
+                runbook: key.runbook,
+                message: "The \(problem.summary) did not run. \(drops.text).",
+                incident: problem.incident
+            )
+            (notice.title, notice.source) = ("\(problem.summary) did not run", .job)
+            notice.cluster = self.settings.isSpanning ? nil : self.settings.cluster
+            // Each job has its own limit, so that none is lost behind the others.
+            self.update.notices.append(notice)
         }
     }
 

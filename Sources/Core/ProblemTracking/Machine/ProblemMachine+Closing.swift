@@ -50,7 +50,7 @@ extension ProblemMachine {
         }
         self.remove(problem)
         // A symptom that has passed without a notification or a run is no outage worth recording.
-        if ClosedProblem.sources.contains(key.source),
+        if ClosedProblem.sources.contains(key.source) || problem.work.drops != nil,
             key.source != .symptom || problem.outage?.report != .unreported
                 || problem.outage?.finding?.clearedAt != nil && self.usedIncidents.contains(problem.incident)
         {

@@ -8,7 +8,7 @@ import WatchSettings
 
 /// Notifies operators of obstacles, within the rate limit.
 extension ProblemMachine {
-    private static let reminderInterval = Milliseconds.minutes(60)
+    static let reminderInterval = Milliseconds.minutes(60)
     private static let retryPause = Milliseconds.seconds(10)
     /// The maximum length of a stored text.
     private static let textLimit = 2_000

@@ -120,7 +120,7 @@ extension ProblemMachine {
             }
             return outage
         }
-        return outages.isEmpty && [.alert, .webhook].contains(key.source) ? problem.summary : Self.headline(of: outages)
+        return outages.isEmpty && key.source != .trigger ? problem.summary : Self.headline(of: outages)
     }
 
     /// Names the subjects and the harm of some outages in a few words.

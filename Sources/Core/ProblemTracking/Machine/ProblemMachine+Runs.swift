@@ -137,7 +137,7 @@ extension ProblemMachine {
             run: run,
             outcome: outcome,
             at: end,
-            hasActed: remarks.hasActed,
+            hasActed: remarks.hasActed && !remarks.wasBlocked,
             isUnremarkable: remarks.isUnremarkable(outcome),
             hasAsked: remarks.hasAsked ? true : nil,
             leftBehind: remarks.leftBehind.map { String($0.prefix(500)) }
@@ -239,7 +239,8 @@ extension ProblemMachine {
             guard key != problem.key, !self.starting.contains(key), let other = self.open[key] else {
                 return false
             }
-            return other.work.digest == digest && other.obstacle?.kind == .unfixed
+            return other.work.digest == digest && other.work.runs.isEmpty
+                && (other.obstacle?.kind == .unfixed || hasSucceeded && other.jobTrouble != nil)
         }
         for key in earlier.sorted(by: { $0.text < $1.text }) {
             // Another failure does not settle what the earlier run has left behind.

@@ -186,6 +186,9 @@ package struct ProblemMachine: Hashable, Sendable {
     }
 
     private mutating func incident(for key: Problem.Key) -> String {
+        guard key.source != .schedule else {
+            return self.newIncident(for: key)
+        }
         // A symptom that begins with the failure of a node is most likely a part of it.
         let kind = Problem.Key(key.source == .symptom ? .node : key.source, runbook: key.runbook, "")
         if let known = self.latest[kind], self.incidentSizes[known.key] != nil,

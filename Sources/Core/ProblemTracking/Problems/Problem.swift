@@ -150,8 +150,23 @@ package struct Problem: Hashable, Sendable {
 
     package var isReported: Bool { self.obstacle?.reportedAt != nil }
 
+    /// The failed run and the dropped times of a job since its last success, which a later wait or run does not hide.
+    package var jobTrouble: String? {
+        guard self.key.source == .schedule else {
+            return nil
+        }
+        let failure =
+            self.obstacle?.kind == .unfixed
+            ? self.obstacle?.text : self.endedRuns.last.map { "run \($0.run) ended as \($0.outcome.rawValue)" }
+        let texts = [failure, self.work.drops?.text].compactMap { $0 }
+        return texts.isEmpty ? nil : texts.joined(separator: "; ")
+    }
+
     /// The work that it leaves for an operator, if there is any.
     package var openWork: String? {
+        if let trouble = self.jobTrouble {
+            return "\(self.summary): \(trouble)"
+        }
         guard let obstacle = self.obstacle, obstacle.kind != .delayed, self.outage?.isExcused != true else {
             return self.outage?.harm == nil ? nil : self.summary
         }

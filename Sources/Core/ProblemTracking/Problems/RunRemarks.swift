@@ -10,6 +10,8 @@ package import RunVocabulary
 package struct RunRemarks: Hashable, Sendable {
     /// Whether the run has sent a command or request that changes something.
     package var hasActed = false
+    /// Whether a rule has refused its start or a command, and it has ended early without sending any change.
+    package var wasBlocked = false
     /// The text of a warning or critical notice after which the run did no more work.
     package var lastPage: String?
     /// The reason that a step in `finally` failed.

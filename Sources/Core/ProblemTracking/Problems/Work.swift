@@ -32,6 +32,24 @@ package struct Work: Hashable, Sendable {
         }
     }
 
+    /// The due times of a job that have got no run since its last success.
+    package struct Drops: Hashable, Sendable, Codable {
+        package let count: Int
+        package let lastAt: Instant
+        /// The latest time, with the reason.
+        let last: String
+        let reportedAt: Instant
+
+        package var text: String { self.last + (self.count > 1 ? " (\(self.count) times in all)" : "") }
+
+        private enum CodingKeys: String, CodingKey {
+            case count = "count"
+            case lastAt = "last_at"
+            case last = "last"
+            case reportedAt = "reported_at"
+        }
+    }
+
     /// The unfinished runs.
     package internal(set) var runs: [RunID] = []
     /// The latest ended runs, newest last.
@@ -44,6 +62,7 @@ package struct Work: Hashable, Sendable {
     package internal(set) var resolution: String?
     /// The time of `resolution`, if that was a recovery.
     var recoveredAt: Instant?
+    package internal(set) var drops: Drops?
 
     /// Returns a digest that all runs of a runbook with these parameters share.
     package static func digest(_ runbook: String, _ parameters: [String: Fact]) -> String {

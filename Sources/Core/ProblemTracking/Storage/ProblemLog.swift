@@ -27,12 +27,15 @@ package struct ClosedProblem: Hashable, Sendable, Codable {
     package var wasRepaired: Bool?
     /// Whether one of its runs asked a person.
     package var wasAsked: Bool?
+    /// The dropped times of a job, for which its problem is recorded too.
+    package var drops: Work.Drops?
 
     package init(_ problem: Problem) {
         self.wasPaged = problem.pages.wasCritical
         self.wasPlanned = problem.outage.map { !$0.isUnplanned }
         self.wasRepaired = problem.endedRuns.last.map { $0.hasActed && $0.outcome == .succeeded }
         self.wasAsked = problem.endedRuns.contains { $0.hasAsked == true }
+        self.drops = problem.work.drops
         self.incident = problem.incident
         self.source = problem.key.source
         self.runbook = problem.key.runbook
@@ -56,6 +59,7 @@ package struct ClosedProblem: Hashable, Sendable, Codable {
         case wasPlanned = "was_planned"
         case wasRepaired = "was_repaired"
         case wasAsked = "was_asked"
+        case drops = "drops"
     }
 }
 

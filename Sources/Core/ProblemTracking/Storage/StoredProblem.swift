@@ -58,6 +58,7 @@ private struct StoredProblem: Codable {
     let checkAt: Instant?
     let resolution: String?
     let recoveredAt: Instant?
+    let drops: Work.Drops?
     var outage: Clock?
     var headline: String?
     var lostService: String?
@@ -79,6 +80,7 @@ private struct StoredProblem: Codable {
         (self.pageID, self.wasPaged) = (pages.id, pages.wasCritical ? true : nil)
         (self.runs, self.endedRuns, self.attempt) = (work.runs, problem.endedRuns, work.digest)
         (self.checkAt, self.resolution, self.recoveredAt) = (work.checkAt, work.resolution, work.recoveredAt)
+        self.drops = work.drops
         switch problem.kind {
         case .outage(let outage): self.add(outage, countingFrom: problem.clockStart)
         case .attempt(let attempt, _):
@@ -135,7 +137,8 @@ private struct StoredProblem: Codable {
             digest: self.attempt,
             checkAt: self.checkAt,
             resolution: self.resolution,
-            recoveredAt: self.recoveredAt
+            recoveredAt: self.recoveredAt,
+            drops: self.drops
         )
         switch self.key.source {
         case .node: return .outage(self.outage(of: .node(identity: self.identity)))
@@ -197,6 +200,7 @@ private struct StoredProblem: Codable {
         case checkAt = "check_at"
         case resolution = "resolution"
         case recoveredAt = "recovered_at"
+        case drops = "drops"
         case outage = "outage"
         case headline = "headline"
         case lostService = "lost_service"

@@ -63,7 +63,7 @@ extension TargetCommandMachine {
             self.released = digest
             context.work?.value.supersede(step.key, on: self.target)
             self.check(step, &context)
-        case .unfreeze, .release, .trigger, nil:
+        case .unfreeze, .release, .limit, .trigger, nil:
             self.attempt == 0 ? self.begin(step, &context) : self.check(step, &context)
         }
     }

@@ -47,6 +47,8 @@ package struct Continuation: Hashable, Sendable {
         case unfreeze = "unfreeze"
         /// The holds that paused the run have ended; other pauses remain.
         case release = "release"
+        /// The limit that paused the run has passed; other pauses remain.
+        case limit = "limit"
         /// The run's trigger is confirmed after an outage; all pauses remain.
         case trigger = "trigger"
 
@@ -60,6 +62,7 @@ package struct Continuation: Hashable, Sendable {
             case .resume, .skip: cause != .freeze
             case .unfreeze: cause == .freeze
             case .release: cause == .hold
+            case .limit: cause == .limit
             case .trigger: false
             }
         }
@@ -79,6 +82,7 @@ package struct Continuation: Hashable, Sendable {
         case .skip: "continued by \(self.by), who skips the command"
         case .unfreeze: "the freeze was lifted"
         case .release: "the hold has ended"
+        case .limit: "the limit has passed"
         case .trigger: "the trigger is confirmed by \(self.by)"
         }
     }
@@ -125,6 +129,9 @@ package struct PauseReport: Hashable, Sendable {
 
     /// Returns the commands that continue the run.
     package func remedy(for run: RunID) -> String {
+        guard !self.pauses.allSatisfy({ $0.cause == .limit }) else {
+            return "It continues when the limit has passed. To stop: selfheal cancel \(run)"
+        }
         guard !self.isOnlyFrozen else {
             return "It continues when the freeze is lifted"
         }

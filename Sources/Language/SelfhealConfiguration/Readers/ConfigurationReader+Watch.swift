@@ -68,7 +68,13 @@ extension ConfigurationReader {
             }
         }
         if reader.keySpan("concurrent_jobs") == nil {
-            settings.limitsOnJobs = Set(MonitorSettings.Limit.allCases.filter { reader.keySpan($0.rawValue) != nil })
+            let brake = reader.pair("brake")?.value
+            settings.limitsOnJobs = Set(
+                MonitorSettings.Limit.allCases.filter { limit in
+                    let key = String(limit.rawValue.trimmingPrefix("brake."))
+                    return key == limit.rawValue ? reader.keySpan(key) != nil : brake?.pair(key) != nil
+                }
+            )
         }
         self.load(&reader, &load)
         settings.maintenance = self.maintenance(&reader)

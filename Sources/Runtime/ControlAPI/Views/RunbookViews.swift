@@ -16,6 +16,8 @@ package struct RunbookEntry: Hashable, Sendable, Codable {
     /// Its schedules with their time zones, and the next time that one is due, if the daemon watches it.
     package var schedules: [String]?
     package var nextRunAt: Int64?
+    /// The due times that got no run since the last success of their schedules.
+    package var skippedTimes: Int?
     /// Its newest run, in a list of runbooks.
     package var lastRun: RunEntry?
 
@@ -38,6 +40,7 @@ package struct RunbookEntry: Hashable, Sendable, Codable {
         case group = "group"
         case schedules = "schedules"
         case nextRunAt = "next_run_at"
+        case skippedTimes = "skipped_times"
         case lastRun = "last_run"
     }
 }

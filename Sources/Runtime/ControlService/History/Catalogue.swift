@@ -3,6 +3,7 @@
 
 package import ControlAPI
 import CronCalendar
+import ProblemTracking
 package import RunPlan
 import RunReports
 import RunStorage
@@ -16,14 +17,31 @@ extension RunHistory {
     /// Returns the runbooks that match the query, by group and name, each with its newest run.
     func catalogue(of entries: [RunbookEntry], _ query: CatalogueQuery) async throws -> [RunbookEntry] {
         let cluster = try query.cluster.map { try self.configuration.cluster(named: $0).inventory.clusterName }
+        let jobs = try await self.jobsWithDrops(in: cluster)
         var listed: [RunbookEntry] = []
         for var entry in entries.matching(query.search, in: cluster)
         where self.reader?.may(.read, on: entry.name, in: .anyCluster) ?? true {
             let newest = try await self.search(RunQuery(runbook: entry.name, cluster: cluster), limit: 1).runs.first
             entry.lastRun = newest.map { RunEntry($0.summary, clusters: $0.clusters.names(in: self.configuration)) }
+            let skipped = jobs.filter { $0.key.runbook == entry.name }.compactMap(\.work.drops?.count)
+            entry.skippedTimes = skipped.isEmpty ? nil : skipped.reduce(0, +)
             listed.append(entry)
         }
         return listed
+    }
+
+    private func jobsWithDrops(in cluster: String?) async throws -> [ProblemTracking.Problem] {
+        var jobs: [ProblemTracking.Problem] = []
+        for scope in self.configuration.monitorScopes {
+            let name = self.configuration.seen(by: scope).inventory.clusterName
+            guard [nil, name].contains(cluster) else { continue }
+            jobs += try await self.store.problemRecords(in: scope).open.filter { problem in
+                guard problem.work.drops != nil, let runbook = problem.key.runbook else { return false }
+                return self.reader?.may(.read, on: runbook, in: scope == .spanning ? .allClusters : .cluster(name))
+                    ?? true
+            }
+        }
+        return jobs
     }
 }
 
@@ -72,7 +90,8 @@ extension [RunbookEntry] {
         for entry in self {
             let next = entry.nextRunAt.map { CalendarText.utc(Instant(milliseconds: $0)) }
             let last = entry.lastRun.map { ($0.outcome ?? $0.state).replacing("_", with: " ") }
-            table.add([entry.name, entry.group?.printable ?? "-", last ?? "-", next ?? "-"])
+            let skipped = entry.skippedTimes.map { ", \($0.counted("time")) skipped" } ?? ""
+            table.add([entry.name, entry.group?.printable ?? "-", (last ?? "-") + skipped, next ?? "-"])
         }
         return self.isEmpty ? "no runbook matches" : table.text
     }

@@ -39,6 +39,11 @@ extension RunHistory {
             }
             let label = self.configuration.label(of: scope).map { "[\($0)] " } ?? ""
             report.outages.openWork += open.compactMap(\.openWork).map { label + $0 }
+            for record in records where !record.isOpen {
+                if let drops = record.problem.drops, drops.lastAt >= since {
+                    report.notes.append("\(label)The \(record.problem.summary) did not run: \(drops.text).")
+                }
+            }
             if let start = log?.completeSince, start > since, name != nil {
                 let time = CivilDateTime(unixMilliseconds: start.milliseconds).rfc3339
                 report.notes.append("\(label)Outages are recorded only since \(time).")

@@ -49,7 +49,7 @@ extension ControlService {
 
     private static func members(closed: [ClosedProblem], open: [ProblemStatus]) -> [String: [Member]] {
         var members: [String: [Member]] = [:]
-        for problem in closed {
+        for problem in closed where ClosedProblem.sources.contains(problem.source) {
             var own = ProblemHistory.Incident(summary: problem.summary, since: problem.since.milliseconds)
             (own.recoveredAt, own.run) = (problem.recoveredAt?.milliseconds, problem.run?.text)
             let member = Member(incident: own, source: problem.source, runbook: problem.runbook, nodes: problem.nodes)

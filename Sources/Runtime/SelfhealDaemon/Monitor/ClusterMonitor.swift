@@ -159,6 +159,9 @@ struct ClusterMonitor: Reporter {
                 if isTick {
                     alarm.didFire()
                 }
+                if case .runEnded = event, self.scope != .spanning {
+                    machine.lastChanges = self.engine.lastChanges(in: probeSources.inventory)
+                }
                 let start = self.engine.debugControls.begin()
                 let effects = machine.handle(event)
                 if let start {

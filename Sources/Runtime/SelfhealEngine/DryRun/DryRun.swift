@@ -71,6 +71,11 @@ package struct DryRun {
         driver.secrets = secrets
         driver.lookups = DryRunLookups(probes: probeRunner, clock: clock, inventory: inventory, secrets: secrets)
         driver.guardRails = await DryRunGuardRails(self.binding, self.store, probes: checks, now: clock.now)
+        if self.binding.plan.hasSchedule {
+            var scheduled = self.binding
+            (scheduled.isScheduled, scheduled.forcedAt) = (true, nil)
+            driver.scheduleRails = await DryRunGuardRails(scheduled, self.store, probes: checks, now: clock.now)
+        }
         driver.files = FilePreview(probes: probeRunner, inventory: inventory, secrets: secrets)
         let actions = EngineActions(registered: ["kafka": KafkaCommands(inventory: inventory)])
         driver.reader = DryRunReader(

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Monitoring
 import RunActions
 import RunCore
 import RunPlan
@@ -28,6 +29,8 @@ struct DryRunDriver {
 
     var secrets = RunSecrets()
     var guardRails: DryRunGuardRails?
+    /// The guard rails of the same run if a schedule started it, until they have stopped a command.
+    var scheduleRails: DryRunGuardRails?
     var files: FilePreview?
     var reader: DryRunReader?
     var lookups: DryRunLookups?
@@ -58,6 +61,9 @@ struct DryRunDriver {
         if let refusal = self.guardRails?.refusalToStart {
             self.report.add(remark: "without --force, the run would be refused: \(refusal)")
         }
+        if let obstacle = self.scheduleRails?.obstacleToSchedule {
+            self.report.add(remark: "a scheduled start would now \(obstacle.forecast)")
+        }
         var inbox: ArraySlice<RunEvent> = [.started(at: self.now)]
         for _ in 0..<Self.eventLimit {
             guard self.report.ending == nil, let event = inbox.popFirst() ?? self.skipToNextTimer() else {
@@ -82,6 +88,7 @@ struct DryRunDriver {
         }
         self.skipped = self.skipped + max(moment.elapsed(since: self.now), .zero)
         self.guardRails?.assumeRecovery()
+        self.scheduleRails?.assumeRecovery()
         return .clockReached(at: max(moment, self.now))
     }
 
@@ -98,6 +105,7 @@ struct DryRunDriver {
             }
             self.report.add(assumption, under: conditions, answer: answer)
             self.guardRails?.assumeRecovery()
+            self.scheduleRails?.assumeRecovery()
         case .effect(.probe(let request, let order)):
             let reports = self.secrets.mask(await self.probes?.probe(order, in: inventory) ?? [])
             self.report.probed(order, reports, under: self.conditions(of: self.lastEntered))
@@ -147,6 +155,14 @@ struct DryRunDriver {
             self.report.add(act, .refused(reason), under: conditions)
             return CommandReport.refused(because: reason)
         }
+        if case .refused = await self.scheduleRails?.judge(act, isCertain: conditions.isEmpty),
+            let obstacle = self.scheduleRails.take()?.lastObstacle
+        {
+            self.report.add(
+                remark:
+                    "in a scheduled run, the command on \(act.target?.text ?? "this machine") would \(obstacle.forecast)"
+            )
+        }
         let forecast = act.hasPlaceholder ? nil : await self.files?.forecast(for: act)
         let place = act.target?.text ?? "this machine"
         let isStale = self.changed.contains { $0 == act.target || $0?.isPlaceholder == true }
@@ -192,6 +208,7 @@ struct DryRunDriver {
         if gate.kind == .manualStep {
             self.machine.assumeChange()
             self.guardRails?.assumeUnknownChange()
+            self.scheduleRails?.assumeUnknownChange()
         }
         return gate.assumedVotes.map { .voted(gate.step, $0, at: self.now) }
     }

@@ -20,7 +20,6 @@ struct DryRunGuardRails {
 
     private var admission: Admission
     private var records: NodeClaims
-    private let limits: BlastRadiusLimits
     private let freezes: Freezes
 
     private let clusters: RunClusters
@@ -28,6 +27,9 @@ struct DryRunGuardRails {
     private let dependents: DependentUnits
     /// The fixed current time, so that a node that the dry run would have stopped stays unavailable.
     private let now: Instant
+    private let settings: MonitorSettings
+    /// The answer of the rules to the latest action that they did not admit.
+    private(set) var lastObstacle: Rules.Obstacle?
     private var hasTakenDown = false
     private var hasRestarted = false
     /// Whether a change of a node was not counted against the blast-radius limits.
@@ -37,8 +39,12 @@ struct DryRunGuardRails {
 
     init(_ binding: RunBinding, _ store: StoreState, probes: AdmissionProbes, now: Instant) async {
         let (configuration, watch) = (store.configuration, store.configuration.watch)
-        self.admission = Admission(binding, isUnattended: false, panicThreshold: watch.panicThreshold)
-        self.limits = watch.touch
+        self.admission = Admission(
+            binding,
+            isUnattended: binding.isScheduled == true,
+            panicThreshold: watch.panicThreshold
+        )
+        self.settings = watch
         self.admission.nodesElsewhere = Set(configuration.nodes(outside: binding.inventory).map(\.name))
         self.freezes = await store.freezes()
         self.records = await store.nodeRecords()
@@ -46,14 +52,26 @@ struct DryRunGuardRails {
         self.probes = probes
         self.dependents = DependentUnits(binding: binding, probes: probes.runner)
         self.now = now
-        if let window = watch.touch.together?.window {
+        if let window = self.admission.limits(watch.touch).together?.window {
             self.records.add(await store.lastChanges(within: window, before: now))
         }
     }
 
     /// The reason that the holds of others would keep the run from starting, or `nil`.
     var refusalToStart: String? {
-        self.admission.holdRules.refusalToStart(under: self.records.holds(at: self.now), at: self.now)
+        RunStart(self.admission.holdRules, under: self.records.holds(at: self.now), at: self.now).obstacle?.reason
+    }
+
+    /// The answer of the rules to a due time now.
+    var obstacleToSchedule: Rules.Obstacle? {
+        Rules.forecast(
+            ofSchedule: self.admission.holdRules.binding,
+            self.settings,
+            zones: SystemZones.book(for: [], self.settings),
+            freeze: self.freezes.freeze(of: self.clusters.homes),
+            holds: self.records.holds(at: self.now),
+            at: self.now
+        )
     }
 
     /// Records that the run would have waited or checked, so that the nodes that it restarted may be back.
@@ -80,9 +98,10 @@ struct DryRunGuardRails {
         let verdict = isKnown ? await rails.admit(act) : .undetermined
         if isCertain, isKnown {
             self = rails
-            return verdict == .admitted && self.hasOmitted && act.target != nil && self.limits.text != nil
+            return verdict == .admitted && self.hasOmitted && act.target != nil && self.settings.touch.text != nil
                 ? .undetermined : verdict
         }
+        self.lastObstacle = rails.lastObstacle
         self.hasOmitted = self.hasOmitted || act.target != nil
         self.hasTakenDown = self.hasTakenDown || act.effectClass.takesDown
         self.hasStarted = self.hasStarted || act.effectClass == .starts || act.effectClass == .restarts
@@ -95,14 +114,15 @@ struct DryRunGuardRails {
         // After an assumed start the probes would show too few nodes, and could cause a refusal that the real run would
         // not meet.
         let observations = self.hasStarted ? nil : await self.probes.run(checks)
-        var evidence = Admission.Evidence(now: self.now, limits: self.limits, observations: observations)
+        var evidence = Admission.Evidence(now: self.now, limits: self.settings.touch, observations: observations)
         let homes = self.clusters.homes(changedBy: act, in: self.admission.inventory)
         evidence.freeze = self.freezes.blocking(homes)?.refusal
 
         let refusal = self.admission.admit(&ticket, given: evidence, records: &self.records)
         self.admission.finish(ticket, wasSent: refusal == nil, at: self.now, records: &self.records)
         if let refusal {
-            return .refused(DependentUnits.explaining(refusal, of: act))
+            self.lastObstacle = refusal
+            return .refused(DependentUnits.explaining(refusal.reason, of: act))
         }
         let isDetermined = checks.isEmpty || !self.hasTakenDown && !self.hasStarted
         self.hasTakenDown = self.hasTakenDown || act.effectClass.takesDown

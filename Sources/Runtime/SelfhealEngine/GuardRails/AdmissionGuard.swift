@@ -21,6 +21,8 @@ final class AdmissionGuard: ActionStage {
     private let connectivityProblem: (@Sendable () async -> String?)?
     /// Returns whether the run comes from a backup and no operator has continued it yet.
     private let awaitsResume: @Sendable () async -> Bool
+    /// Takes the time at which a limit lets the run continue.
+    private let waits: @Sendable (Instant) -> Void
     private let lease: Lease?
     private let clock: any WallClock
     /// `nil` unless version 0.3.0 started the run.
@@ -34,6 +36,7 @@ final class AdmissionGuard: ActionStage {
         freeze: @escaping @Sendable (Action) async throws -> Freeze? = { _ in nil },
         connectivityProblem: (@Sendable () async -> String?)? = nil,
         awaitsResume: @escaping @Sendable () async -> Bool = { false },
+        waits: @escaping @Sendable (Instant) -> Void = { _ in },
         lease: Lease? = nil,
         clock: any WallClock = SystemWallClock()
     ) {
@@ -45,6 +48,7 @@ final class AdmissionGuard: ActionStage {
         self.freeze = freeze
         self.connectivityProblem = connectivityProblem
         self.awaitsResume = awaitsResume
+        self.waits = waits
         self.lease = lease
         self.clock = clock
     }
@@ -90,7 +94,12 @@ final class AdmissionGuard: ActionStage {
         let objection = self.update { admission, records in
             admission.deferral(of: act, at: evidence.now, records: &records)
                 ?? lapse.map(admission.deferral(forLapse:))
-                ?? admission.admit(&ticket, given: evidence, records: &records).map(CommandReport.refused)
+                ?? admission.admit(&ticket, given: evidence, records: &records).map { obstacle in
+                    if let end = obstacle.end {
+                        self.waits(end)
+                    }
+                    return admission.report(of: obstacle, records: &records)
+                }
         }
         var report = if let objection { objection } else { await body() }
         self.update { $0.finish(ticket, wasSent: !report.wasNeverSent, at: self.clock.now, records: &$1) }

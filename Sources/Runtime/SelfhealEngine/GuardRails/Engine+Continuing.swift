@@ -11,7 +11,7 @@ import RunVocabulary
 import Synchronization
 import SystemIO
 
-/// Continues the runs that a freeze or a hold has paused.
+/// Continues the runs that a freeze, a hold or a limit has paused.
 extension Engine {
     /// Continues a run if a freeze has paused it and none applies to its clusters any more.
     func continueIfThawed(_ run: RunID, by person: PersonName) async {
@@ -23,6 +23,18 @@ extension Engine {
             return
         }
         _ = await handle.submit { .continued(Continuation(.unfreeze, by: person), at: $0) }
+    }
+
+    /// Continues a run when its limit has passed; a new engine does not know that time, and asks the rules again at once.
+    func continueAfterLimit(_ run: RunID) async {
+        if let end = self.limitEnds.withLock({ $0[run] }) {
+            await self.clock.sleep(until: end)
+        }
+        if let handle = self.handle(of: run),
+            await handle.snapshot()?.pause?.pauses.contains(where: { $0.cause == .limit }) == true
+        {
+            _ = await handle.submit { .continued(Continuation(.limit, by: Self.daemonName), at: $0) }
+        }
     }
 
     /// Continues the runs whose deferred commands no hold concerns any more.
@@ -67,6 +79,9 @@ struct PauseObserver: RunObserver {
         }
         if report.pauses.contains(where: { $0.cause == .freeze }) {
             Task { await self.engine.continueIfThawed(run, by: Engine.daemonName) }
+        }
+        if report.pauses.contains(where: { $0.cause == .limit }) {
+            Task { await self.engine.continueAfterLimit(run) }
         }
         if report.pauses.contains(where: { $0.cause == .hold }) {
             self.engine.heldRuns.withLock { _ = $0.insert(run) }

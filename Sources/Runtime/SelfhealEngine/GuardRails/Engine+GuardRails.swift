@@ -2,12 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import LiveProbes
-import Monitoring
+package import Monitoring
 import RunCore
-import RunPlan
+package import RunPlan
 import RunStorage
-import RunVocabulary
+package import RunVocabulary
 import SelfhealConfiguration
+import Synchronization
 import SystemIO
 import WatchSettings
 
@@ -40,8 +41,14 @@ extension Engine {
             connectivityProblem: { [monitor = self.monitor(clusters.scope)] in await monitor?.connectivityProblem() },
             // If the journal cannot be read, the run waits.
             awaitsResume: { isRestored ? (try? await self.store.awaitsResume(binding.run)) ?? true : false },
+            waits: { end in self.limitEnds.withLock { $0[binding.run] = end } },
             lease: self.lease
         )
+    }
+
+    /// Returns the last change of each node of a cluster, by any run.
+    package func lastChanges(in cluster: Inventory) -> [NodeName: LastChange] {
+        self.holds.records.current.lastChanges.filter { cluster[$0.key] != nil }
     }
 
     /// Reads the recent changes of earlier engines once, and only if a limit needs them.

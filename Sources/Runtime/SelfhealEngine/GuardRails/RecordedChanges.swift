@@ -43,7 +43,7 @@ extension [BegunChange] {
         Dictionary(
             self.compactMap { act, moment in
                 act.changedTarget(in: binding.inventory).map {
-                    ($0, LastChange(at: moment, isByJob: binding.isScheduled == true))
+                    ($0, LastChange(at: moment, by: binding.holdRules.origin))
                 }
             }
         ) { $1 }

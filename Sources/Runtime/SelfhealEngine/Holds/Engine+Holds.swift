@@ -21,7 +21,7 @@ extension Engine {
         }
         let waits = !hasLocks && !binding.plan.locks.isEmpty
         let holds = try await self.holds.current().filter { $0.run == nil || !waits }
-        return binding.holdRules.refusalToStart(under: holds, at: self.clock.now)
+        return RunStart(binding.holdRules, under: holds, at: self.clock.now).obstacle?.reason
     }
 
     /// Applies an operator's choices about held nodes, and the monitors' interval, to a run that is about to be created.
@@ -37,7 +37,7 @@ extension Engine {
         guard let moment = binding.forcedAt, let holds = try? await self.holds.current() else {
             return []
         }
-        return binding.holdRules.obstacles(toStartUnder: holds, at: moment).map {
+        return binding.holdRules.conflicts(atStartUnder: holds, at: moment).map {
             "--force overrides a hold: \($0.text)"
         }
     }

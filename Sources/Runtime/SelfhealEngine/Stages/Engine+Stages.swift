@@ -14,6 +14,7 @@ import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
+import WatchSettings
 
 extension Engine {
     /// Returns the path that each command and request of a run takes, and the runner at its end that keeps the receipts.
@@ -71,13 +72,24 @@ extension Engine {
 
     /// Returns the check that runs once a connection is open, which can take until after a freeze or a hold has begun.
     private func lastObjection(to binding: RunBinding, _ clusters: RunClusters) -> @Sendable (Action) -> String? {
-        { act in
+        var admission = Admission(
+            binding,
+            isUnattended: binding.isUnattended,
+            panicThreshold: self.configuration.watch.panicThreshold
+        )
+        admission.holdRules = binding.holdRules
+        return { [admission] act in
             self.lease?.enforce()
             guard act.effectClass.isMutating else {
                 return nil
             }
-            return self.freezes.known.blocking(clusters.homes(changedBy: act, in: binding.inventory))?.refusal
-                ?? binding.holdRules.obstacle(to: act, in: self.holds.records.current, at: self.clock.now)?.text
+            let freeze = self.freezes.known.blocking(clusters.homes(changedBy: act, in: binding.inventory))
+            return admission.lastObstacle(
+                to: act,
+                freeze: freeze,
+                records: self.holds.records.current,
+                at: self.clock.now
+            )?.reason
         }
     }
 }

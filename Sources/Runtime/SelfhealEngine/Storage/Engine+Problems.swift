@@ -4,6 +4,7 @@
 package import Monitoring
 package import Outbox
 package import ProblemTracking
+import RunActions
 import RunCore
 import RunPlan
 import RunStorage
@@ -88,11 +89,20 @@ extension Engine {
             var machine = RunMachine(binding: try await self.store.binding(of: run.run))
             run.incident = machine.binding.incident
             run.remarks.retried = machine.binding.retry?.run
-            for event in try await self.store.events(of: run.run) {
+            let events = try await self.store.events(of: run.run)
+            var wasRefused = false
+            for event in events {
+                switch event {
+                case .refused: wasRefused = machine.binding.refusalToStart == nil
+                case .ended(_, let report, _): wasRefused = wasRefused || report.isRefusedByGuardRail
+                default: break
+                }
                 for effect in try machine.handle(event) {
                     run.remarks.add(effect)
                 }
             }
+            run.remarks.wasBlocked =
+                wasRefused && machine.outcome?.isEarly == true && machine.binding.changes(in: events).isEmpty
         } catch {
             run.remarks.hasActed = true
         }

@@ -6,7 +6,7 @@ import RunVocabulary
 import WatchSettings
 
 /// Applies a trigger's `objection`, and `watch.unattended_repairs`.
-extension GuardRails {
+extension TriggeredStart {
     enum Evidence: Hashable {
         case complete
         case objection(String)
@@ -15,20 +15,20 @@ extension GuardRails {
     /// Returns `nil` if the trigger has no `objection`.
     ///
     /// A node that fails again needs an operator, whichever runbook or service manager started it the last time.
-    func evidence(for firing: WatchedRunbook.Firing, of runbook: WatchedRunbook, at moment: Instant) -> Evidence? {
-        guard let objection = runbook.objection(to: firing) else {
+    func evidence(for firing: WatchedRunbook.Firing) -> Evidence? {
+        guard let objection = self.runbook.objection(to: firing) else {
             return nil
         }
         guard objection.isEmpty else {
             return .objection(objection)
         }
         // The health monitors may not have seen the failure yet, so the trigger's symptoms name the nodes too.
-        for node in firing.node.map({ [$0] }) ?? runbook.nodesInTrouble(for: firing) {
+        for node in firing.node.map({ [$0] }) ?? self.runbook.nodesInTrouble(for: firing) {
             let record = self.nodes[node]
-            if let exit = record.stored.exits.ofPort.last(where: { $0 < record.failureStart(at: moment) }),
-                moment < exit + self.settings.breakerWindow
+            if let exit = record.stored.exits.ofPort.last(where: { $0 < record.failureStart(at: self.now) }),
+                self.now < exit + self.settings.breakerWindow
             {
-                return .objection("\(node) also failed \(moment.elapsed(since: exit).rounded) ago")
+                return .objection("\(node) also failed \(self.now.elapsed(since: exit).rounded) ago")
             }
             if let run = self.failedRepair(since: record.stored.failingSince) {
                 return .objection("\(node) was already failing when run \(run) did not succeed")
@@ -47,10 +47,18 @@ extension GuardRails {
         }
     }
 
-    /// Whether the site lets a runbook start on evidence; an explicit choice of approvals takes precedence.
-    func trustsEvidence(for runbook: WatchedRunbook) -> Bool {
-        self.settings.repairsUnattended
-            && self.settings.chosenAutonomy(of: runbook.name, in: self.inventory.clusterName) != .approve
+    /// The evidence on which it starts if no rule asks, and which the run checks again.
+    var onEvidence: RunBinding.EvidenceStart? {
+        if self.isTrusted {
+            return .unattendedRepairs
+        }
+        return self.cause.evidence == .complete && self.inventory.isAssessed ? .automatic : nil
+    }
+
+    /// Whether the evidence is complete and the site lets the runbook start on it; an explicit choice of approvals takes precedence.
+    var isTrusted: Bool {
+        self.cause.evidence == .complete && self.settings.repairsUnattended
+            && self.settings.chosenAutonomy(of: self.runbook.name, in: self.inventory.clusterName) != .approve
     }
 }
 

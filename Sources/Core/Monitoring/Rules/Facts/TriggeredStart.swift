@@ -1,0 +1,119 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+import WatchSettings
+
+/// Everything that the rules know about the start of a triggered run, or about its approval.
+struct TriggeredStart {
+    /// A requested start that has not become a run yet.
+    struct Coming {
+        let runbook: String
+        /// The locks that it takes; empty while it needs an approval first.
+        let locks: [String]
+        let origin: Rules.Origin
+    }
+
+    let runbook: WatchedRunbook
+    var cause: Cause
+    let now: Instant
+    let settings: MonitorSettings
+    let inventory: Inventory
+    let nodes: NodeStates
+    let maintenance: Maintenance
+    let freeze: Freeze?
+    let holds: [Hold]
+    var load: LoadReading?
+    /// All recent runs, both manual and triggered.
+    var runs: [KnownRun] = []
+    var coming: [Coming] = []
+    /// The reason that the run of another monitor makes its locks unavailable.
+    var lockConflict: String?
+    var lastChanges: [NodeName: LastChange] = [:]
+    /// Whether a person is approving it.
+    var isApproved = false
+    /// Whether the run would leave the held nodes out.
+    private(set) var skipsHeld = false
+    /// The origins of the runs that the rule which is being asked counts.
+    private(set) var counted = Rules.Origin.allCases
+
+    /// The run that would start.
+    var binding: RunBinding {
+        RunBinding(
+            run: "triggered",
+            plan: self.runbook.plan,
+            parameters: self.runbook.parameters.merging(self.cause.given) { $1 },
+            inventory: self.inventory,
+            requestedBy: "selfheal"
+        )
+    }
+
+    /// Returns the counted runs that match; the predicate gets an index, because copying a thousand runs for each alert is slow.
+    func runs(where matches: (Int) -> Bool) -> [KnownRun] {
+        self.runs.indices.filter { matches($0) && self.counted.contains(self.runs[$0].origin) }.map { self.runs[$0] }
+    }
+
+    /// Returns a node of a group that an alert passes to its runbook.
+    func namedNode(in group: NodeStates.Group) -> NodeName? {
+        guard !self.cause.isCondition, !self.isApproved else {
+            return nil
+        }
+        return self.nodes.all(group).lazy.filter { name in
+            self.cause.given.values.contains { self.mayRefer($0.text, name) }
+        }.min()
+    }
+
+    /// Whether a label contains the node's name or host, and its port does not select another node on that host.
+    private func mayRefer(_ label: String, _ name: NodeName) -> Bool {
+        let host = String(label.prefix { $0 != ":" })
+        guard let node = self.inventory[name], host == name.text || host == node.host || label == node.host else {
+            return false
+        }
+        let owner = self.inventory.nodes.first {
+            $0.host == host && $0.ports.values.contains { label == "\(host):\($0)" }
+        }
+        return owner.map { $0.name == name } ?? true
+    }
+
+    /// The counted starts.
+    var starting: [Coming] { self.coming.filter { self.counted.contains($0.origin) } }
+
+    /// Asks the rules that apply and that `isChosen`, which are all by default.
+    func obstacle(among isChosen: (any Rule) -> Bool = { _ in true }) -> Rules.Obstacle? {
+        let plan = self.runbook.plan
+        let applicant = Rules.Applicant(
+            origin: self.cause.origin,
+            isApprovedForMassFailure: self.isApproved && plan.isForMassFailure,
+            written: self.settings.limitsOnJobs
+        )
+        let entries = Rules.entries(at: self.isApproved ? .vote : .trigger, for: applicant).filter { isChosen($0.rule) }
+        var start = self
+        func ask() -> Rules.Obstacle? {
+            Rules.obstacle(among: entries) { entry in
+                start.counted = entry.counted(under: applicant.written)
+                return entry.rule.answer(to: start)
+            }
+        }
+        // One held node must not keep the others down, so a run for a mass failure that starts alone leaves it out.
+        start.skipsHeld = plan.isForMassFailure && self.onEvidence != nil
+        guard let obstacle = ask(), !(obstacle.isQuestion && self.isApproved) else {
+            return nil
+        }
+        return obstacle.isQuestion && exchange(&start.skipsHeld, with: false) ? ask() : obstacle
+    }
+
+    /// Returns the part of a peer group, by cluster, with the largest share of nodes down.
+    func worstCluster(among group: Set<NodeName>) -> (down: Int, size: Int) {
+        let parts =
+            self.inventory.members == nil
+            ? [Array(group)] : Array(Dictionary(grouping: group) { self.inventory[$0]?.cluster }.values)
+        let counts = parts.map { part in (down: part.count { self.nodes.state(of: $0) == .down }, size: part.count) }
+        return counts.filter { $0.down > 1 }.max { ($0.down * $1.size, $0.down) < ($1.down * $0.size, $1.down) }
+            ?? (0, group.count)
+    }
+}
+
+extension [KnownRun] {
+    var ids: String { self.map(\.run.text).joined(separator: ", ") }
+}

@@ -1,0 +1,141 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// The rules that probe before a command takes a node down.
+extension Rules {
+    struct Quorum: Rule {
+        let name = "quorum"
+        let text =
+            "A command is refused if it would cost a quorum, or restart a running broker while the quorum is "
+            + "lost."
+
+        private func lostQuorum(_ act: Action, on node: Node, of binding: RunBinding) -> LostQuorumRule? {
+            binding.plan.isForMassFailure
+                ? nil : LostQuorumRule(for: act, on: node, in: binding.inventory.cluster(of: node))
+        }
+
+        func addChecks(for nodes: [Node], _ act: Action, of binding: RunBinding, to checks: inout Admission.Checks) {
+            for node in nodes {
+                for margin in QuorumMargin.all(taking: node, in: binding.inventory.cluster(of: node)) {
+                    checks.add(margin.voters, as: margin.role)
+                    checks.monitored += margin.voters
+                }
+                if let rule = self.lostQuorum(act, on: node, of: binding) {
+                    checks.add(rule.voters, as: rule.role)
+                    checks.ports.append(node.name)
+                }
+            }
+        }
+
+        func answer(to command: PendingCommand) -> Answer {
+            command.refusingTakedown { node, seen in
+                let absent = command.ticket.absent.subtracting([node.name])
+                for margin in QuorumMargin.all(taking: node, in: command.run.inventory.cluster(of: node)) {
+                    if let reason = margin.refusal(
+                        direct: seen.voters[margin.role, default: []],
+                        monitored: seen.monitored,
+                        besides: absent,
+                        held: command.heldNodes
+                    ) {
+                        return reason
+                    }
+                }
+                return self.lostQuorum(command.act, on: node, of: command.run.holdRules.binding).flatMap {
+                    $0.refusal(voters: seen.voters[$0.role, default: []], ports: seen.ports)
+                }
+            }
+        }
+    }
+
+    struct Peers: Rule {
+        let name = "peer group"
+        let text = "A command is refused if it would take more than `panic_threshold` percent of a role down."
+
+        func addChecks(for nodes: [Node], _ act: Action, of binding: RunBinding, to checks: inout Admission.Checks) {
+            for node in nodes {
+                checks.monitored +=
+                    PeerGroupMargin(taking: node, in: binding.inventory.cluster(of: node), threshold: 0)?.company ?? []
+            }
+        }
+
+        func answer(to command: PendingCommand) -> Answer {
+            command.refusingTakedown { node, seen in
+                PeerGroupMargin(
+                    taking: node,
+                    in: command.run.inventory.cluster(of: node),
+                    threshold: command.run.panicThreshold
+                )?
+                .refusal(seeing: seen.monitored, besides: command.ticket.absent.union(command.heldNodes))
+            }
+        }
+    }
+
+    enum Partitions: Rule {
+        case monitored
+        case unmonitored
+
+        var name: String {
+            switch self {
+            case .monitored: "partitions"
+            case .unmonitored: "partitions without a monitor"
+            }
+        }
+
+        var text: String {
+            switch self {
+            case .monitored:
+                "A command is refused if it would take down a broker with a `kafka` monitor that partitions need "
+                    + "to accept writes."
+            case .unmonitored: "The same applies to a broker without such a monitor."
+            }
+        }
+
+        private func covers(_ node: Node) -> Bool {
+            node.isBroker && node.hasPartitionMonitor == (self == .monitored)
+        }
+
+        func addChecks(for nodes: [Node], _ act: Action, of binding: RunBinding, to checks: inout Admission.Checks) {
+            checks.brokers += nodes.filter(self.covers).map(\.name)
+        }
+
+        func answer(to command: PendingCommand) -> Answer {
+            command.refusingTakedown { node, seen in
+                self.covers(node) ? self.refusal(node, kept: seen.partitionsKept[node.name], command) : nil
+            }
+        }
+
+        /// An unknown count refuses nothing: without a controller it is always unknown, and brokers may have to be stopped then.
+        private func refusal(_ broker: Node, kept count: Int?, _ command: PendingCommand) -> String? {
+            let others = command.ticket.inProgress.sorted().compactMap { command.run.inventory[$0] }.filter {
+                $0.cluster == broker.cluster
+            }
+            if count != nil || broker.hasPartitionMonitor,
+                let other = others.first(where: { $0.name != broker.name && $0.isBroker })
+            {
+                return "\(other.name) is being stopped, so the in-sync replicas are unknown until that has finished"
+            }
+            guard let count, count > 0 else {
+                return nil
+            }
+            return
+                "without \(broker.name), \(count.counted("partition")) would have too few in-sync replicas to "
+                + "accept writes (min.insync.replicas)"
+        }
+    }
+}
+
+extension Node {
+    fileprivate var isBroker: Bool {
+        self.hasPartitionMonitor || self.has(.kafkaBroker)
+    }
+
+    /// Whether it is a broker, or a combined node, with a kafka monitor.
+    fileprivate var hasPartitionMonitor: Bool {
+        self.allMonitors.contains { if case .kafka = $0.probe { true } else { false } }
+            && (self.has(.kafkaBroker) || !self.has(.kraftController))
+    }
+}

@@ -1,0 +1,128 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+import WatchSettings
+
+/// The rules that keep runs out of each other's way.
+extension Rules {
+    struct UnfinishedRun: Rule {
+        let name = "unfinished run"
+        let text =
+            "While a run of the runbook is unfinished, a trigger for the same subject waits, and a manual "
+            + "start is refused."
+
+        func answer(to start: TriggeredStart) -> Answer {
+            let (name, cause) = (start.runbook.name, start.cause)
+            let own = start.runs { start.runs[$0].ended == nil && start.runs[$0].runbook == name }
+            if let run = own.first(where: cause.concerns) {
+                return .wait(
+                    "its run \(run.run) is still in progress",
+                    until: .soon,
+                    isForSubject: run.subject != nil || run.person != nil && cause.subject != nil
+                )
+            }
+            let isStarting = cause.subject == nil && start.starting.contains { $0.runbook == name }
+            return isStarting ? .wait("one of its runs is about to start", until: .soon) : .pass
+        }
+
+        func answer(to start: RunStart) -> Answer {
+            guard let (name, runs, isStarting) = start.others, !runs.isEmpty || isStarting else { return .pass }
+            return .refuse(
+                runs.isEmpty ? "a run of '\(name)' is about to start" : "'\(name)' is still running: \(runs.ids)"
+            )
+        }
+    }
+
+    struct CommandInDoubt: Rule {
+        let name = "command in doubt"
+        let text =
+            "While an earlier run of the runbook has a command in doubt, a trigger waits, and a manual start "
+            + "is refused."
+
+        func answer(to start: TriggeredStart) -> Answer {
+            let unsettled = start.runs { start.runs[$0].hasLeftDoubt && !start.runs[$0].isSettled }
+            guard let run = unsettled.first(where: { $0.runbook == start.runbook.name })?.run else { return .pass }
+            return .wait(
+                "run \(run) left a command in doubt; see 'selfheal show \(run)' and settle it",
+                until: .unknown
+            )
+        }
+
+        func answer(to start: RunStart) -> Answer {
+            .refuse(if: start.doubt)
+        }
+    }
+
+    /// The engine takes the locks atomically; a triggered run that started too early would fail there, and lose its trigger.
+    struct Locks: Rule {
+        let name = "locks"
+        let text =
+            "While another run holds one of its locks, a trigger waits. A manual run waits for the lock's "
+            + "`wait`, and is then refused."
+
+        func answer(to start: TriggeredStart) -> Answer {
+            let plan = start.runbook.plan
+            guard plan.autonomy != .observe else { return .pass }
+            for lock in start.runbook.lockNames(given: start.cause.given, in: start.inventory) {
+                // Another subject may compute another name.
+                let isOwn = start.cause.subject != nil && !plan.locks.contains { $0.template == nil && $0.name == lock }
+                if let holder = start.runs(where: { start.runs[$0].ended == nil }).first(where: {
+                    !$0.isAsked && $0.locks.contains(lock)
+                }) {
+                    let reason = "run \(holder.run) of '\(holder.runbook)' holds the lock '\(lock)'"
+                    return .wait("\(reason); see 'selfheal show \(holder.run)'", until: .soon, isForSubject: isOwn)
+                }
+                if let other = start.starting.filter({ $0.locks.contains(lock) }).map(\.runbook).min() {
+                    return .wait(
+                        "a run of '\(other)' is about to start and will take the lock '\(lock)'",
+                        until: .soon,
+                        isForSubject: isOwn
+                    )
+                }
+            }
+            guard let conflict = start.lockConflict else { return .pass }
+            return .wait(conflict, until: .soon)
+        }
+    }
+
+    enum Concurrency: Rule {
+        case runs
+        case jobs
+
+        var name: String {
+            switch self {
+            case .runs: "concurrent runs"
+            case .jobs: "concurrent jobs"
+            }
+        }
+
+        var text: String {
+            switch self {
+            case .runs:
+                "A trigger waits while `watch.concurrent_runs` are active. Runs that wait for an operator or a "
+                    + "lock are not active."
+            case .jobs: "A due time waits while `watch.concurrent_jobs` are active."
+            }
+        }
+
+        func answer(to start: TriggeredStart) -> Answer {
+            let busy = start.runs { start.runs[$0].ended == nil && start.runs[$0].person == nil }.filter { run in
+                // An approved run may take a slot that was offered to it.
+                let kept = run.slotReservedUntil ?? (start.isApproved ? nil : run.slotOfferedUntil)
+                return !run.isWaiting || kept.map { start.now < $0 } == true
+            }
+            let count = busy.count + start.starting.count
+            let (limit, kind) =
+                self == .jobs
+                ? (start.settings.concurrentJobs, "scheduled") : (start.settings.concurrentRuns, "triggered")
+            guard count >= limit else { return .pass }
+            let names = busy.isEmpty ? "" : " (\(busy.ids))"
+            return .wait(
+                "the limit of concurrent \(kind) runs is \(limit); in progress: \(count)\(names)",
+                until: .soon
+            )
+        }
+    }
+}

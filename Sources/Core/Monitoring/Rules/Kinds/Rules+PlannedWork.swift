@@ -1,0 +1,130 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// The rules for what operators and runs have frozen, silenced or held.
+extension Rules {
+    struct Frozen: Rule {
+        let name = "freeze"
+        let text = "During a freeze, a trigger waits, and a command is refused or pauses its run."
+
+        func answer(to start: TriggeredStart) -> Answer {
+            guard let freeze = start.freeze else { return .pass }
+            return .wait(freeze.text, until: .unknown)
+        }
+
+        func answer(to command: PendingCommand) -> Answer {
+            .refuse(if: command.evidence.freeze)
+        }
+    }
+
+    struct Window: Rule {
+        let name = "window"
+        let text = "A trigger waits while its runbook is silenced, or a maintenance window is open for it."
+
+        func answer(to start: TriggeredStart) -> Answer {
+            if let silence = start.holds.silence(of: start.runbook.name, in: start.inventory, at: start.now) {
+                return .wait(silence.text(at: start.now), until: .unknown)
+            }
+            guard let window = start.maintenance.opening(for: start.runbook.name, at: start.now) else { return .pass }
+            return .wait(window.text(at: start.now), until: .at(window.until))
+        }
+    }
+
+    struct Holds: Rule {
+        let name = "holds"
+        let text =
+            "If a run may change a node that another holds, its trigger waits, and a manual start is refused."
+            + " A run under way pauses before the command. After a lapsed hold, a trigger needs an approval."
+
+        func answer(to start: TriggeredStart) -> Answer {
+            if let hold = start.namedNode(in: .held).flatMap({ start.nodes[$0].hold }) {
+                return .wait(
+                    hold.text,
+                    until: hold.claim == nil && hold.graceEnd == nil ? .unknown : .soon,
+                    isForSubject: true
+                )
+            }
+            let plan = start.runbook.plan
+            guard !start.holds.isEmpty, !start.skipsHeld, plan.skipsHeld != true, plan.autonomy != .observe else {
+                return .pass
+            }
+            let conflicts = HoldRules(start.binding, isTriggered: true).conflicts(
+                atStartUnder: start.holds,
+                at: start.now
+            )
+            let active = conflicts.filter { $0.hold.isActive(at: start.now) }
+            if let first = active.first(where: { $0.hold.run == nil }) ?? active.first {
+                return .wait(
+                    "it may change a held node: \(first.text)",
+                    until: first.hold.run == nil ? .unknown : .soon,
+                    isForSubject: true
+                )
+            }
+            guard let lapsed = conflicts.first else { return .pass }
+            let text = lapsed.hold.text(for: lapsed.node, at: start.now)
+            return .ask("\(text), and may be half upgraded or fenced ('\(Hold.release(of: lapsed.node))' releases it)")
+        }
+
+        func answer(to start: RunStart) -> Answer {
+            guard let (holds, rules, now) = start.holds else { return .pass }
+            let conflict = rules.conflicts(atStartUnder: holds, at: now).first { !rules.overrides($0.hold) }
+            return .refuse(if: conflict.map { "the runbook may change a node that is out of service: \($0.text)" })
+        }
+
+        /// A triggered run pauses only to finish work that it has begun; otherwise its trigger decides again after the hold.
+        func answer(to command: PendingCommand) -> Answer {
+            let (rules, now) = (command.run.holdRules, command.evidence.now)
+            guard let conflict = rules.conflict(with: command.act, in: command.records, at: now) else { return .pass }
+            guard rules.binding.followsThirdRules, command.run.hasActed || !rules.isTriggered,
+                conflict.hold.isActive(at: now)
+            else {
+                return .refuse(conflict.text)
+            }
+            return .wait(Wait(reason: conflict.text, end: .unknown, isForSubject: true, holder: conflict.hold.run))
+        }
+    }
+
+    struct FreshHealth: Rule {
+        let name = "fresh health"
+        let text = "After a hold or a window, a condition waits until its nodes have been probed again."
+
+        func answer(to start: TriggeredStart) -> Answer {
+            let (planned, plan) = (start.nodes.all(.underWork), start.runbook.plan)
+            guard start.cause.isCondition, !planned.isEmpty else { return .pass }
+            // A held node cannot fire a condition, but in a window any node may have.
+            var work = planned.intersection(start.runbook.scope).sorted().lazy.compactMap { start.nodes[$0].window }
+                .first
+            if work == nil, !start.skipsHeld, plan.skipsHeld != true, plan.autonomy != .observe {
+                work = planned.intersection(start.binding.nodesThatMayChange).min().flatMap { start.nodes[$0].hold }
+            }
+            guard let work else { return .pass }
+            return .wait(work.text, until: .soon, isForSubject: true)
+        }
+    }
+
+    struct LeftOut: Rule {
+        let name = "left out"
+        let text =
+            "A command is refused if it reaches a node that is left out of the run, through its machine or "
+            + "its URL."
+
+        func answer(to command: PendingCommand) -> Answer {
+            guard let leftOut = command.run.holdRules.binding.leftOut else { return .pass }
+            let node = command.act.concernedNodes(in: command.run.inventory).first(where: leftOut.contains)
+            return .refuse(if: node.map { "the command would change \($0), which is left out of this run" })
+        }
+    }
+}
+
+extension [Hold] {
+    /// Returns the active hold that silences a runbook in a cluster.
+    func silence(of runbook: String, in cluster: Inventory, at moment: Instant) -> Hold? {
+        self.last {
+            $0.runbook == runbook && $0.isActive(at: moment) && [nil, cluster.clusterName].contains($0.cluster)
+        }
+    }
+}

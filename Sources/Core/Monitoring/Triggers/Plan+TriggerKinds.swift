@@ -1,0 +1,11 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+
+extension Plan {
+    package var hasSchedule: Bool { self.alerts?.contains { $0.kind == .cron } == true }
+
+    /// Whether a condition, an alert or a webhook starts it.
+    package var hasRepairTriggers: Bool { !self.triggers.isEmpty || self.alerts?.contains { $0.kind != .cron } == true }
+}

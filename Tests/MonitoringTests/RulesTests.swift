@@ -1,0 +1,62 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import ProblemTracking
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+import Testing
+
+/// Tests the waits that keep a trigger from being lost.
+@Suite struct RulesTests {
+    private static func plan(_ trigger: String) throws -> Plan {
+        try PlanFixture.plan(
+            """
+            runbook: heal
+            targets: { all: { role: node }, one: { nodes: [n1] } }
+            triggers: [{ \(trigger) }]
+            autonomy: automatic
+            steps: [{ run: { targets: one, command: [boot], effect: starts } }]
+            """
+        )
+    }
+
+    private static let condition = #"condition: "all.exists(n, n.health == 'down')""#
+
+    @Test(arguments: [Rules.Origin.manual, .schedule])
+    func `a repair waits until the limit of all runs has passed, which jobs do not use up`(origin: Rules.Origin) throws
+    {
+        var watching = MonitorFixture([try Self.plan(Self.condition)], nodes: 21)
+        for number in 2...21 {
+            watching.machine.lastChanges[NodeName("n\(number)")] = LastChange(at: watching.now, by: origin)
+        }
+        watching.answer(["serving": .bool(false)], from: "n1")
+        watching.wait(.minutes(9))
+        #expect(watching.launches.isEmpty == (origin == .manual))
+        #expect(
+            watching.machine.explanation(of: "heal", at: watching.now)?.contains("(rule 'default blast radius')")
+                == (origin == .manual)
+        )
+        watching.wait(.minutes(1))
+        #expect(watching.launches.count == 1)
+    }
+
+    @Test(arguments: [condition, "alert: Down"])
+    func `a repair that the rules have blocked keeps its trigger, for three runs`(trigger: String) throws {
+        let alert = Alert(kind: .alert, name: "Down", labels: [:], isFiring: true, began: "1")
+        let alerts =
+            trigger == Self.condition
+            ? [] : [AcceptedAlert(number: 1, runbook: "heal", alert: alert, at: Instant(milliseconds: 0))]
+        var watching = MonitorFixture([try Self.plan(trigger)], alerts: alerts, down: ["n1"])
+        var remarks = RunRemarks()
+        (remarks.hasActed, remarks.wasBlocked) = (true, true)
+        for number in 1...3 {
+            watching.wait(.minutes(11))
+            #expect(watching.launches.count == number)
+            watching.send(.runEnded(watching.run(number), .failed, remarks, at: watching.now))
+        }
+        watching.wait(.minutes(90))
+        #expect(watching.launches.map(\.plan.hasEntryGate) == [false, false, false])
+    }
+}
