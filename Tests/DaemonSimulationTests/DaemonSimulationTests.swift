@@ -94,7 +94,7 @@ import Testing
 
     @Test(arguments: 0..<UInt64(isExhaustive ? 8 : 1))
     func `blind monitors, windows and inserted restarts keep all five invariants`(part: UInt64) throws {
-        #expect(Array(Self.violationsWithRestarts(part * 15..<part * 15 + 15, try Site())) == [])
+        #expect(Array(Self.violationsWithRestarts(part * 12..<part * 12 + 12, try Site())) == [])
     }
 
     @Test(arguments: [

@@ -189,6 +189,20 @@ extension IntegrationTests {
             #expect(try await site.project.run("freeze", "--cluster", "east", "--reason", "repairs").status == 0)
             let (first, _) = try await site.serve()
             defer { first.signal(SIGKILL) }
+            #expect(
+                try await site.project.run(
+                    "maintenance",
+                    "start",
+                    "--runbook",
+                    "heal",
+                    "--cluster",
+                    "east",
+                    "--for",
+                    "1h",
+                    "--reason",
+                    "noise"
+                ).status == 0
+            )
             site.east.kill(2)
             try await waitUntil("the page") { events.withLock { $0.contains { $0.contains("e2 is down") } } }
             first.signal(SIGKILL)
@@ -210,6 +224,7 @@ extension IntegrationTests {
                         "unfreeze --cluster east"
                     )
                 )
+                #expect(try await site.project.run("why", "--cluster", "orient").output.contains("is silenced"))
                 let repaired = text.replacing("  east:", with: "  orient:").replacing(
                     "port: \(site.east.port(2)),",
                     with: "port: \(pager.port),"

@@ -90,8 +90,7 @@ import WatchSettings
 
     @Test(arguments: [
         ["answered": Fact.bool(true), "symptoms.offline_partitions": .bool(false)],
-        ["problem": .string("n1 has no SSH access in the configuration; add 'ssh:' to it")],
-        ["problem": .string("its log directories are not configured (set the label 'log_dirs')")],
+        ["problem": .string("the broker supports no version of this request that Selfheal supports")],
     ])
     func `what a cluster does not offer is not blindness`(facts: [String: Fact]) {
         var watching = MonitorFixture(
@@ -130,6 +129,57 @@ import WatchSettings
         watching.wait(.seconds(90))
         #expect(watching.notices.map(\.title) == ["the monitor 'socket' cannot read n1, n2, n3"])
         #expect(watching.notices.first?.severity == .critical && watching.machine.connectivityProblem == nil)
+    }
+
+    @Test(arguments: [true, false])
+    func `missing SSH files blind the monitor of a broker's disks only once it has worked`(hasWorked: Bool) {
+        var inventory = Self.inventory(["disk_full"])
+        for index in inventory.nodes.indices {
+            inventory.nodes[index].roles = ["kafka_broker"]
+            inventory.nodes[index].symptomMonitors?[0].name = "disk"
+        }
+        let missing = ["problem": Fact.string("the known-hosts file 'known_hosts' cannot be opened")]
+        var first = MonitorFixture([], inventory: inventory)
+        first.monitors["disk"] = { _ in hasWorked ? ["symptoms.disk_full": .bool(false)] : missing }
+        first.wait(.minutes(1))
+        var next = MonitorFixture([], inventory: inventory, records: first.records, at: first.now)
+        next.monitors["disk"] = { _ in missing }
+        next.wait(.minutes(15))
+        #expect(next.notices.map(\.severity) == (hasWorked ? [.warning, .critical] : []))
+    }
+
+    @Test func `blindness that spreads to a whole role pages again`() {
+        var watching = MonitorFixture([])
+        for node in Self.names {
+            watching.answers[node] = Self.expired(node)
+            watching.wait(.minutes(15))
+        }
+        #expect(
+            watching.notices.map(\.severity) == [.warning, .critical, .critical]
+                && watching.notices.last?.title?.hasSuffix("n1, n2, n3") == true
+        )
+    }
+
+    @Test func `a crash beside a blind monitor is no lost service, and ends with the recovery`() {
+        var inventory = MonitorFixture.inventory(nodes: 3)
+        for index in inventory.nodes.indices {
+            inventory.nodes[index].monitors = [
+                NodeMonitor(name: "port", probe: .tcp(port: "app")),
+                NodeMonitor(name: "metrics", probe: .http(HTTPProbeSpec(url: nil, port: "app", path: nil))),
+            ]
+        }
+        var watching = MonitorFixture([], inventory: inventory)
+        watching.monitors["metrics"] = Self.expired
+        for isServing in [true, false, true] {
+            watching.answer(["serving": .bool(isServing)], from: "n1")
+            watching.wait(.minutes(3))
+        }
+        #expect(
+            watching.notices.map(\.title) == [
+                "the monitor 'metrics' cannot read n1, n2, n3", "n1 is down", "n1 answers again",
+            ]
+        )
+        #expect(watching.machine.openProblems.map(\.nodes) == [Self.names])
     }
 
     @Test func `a short silence of most nodes blocks starts, and pages no one`() {

@@ -43,9 +43,15 @@ import WatchSettings
     }
 
     @Test(arguments: [(RunOutcome.succeeded, [false, false, false]), (.failed, [false, true])])
-    func `only unsuccessful scheduled runs count towards the circuit breaker`(outcome: RunOutcome, asked: [Bool]) throws
-    {
-        var watching = MonitorFixture([try Self.plan(#"{ cron: "*/15 * * * *" }"#)], at: Self.minute(1))
+    func `only unsuccessful scheduled runs count towards a written circuit breaker`(
+        outcome: RunOutcome,
+        asked: [Bool]
+    ) throws {
+        var watching = MonitorFixture(
+            [try Self.plan(#"{ cron: "*/15 * * * *" }"#)],
+            settings: MonitorFixture.settings { $0.limitsOnJobs = [.askAfter, .refuseAfter] },
+            at: Self.minute(1)
+        )
         for run in 1...3 {
             watching.wait(.minutes(15))
             watching.end(run, outcome)

@@ -88,18 +88,6 @@ import WatchSettings
         )
     }
 
-    @Test func `a brake that the site has written counts the failures of a job`() throws {
-        var watching = MonitorFixture(
-            [try Self.job()],
-            settings: MonitorFixture.settings { $0.limitsOnJobs = [.askAfter] }
-        )
-        for (number, outcome) in [RunOutcome.succeeded, .failed, .succeeded].enumerated() {
-            watching.wait(.minutes(1))
-            watching.end(number + 1, outcome)
-        }
-        #expect(watching.launches.map(\.plan.hasEntryGate) == [false, false, true])
-    }
-
     @Test func `a dropped time is notified once with its reason, and does not hide a failure`() throws {
         var watching = MonitorFixture([try Self.job(cron: "*/10 * * * *")])
         watching.wait(.minutes(10))

@@ -69,7 +69,7 @@ extension History {
         case .message, .approvalRequest:
             let page = self.page(of: message)
             self.checkSilence(of: message)
-            if message.text.contains("'cron:") {
+            if message.text.contains("'cron:"), message.severity == .critical || !message.text.contains("did not run") {
                 self.violation = "a schedule pages: \(message.text)"
             }
             if row.origin == .escalation, self.isObsolete(page) {

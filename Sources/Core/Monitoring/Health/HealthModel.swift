@@ -81,6 +81,8 @@ package struct HealthModel: Hashable, Sendable {
         /// The result that has passed the hysteresis.
         var confirmed = State.unprobed
         var latest = State.unprobed
+        /// Whether it has found the node down, and not up since.
+        var wasDown = false
         /// The number of consecutive results that equal `latest`.
         var streak = 0
         /// The time of the latest result, or of the first one that found the node unreachable.
@@ -111,6 +113,13 @@ package struct HealthModel: Hashable, Sendable {
         if monitors.isEmpty {
             (self.state, self.latest) = (.unprobed, .unprobed)
         }
+    }
+
+    /// Whether the node is up, or is for every monitor that found it down while another one is blind.
+    var hasRecovered: Bool {
+        self.state == .up
+            || self.state == .unreadable && self.opinions.contains { $0.confirmed == .up }
+                && !self.opinions.contains(where: \.wasDown)
     }
 
     private func index(of monitor: String) -> Int? {
@@ -151,6 +160,7 @@ package struct HealthModel: Hashable, Sendable {
         }
         if opinion.confirmed == .unprobed || opinion.streak >= needed {
             opinion.confirmed = seen
+            opinion.wasDown = seen == .down || opinion.wasDown && seen != .up
         }
         self.opinions[index] = opinion
 

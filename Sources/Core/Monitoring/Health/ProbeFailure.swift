@@ -15,7 +15,9 @@ struct ProbeFailure {
         case incomplete
         /// A certificate, a key, a login or a right is not accepted.
         case refused
-        /// The server lacks the feature, or the configuration has never given access to it.
+        /// The probe was not sent, because a setting, a file or a secret is missing here.
+        case unconfigured
+        /// The server lacks the feature.
         case notOffered
     }
 
@@ -25,9 +27,10 @@ struct ProbeFailure {
         "may not describe",
     ]
     private static let lacks = [
-        "supports no version", "has no ssh access", "no host key is known", "are not configured", "the inventory lacks",
+        "cannot be opened", "cannot be read", "is unavailable", "no such file", "has no ssh access",
+        "no host key is known", "are not configured", "the inventory lacks",
     ]
-    private static let wordsLimit = 300
+    private static let wordsLimit = 600
     private static let causeLimit = 100
 
     /// The probe's own words.
@@ -41,6 +44,8 @@ struct ProbeFailure {
         if Self.timeouts.contains(where: { text.contains($0) }) {
             self.kind = unrecognized
         } else if Self.lacks.contains(where: { text.contains($0) }) {
+            self.kind = .unconfigured
+        } else if text.contains("supports no version") {
             self.kind = .notOffered
         } else {
             self.kind = Self.refusals.contains { text.contains($0) } ? .refused : unrecognized

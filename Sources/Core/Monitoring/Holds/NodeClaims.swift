@@ -140,6 +140,13 @@ package struct NodeClaims: Sendable {
         }
     }
 
+    /// Keeps the runbooks of a renamed cluster silenced.
+    package mutating func moveSilences(from former: String, to cluster: String) {
+        for index in self.stored.indices where self.stored[index].cluster == former {
+            self.stored[index].cluster = cluster
+        }
+    }
+
     private func successor(of name: NodeName, _ identity: @autoclosure () -> String?) -> NodeName? {
         guard let inventory = self.inventory, inventory[name] == nil, let identity = identity() else {
             return nil

@@ -46,7 +46,7 @@ extension MonitorMachine {
                 record.state == .down ? .critical : .warning, "\(name) \(record.state.text)\(reason)"
             )
         } else {
-            return self.problems.observeRecovery(key, "\(name) \(record.state == .up ? "is up" : "is stable") again")
+            return self.problems.observeRecovery(key, "\(name) \(record.state == .up ? "is up" : "answers") again")
         }
         if self.problems.open[key]?.summary != summary {
             let since = record.failureStart(at: self.now)
@@ -60,18 +60,10 @@ extension MonitorMachine {
         let blind = self.isPassive ? [:] : self.survey.blindMonitors
         for key in self.problems.keys(of: .symptom) where blind[key] == nil {
             guard let problem = self.problems.open[key], problem.outage?.subject == .blindness else { continue }
-            let names = problem.nodes.abbreviatedList
-            let failures = problem.nodes.map {
-                self.inventory[$0] == nil || self.nodes[$0].hasBlindMonitor || self.nodes[$0].stored.hasOutage
-            }
-            if failures.contains(true) {
-                self.problems.resolve(
-                    key,
-                    "the monitors of \(names) are no longer a problem of their own",
-                    isRecovery: false
-                )
+            if problem.nodes.contains(where: { self.inventory[$0] == nil || self.nodes[$0].hasBlindMonitor }) {
+                self.problems.resolve(key, "no required monitor fails for this cause any more", isRecovery: false)
             } else {
-                self.problems.observeRecovery(key, "\(names) can be read again")
+                self.problems.observeRecovery(key, "the monitors can read their nodes again")
             }
         }
         for (key, monitors) in blind.sorted(by: { $0.key.subject < $1.key.subject }) {

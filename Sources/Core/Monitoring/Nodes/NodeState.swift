@@ -28,7 +28,7 @@ struct NodeState: Hashable, Sendable {
         var health = HealthModel.Health.up
         /// The first result of the present failure, which may not have passed the hysteresis yet.
         var failingSince: Instant?
-        /// Whether the node has been down or unreachable since it was last up; it implies `failingSince`.
+        /// Whether the node has been down or unreachable, and has not been seen to recover; it implies `failingSince`.
         var hasOutage = false
         var exits = Exits()
         /// The latest unplanned changes of health, oldest first, and at most one more than `flapChanges`.
@@ -37,7 +37,7 @@ struct NodeState: Hashable, Sendable {
         var isFlapping = false
         /// The active work comes first, and a run's after an operator's hold. Every excuse in it ends by the clock.
         var work: [PlannedWork] = []
-        /// By the monitor's name; it is empty during an outage.
+        /// By the monitor's name. None begins while the node is failing.
         var blindness: [String: Blindness] = [:]
 
         /// Whether the node is up and has no recent past, as one without a stored record.
@@ -58,7 +58,7 @@ struct NodeState: Hashable, Sendable {
         }
     }
 
-    /// The latest result of a monitor of symptoms, or of a blind one.
+    /// The latest result of a monitor of symptoms, or of one that has been blind.
     enum Sight: Hashable, Sendable {
         /// This daemon has no result.
         case unprobed
@@ -179,8 +179,8 @@ struct NodeState: Hashable, Sendable {
 
     private mutating func followFailure(at moment: Instant) {
         if self.state.isOutage {
-            (self.stored.hasOutage, self.stored.blindness) = (true, [:])
-        } else if self.state == .up {
+            self.stored.hasOutage = true
+        } else if self.health.hasRecovered {
             self.stored.hasOutage = false
         }
         if self.stored.hasOutage || self.health.latest.isOutage {
@@ -231,17 +231,15 @@ struct NodeState: Hashable, Sendable {
             unknown.contains(where: settings.lostService.contains)
             && !known.contains(where: settings.lostService.contains)
         let isRead = unknown.isEmpty || facts["answered"] == .bool(true) && !known.isEmpty && !missesService
-        let failure = isRead || hasFault ? nil : ProbeFailure(facts)
-        guard failure == nil || failure?.kind == .notOffered else {
-            return failure
+        guard isRead || hasFault else {
+            return ProbeFailure(facts)
         }
-        self.regainSight(of: monitor.name)
-        self.sights[monitor.name] = if failure != nil { .notOffered } else if hasFault { .fault } else { .clear }
+        self.endBlindness(of: monitor.name, as: hasFault ? .fault : .clear)
         return nil
     }
 
-    mutating func regainSight(of monitor: String) {
-        (self.stored.blindness[monitor], self.sights[monitor]) = (nil, nil)
+    mutating func endBlindness(of monitor: String, as sight: Sight) {
+        (self.stored.blindness[monitor], self.sights[monitor]) = (nil, sight)
     }
 
     /// Records that a monitor could not read the node; that does not count while something else explains it.

@@ -43,6 +43,9 @@ struct NodeStates: Hashable, Sendable {
         var isSignificant = false
     }
 
+    /// The monitor for which `init --kafka` guesses an SSH login, which a site may never complete.
+    private static let diskMonitor = "disk"
+
     private var inventory: Inventory
     private var settings: MonitorSettings
     /// One for each node of the inventory, in its order.
@@ -55,6 +58,8 @@ struct NodeStates: Hashable, Sendable {
     private var counts: [Int] = []
     /// The nodes whose lapsed holds the store may forget.
     private var recovered: Set<NodeName> = []
+    /// Whether ``diskMonitor`` has ever reached a broker; until then, missing SSH files do not make it blind.
+    private var hasBrokerLogin = false
     private var hasUnstoredChanges = false
     private var nextStoring = Instant(milliseconds: 0)
 
@@ -128,9 +133,9 @@ struct NodeStates: Hashable, Sendable {
             transition.hasBegunFlapping = record.stored.isFlapping && !wasFlapping
             isBack = wasLeftDown && record.leftDownBy == nil
             if record.health.state(by: monitor).health == .unknown {
-                isUnknown = !record.stored.hasOutage && HealthModel.health(in: facts) == .unknown
+                isUnknown = record.state != .unreachable && HealthModel.health(in: facts) == .unknown
             } else if !record.stored.blindness.isEmpty || record.hasBlindMonitor {
-                record.regainSight(of: monitor)
+                record.endBlindness(of: monitor, as: .clear)
             }
         }
         if isBack {
@@ -151,8 +156,16 @@ struct NodeStates: Hashable, Sendable {
     ) -> Bool {
         var failure: ProbeFailure?
         let isSignificant = self.update(node) { failure = $0.see(symptoms: facts, by: monitor, $1) }
+        let isGuessed =
+            !self.hasBrokerLogin && monitor.name == Self.diskMonitor && self.inventory[node]?.has(.kafkaBroker) == true
+        if isGuessed, failure?.kind != .unconfigured, failure?.kind != .silent {
+            (self.hasBrokerLogin, self.hasUnstoredChanges) = (true, true)
+        }
         guard let failure else {
             return isSignificant
+        }
+        guard failure.kind != .notOffered, !(isGuessed && failure.kind == .unconfigured) else {
+            return self.update(node) { record, _ in record.endBlindness(of: monitor.name, as: .notOffered) }
         }
         return self.see(failure, of: node, by: monitor.name, at: moment)
     }
@@ -167,7 +180,7 @@ struct NodeStates: Hashable, Sendable {
         else {
             return false
         }
-        let isQuorumLost = self.isQuorumLost
+        let isQuorumLost = (node.isKafkaServer || !self.inventory.quorums(of: node).isEmpty) && self.isQuorumLost
         return self.update(name) { $0.see(failure, by: monitor, of: node, isQuorumLost: isQuorumLost, at: moment, $1) }
     }
 
@@ -287,6 +300,7 @@ struct NodeStates: Hashable, Sendable {
     mutating func restore(_ snapshot: StoredNodes) {
         let gone = snapshot.entries.filter { self.inventory[$0.name] == nil }
         self.hasUnstoredChanges = !snapshot.entries.isEmpty
+        self.hasBrokerLogin = snapshot.hasBrokerLogin
         self.rebuild(
             from: Dictionary(snapshot.entries.map { ($0.name, NodeState($0.record)) }) { $1 },
             identities: Dictionary(gone.map { ($0.identity, $0.name) }) { $1 }
@@ -321,9 +335,10 @@ struct NodeStates: Hashable, Sendable {
         guard self.hasUnstoredChanges, self.nextStoring <= moment else {
             return nil
         }
-        let snapshot = StoredNodes(
+        var snapshot = StoredNodes(
             self.all(.stored).compactMap { name in self.inventory[name].map { ($0, self[name].stored) } }
         )
+        snapshot.hasBrokerLogin = self.hasBrokerLogin
         self.hasUnstoredChanges = false
         self.nextStoring = moment + Milliseconds(5) * snapshot.entries.count
         return snapshot

@@ -23,6 +23,8 @@ package struct StoredNodes: Hashable, Sendable, Codable {
 
     /// Those that keep a repair from starting come first.
     private(set) var entries: [Entry]
+    /// Whether the monitor of disks has ever reached a broker.
+    var hasBrokerLogin = false
 
     init(_ records: [(node: Node, record: NodeState.Stored)]) {
         let ranks = records.map { ($0.record.isFlapping ? 0 : 1, -$0.record.exits.ofPort.count, $0.node.name) }
@@ -68,5 +70,6 @@ package struct StoredNodes: Hashable, Sendable, Codable {
 
     private enum CodingKeys: String, CodingKey {
         case entries = "entries"
+        case hasBrokerLogin = "has_broker_login"
     }
 }

@@ -54,12 +54,21 @@ extension OutageSurvey {
         return groups
     }
 
-    func sighting(of monitors: [BlindMonitor], _ problem: Problem, _ losses: [String: Loss]) -> Sighting? {
-        let probed = monitors.filter { $0.words != nil }
+    /// The worst that a blind monitor would have detected, the mildest first.
+    private enum Stake: Comparable {
+        case noPage
+        case outage
+        case lostService
+    }
+
+    func sighting(of monitors: [BlindMonitor], _ problem: Problem) -> Sighting? {
         var sighting = Sighting(harm: .degraded, since: problem.since, headline: monitors.headline, severity: .warning)
-        let shared = self.symptomsSeenForCluster
-        var (deadlines, excuses): ([Sighting.Deadline], [String]) = ([], [])
-        for blind in probed {
+        let (shared, losses) = (
+            self.symptomsSeenForCluster, self.losses(around: monitors.nodes, countingUnreadable: true)
+        )
+        var (stakes, excuses): ([Stake], [String]) = ([], [])
+        // A node that has failed since then has its own outage.
+        for blind in monitors where blind.words != nil && !self.nodes[blind.node].stored.hasOutage {
             let loss = blind.monitor.symptoms == nil ? self.loss(of: blind.node, losses) : nil
             if let work = self.nodes[blind.node].excuse(
                 ofFailureSince: blind.since,
@@ -68,35 +77,37 @@ extension OutageSurvey {
             ) {
                 excuses.append(work.text)
             } else {
-                deadlines.append(self.deadline(of: blind, hidesLoss: loss != nil, besides: shared))
+                stakes.append(self.stake(of: blind, hidesLoss: loss != nil, besides: shared))
             }
         }
-        guard let deadline = deadlines.min() else {
-            sighting.excuse = excuses.first
-            return probed.isEmpty || probed.count < monitors.count ? nil : sighting
+        switch stakes.max() {
+        case nil where monitors.contains { $0.words == nil }: return nil
+        case nil: (sighting.harm, sighting.excuse) = (nil, excuses.first)
+        case .noPage: sighting.deadline = .never
+        case .outage: break
+        case .lostService: (sighting.harm, sighting.severity) = (.lostService, .critical)
         }
-        (sighting.deadline, sighting.severity) = (deadline, deadline == .reportAfter ? .critical : .warning)
         return sighting
     }
 
-    private func deadline(of blind: BlindMonitor, hidesLoss: Bool, besides shared: Set<String>) -> Sighting.Deadline {
+    private func stake(of blind: BlindMonitor, hidesLoss: Bool, besides shared: Set<String>) -> Stake {
         guard let symptoms = blind.monitor.symptoms?.map(\.name) else {
             // Only a probe of the same kind observes the same thing: an open port does not show that a server works.
             let isObserved = self.inventory[blind.node]?.allMonitors.contains {
                 $0.probe.method == blind.monitor.probe.method && self.nodes[blind.node].health.state(by: $0.name) == .up
             }
-            return if isObserved == true { .never } else if hidesLoss { .reportAfter } else { .pageAfter }
+            return if isObserved == true { .noPage } else if hidesLoss { .lostService } else { .outage }
         }
         let unobserved = symptoms.filter { !shared.contains($0) }
         if unobserved.contains(where: self.settings.lostService.contains) {
-            return .reportAfter
+            return .lostService
         }
         let urgent = self.runbooks.lazy.filter { $0.plan.severity == .critical && $0.scope.contains(blind.node) }
         let wouldPage = unobserved.contains { symptom in
             self.settings.isFault(symptom)
                 || urgent.contains { $0.plan.triggers.contains { $0.reads(symptom: symptom) } }
         }
-        return wouldPage ? .pageAfter : .never
+        return wouldPage ? .outage : .noPage
     }
 
     /// The symptoms of lost service that some node still shows for all; a canary tests only its own broker's listener.

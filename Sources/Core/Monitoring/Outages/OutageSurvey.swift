@@ -35,7 +35,7 @@ struct OutageSurvey {
             case .node: sightings[problem.key] = self.sighting(ofNode: problem, losses)
             case .symptom(let finding): sightings[problem.key] = self.sighting(of: finding, problem)
             case .blindness:
-                sightings[problem.key] = self.sighting(of: blind[problem.key, default: []], problem, losses)
+                sightings[problem.key] = self.sighting(of: blind[problem.key, default: []], problem)
             case nil: break
             }
         }
@@ -133,13 +133,16 @@ struct OutageSurvey {
     // MARK: Lost service
 
     /// Returns the roles of these nodes that have lost their quorum or their last serving node, by name.
-    func losses(around names: [NodeName]) -> [String: Loss] {
+    ///
+    /// With `countingUnreadable`, it returns the losses that blind monitors could be hiding.
+    func losses(around names: [NodeName], countingUnreadable: Bool = false) -> [String: Loss] {
         let nodes = names.compactMap { self.inventory[$0] }
         var losses: [String: Loss] = [:]
         for role in Set(nodes.flatMap(\.roles)) {
             if let (since, _) = self.shortage(
                 among: self.inventory.nodes.filter { $0.roles.contains(role) },
-                needing: 1
+                needing: 1,
+                countingUnreadable
             ) {
                 let text = "the role \(role) has no serving node"
                 losses[role] = Loss(headline: text, text: text, since: since, isQuorum: false)
@@ -148,7 +151,7 @@ struct OutageSurvey {
         for role in Set(nodes.flatMap(self.inventory.quorums)) {
             let voters = self.inventory.voters(of: role)
             let quorum = Inventory.quorum(voters: voters.count)
-            if let (since, serving) = self.shortage(among: voters, needing: quorum) {
+            if let (since, serving) = self.shortage(among: voters, needing: quorum, countingUnreadable) {
                 let headline = "the quorum of \(role.name) is lost"
                 let text = "\(headline) (\(serving) of \(voters.count) serving, quorum is \(quorum))"
                 losses[role.name] = Loss(headline: headline, text: text, since: since, isQuorum: true)
@@ -158,13 +161,19 @@ struct OutageSurvey {
     }
 
     /// Returns the time since which too few nodes serve; one that has not been probed counts as serving.
-    private func shortage(among nodes: [Node], needing needed: Int) -> (since: Instant, serving: Int)? {
+    private func shortage(
+        among nodes: [Node],
+        needing needed: Int,
+        _ countsUnreadable: Bool
+    ) -> (since: Instant, serving: Int)? {
         let starts = nodes.compactMap { node -> Instant? in
             switch self.nodes.state(of: node.name) {
             case .unprobed, .up: return nil
+            case .unreadable where !countsUnreadable && !self.nodes[node.name].stored.hasOutage: return nil
             case .down, .unreachable, .unreadable:
                 let record = self.nodes[node.name]
-                return record.stored.blindness.values.map(\.since).reduce(record.failureStart(at: self.now), min)
+                let blind = countsUnreadable ? record.stored.blindness.values.map(\.since) : []
+                return blind.reduce(record.failureStart(at: self.now), min)
             }
         }
         return starts.sorted().dropFirst(nodes.count - needed).first.map { ($0, nodes.count - starts.count) }

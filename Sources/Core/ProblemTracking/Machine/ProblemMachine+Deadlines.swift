@@ -38,7 +38,6 @@ extension ProblemMachine {
         switch outage.isPaged ? .never : sighting.deadline {
         // The nodes of one hold are all probed again within the settling time, and so share a page.
         case .immediate: soonest.add(problem.clockStart + min(self.settings.delay, self.settings.settleTime))
-        case .reportAfter: soonest.add(problem.clockStart + self.settings.delay)
         case .pageAfter: soonest.add(problem.clockStart + self.settings.deadline)
         case .never: break
         }

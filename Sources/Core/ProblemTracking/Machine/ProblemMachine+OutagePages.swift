@@ -19,7 +19,7 @@ extension ProblemMachine {
         }
         var sentences = Self.sentences(about: group, lasting: self.now.elapsed(since: first.since).rounded, details)
         // The repair of any node may restore a service that only a symptom shows to be lost.
-        let isLost = group.contains { $0.key.source == .symptom && $0.outage?.harm == .lostService }
+        let isLost = group.contains { $0.outage?.finding != nil && $0.outage?.harm == .lostService }
         let keys = group.map(\.key) + (isLost ? self.keys(of: .node) : [])
         let working = keys.lazy.compactMap { sightings[$0] }.first { $0.attempt != nil && $0.excuse == nil }
         let reason: String

@@ -6,11 +6,10 @@ package import RunVocabulary
 
 /// The present state of an outage's subject, as the records of the nodes show it.
 package struct Sighting {
-    /// The time after which the outage pages, whatever is being done about it.
-    package enum Deadline: Comparable {
+    /// The time after which the outage pages, whatever is being done about it; a greater harm pages sooner.
+    package enum Deadline {
         /// A hold has lapsed and left the node down.
         case immediate
-        case reportAfter
         case pageAfter
         /// A blind monitor would have detected nothing that pages.
         case never

@@ -27,13 +27,13 @@ package struct ProblemSnapshot: Hashable, Sendable, Codable {
         self.problems.removeLast((self.problems.count + 1) / 2)
     }
 
-    /// Returns the incidents that have an unfinished run, and the others.
-    package var splitByRuns: (running: Self, idle: Self) {
-        let incidents = Set(self.problems.filter { !$0.work.runs.isEmpty }.map(\.incident))
-        var (running, idle) = (self, self)
-        running.problems.removeAll { !incidents.contains($0.incident) }
-        idle.problems.removeAll { incidents.contains($0.incident) }
-        return (running, idle)
+    /// The incidents of the daemon and of unfinished runs, which the default cluster's monitor tracks, and the others.
+    package var parts: (ofDaemon: Self, ofCluster: Self) {
+        let incidents = Set(self.problems.filter { !$0.work.runs.isEmpty || $0.kind == .daemon }.map(\.incident))
+        var parts = (ofDaemon: self, ofCluster: self)
+        parts.ofDaemon.problems.removeAll { !incidents.contains($0.incident) }
+        parts.ofCluster.problems.removeAll { incidents.contains($0.incident) }
+        return parts
     }
 
     /// Returns the snapshot of another monitor that takes over these problems.

@@ -11,7 +11,7 @@ import SelfhealConfiguration
 
 /// Gives the state of a renamed or removed cluster a new owner, so that each of its pages can end.
 extension Engine {
-    /// Moves the problems and node records of each former cluster to the one that has its nodes, or else to the default one.
+    /// Moves the problems, silences and node records of each former cluster to the one that has its nodes, or else to the default one.
     ///
     /// The monitor there closes what it does not monitor. Repeating an interrupted move does no harm.
     package func adoptFormerClusters() async throws {
@@ -22,9 +22,18 @@ extension Engine {
         }
         // Versions up to 0.3.0 stored no list.
         let paged = try await (self.store.outbox(.latest) + self.store.pendingRows()).compactMap(\.cluster)
-        for home in Set(known ?? paged).subtracting(homes).sorted() {
-            let heirs = try await self.store.clusters(withNodesOf: home, among: self.configuration.clusters)
-            try await self.move(.cluster(home), to: .cluster(heirs?.first?.home))
+        var former: [String?] = Set(known ?? paged).subtracting(homes).sorted()
+        if self.configuration.clusters[0].nodes.isEmpty {
+            former.insert(nil, at: 0)
+        }
+        for home in former {
+            let heir = try await self.store.clusters(withNodesOf: home, among: self.configuration.clusters)?.first
+            if let home, let heir {
+                try await self.holds.moveSilences(from: home, to: heir.clusterName)
+            }
+            if heir?.home != home {
+                try await self.move(.cluster(home), to: .cluster(heir?.home))
+            }
         }
         if !self.configuration.hasSeveralClusters {
             try await self.move(.spanning, to: .main)
@@ -37,14 +46,14 @@ extension Engine {
             try await self.store(nodes.added(to: self.nodeRecords(in: heir)), in: heir)
             try await self.store.set(StateKeys.nodes(former), to: nil)
         }
-        guard let (running, idle) = try await self.problems(in: former)?.splitByRuns else {
+        guard let parts = try await self.problems(in: former)?.parts else {
             return
         }
-        // The default cluster's monitor continues the unfinished runs.
-        for (part, scope) in [(running, .main), (idle, heir)] where !part.problems.isEmpty {
+        for (part, scope) in [(parts.ofDaemon, .main), (parts.ofCluster, heir)]
+        where scope != former && !part.problems.isEmpty {
             try await self.store(part.added(to: self.problems(in: scope)), with: OutboxChanges(), in: scope)
         }
-        try await self.store.set(StateKeys.problems(former), to: nil)
+        try await self.store.set(StateKeys.problems(former), to: former == .main ? parts.ofDaemon : nil)
     }
 }
 

@@ -119,6 +119,10 @@ package final class HoldStore: Sendable {
         try await self.change { [now = self.clock.now] in ($0.forgetLapsedHolds(on: Set(nodes), at: now), []) }
     }
 
+    func moveSilences(from former: String, to cluster: String) async throws {
+        try await self.change { ($0.moveSilences(from: former, to: cluster), []) }
+    }
+
     /// Ends the hold of a run that can never continue.
     func lapse(_ run: RunID) async throws {
         try await self.change { [now = self.clock.now] in ($0.lapse(run, at: now), []) }
