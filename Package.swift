@@ -705,11 +705,11 @@ let package = Package(
         tests(
             "SelfhealEngineTests",
             [
-                "ControlAPI", "ControlService", "ControlSocket", "LiveProbes", "Monitoring", "Outbox", "ProjectFiles",
-                "RunActions",
-                "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTestSupport",
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration",
-                "SelfhealEngine", "ServerFixtures", "SocketAPI", "SystemIO", "TestSupport", "WatchSettings",
+                "ControlAPI", "ControlService", "ControlSocket", "LiveProbes", "Monitoring", "Outbox",
+                "ProblemTracking", "ProjectFiles", "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
+                "RunReports", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "SQLiteStorage", "SelfhealConfiguration", "SelfhealEngine", "ServerFixtures", "SocketAPI", "SystemIO",
+                "TestSupport", "WatchSettings",
             ]
         ),
         tests(

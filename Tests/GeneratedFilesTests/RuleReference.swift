@@ -29,7 +29,7 @@ enum RuleReference {
 
             ¹ Unless the runbook has `mass_failure: true`, and a person has approved the start.
 
-            ² Once `watch.concurrent_jobs` is written, these keys count as not written.
+            ² Once `watch.concurrent_jobs` is written, `concurrent_runs`, `limit` and `cooldown` count as not written.
 
             """
     }

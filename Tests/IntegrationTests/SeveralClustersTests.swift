@@ -181,7 +181,7 @@ extension IntegrationTests {
             defer { pager.stop() }
             let channel =
                 #"{ kind: pagerduty, routing_key: "\#(String(repeating: "a", count: 32))", url: "http://127.0.0.1:\#(pager.port)/" }"#
-            let text = try #require(site.project.text("selfheal.yaml")).replacing(
+            let text = try String(contentsOfFile: "\(site.project.directory)/selfheal.yaml", encoding: .utf8).replacing(
                 "watch: {",
                 with: "notifications: { channels: { pager: \(channel) } }\nwatch: { channels: [pager],"
             )

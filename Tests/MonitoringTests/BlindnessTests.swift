@@ -17,6 +17,18 @@ import WatchSettings
         ["problem": .string("\(node):9093: connect: certificate has expired")]
     }
 
+    private static func plan(_ name: String) throws -> Plan {
+        try PlanFixture.plan(
+            """
+            runbook: \(name)
+            targets: { nodes: { role: node } }
+            triggers: [{ condition: "nodes.exists(n, has_symptom(n, 'disk_full'))" }]
+            autonomy: automatic
+            steps: [{ pause: 1s }]
+            """
+        )
+    }
+
     private static func inventory(_ symptoms: [String], isOptional: Bool = false) -> Inventory {
         var inventory = MonitorFixture.inventory(nodes: 3)
         inventory.nodes = inventory.nodes.map { node in
@@ -67,17 +79,7 @@ import WatchSettings
     }
 
     @Test func `each cause is one problem, which replaces the reports of the triggers`() throws {
-        let plans = try ["one", "two"].map {
-            try PlanFixture.plan(
-                """
-                runbook: \($0)
-                targets: { nodes: { role: node } }
-                triggers: [{ condition: "nodes.exists(n, has_symptom(n, 'disk_full'))" }]
-                autonomy: automatic
-                steps: [{ pause: 1s }]
-                """
-            )
-        }
+        let plans = try ["one", "two"].map { try Self.plan($0) }
         var watching = Self.watching("disk_full", plans)
         watching.symptoms["n3"] = ["problem": .string("n3:22 refused user 'ops'")]
         watching.wait(.minutes(30))
@@ -132,17 +134,17 @@ import WatchSettings
     }
 
     @Test(arguments: [true, false])
-    func `missing SSH files blind the monitor of a broker's disks only once it has worked`(hasWorked: Bool) {
+    func `missing SSH files blind the monitor of a broker's disks only once it has worked`(hasWorked: Bool) throws {
         var inventory = Self.inventory(["disk_full"])
         for index in inventory.nodes.indices {
-            inventory.nodes[index].roles = ["kafka_broker"]
+            inventory.nodes[index].roles += ["kafka_broker"]
             inventory.nodes[index].symptomMonitors?[0].name = "disk"
         }
         let missing = ["problem": Fact.string("the known-hosts file 'known_hosts' cannot be opened")]
         var first = MonitorFixture([], inventory: inventory)
         first.monitors["disk"] = { _ in hasWorked ? ["symptoms.disk_full": .bool(false)] : missing }
         first.wait(.minutes(1))
-        var next = MonitorFixture([], inventory: inventory, records: first.records, at: first.now)
+        var next = MonitorFixture([try Self.plan("heal")], inventory: inventory, records: first.records, at: first.now)
         next.monitors["disk"] = { _ in missing }
         next.wait(.minutes(15))
         #expect(next.notices.map(\.severity) == (hasWorked ? [.warning, .critical] : []))

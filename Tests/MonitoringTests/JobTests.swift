@@ -106,6 +106,26 @@ import WatchSettings
         #expect(watching.machine.openProblems.isEmpty && watching.closed.map(\.drops?.count) == [2])
     }
 
+    @Test func `a time that has long waited its turn survives a short freeze and a restart`() throws {
+        let plan = try Self.job(cron: "*/10 * * * *")
+        var first = MonitorFixture([plan])
+        first.wait(.minutes(25))
+        first.send(.froze(Freeze(by: "ada", because: "audit", since: first.now), at: first.now))
+        first.wait(.seconds(30))
+        first.send(.thawed(by: "ada", at: first.now))
+        #expect(first.machine.waitingAlerts == 1 && first.notified == [])
+        let due = AcceptedAlert(
+            number: 1,
+            runbook: "job",
+            alert: first.runRequests[1].alert,
+            at: Instant(milliseconds: 1_200_000)
+        )
+        for (gap, runs) in [(Milliseconds.seconds(10), 1), (.minutes(2), 0)] {
+            let next = MonitorFixture([plan], alerts: [due], watchedUntil: first.now, at: first.now + gap)
+            #expect(next.launches.count == runs && next.notices.count == 1 - runs)
+        }
+    }
+
     @Test func `a job that overruns its schedule leaves one start waiting`() throws {
         var watching = MonitorFixture([try Self.job(cron: "*/10 * * * *")])
         watching.wait(.minutes(45))

@@ -42,7 +42,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test(arguments: [condition, "alert: Down"])
+    @Test(arguments: [condition, "alert: Down, limit: 1 per 24h"])
     func `a repair that the rules have blocked keeps its trigger, for three runs`(trigger: String) throws {
         let alert = Alert(kind: .alert, name: "Down", labels: [:], isFiring: true, began: "1")
         let alerts =
@@ -52,7 +52,7 @@ import Testing
         var remarks = RunRemarks()
         (remarks.hasActed, remarks.wasBlocked) = (true, true)
         for number in 1...3 {
-            watching.wait(.minutes(11))
+            watching.wait(.minutes(1))
             #expect(watching.launches.count == number)
             watching.send(.runEnded(watching.run(number), .failed, remarks, at: watching.now))
         }

@@ -3,6 +3,7 @@
 
 import Foundation
 import Monitoring
+import ProblemTracking
 import RunPlan
 import RunTestSupport
 import RunVocabulary

@@ -5,6 +5,7 @@ import ControlAPI
 import ControlService
 import Monitoring
 import Outbox
+import ProblemTracking
 import RunCore
 import RunExecutor
 import RunPlan

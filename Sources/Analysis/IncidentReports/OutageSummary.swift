@@ -50,6 +50,8 @@ package struct OutageSummary {
     package var outages: [Outage] = []
     /// The number of incidents for which the daemon has paged or a run has asked a person.
     package var pages = 0
+    /// The jobs that have skipped due times, with the reasons.
+    package var skippedJobs: [String] = []
     package var openWork: [String] = []
 
     package init() {}
@@ -105,6 +107,12 @@ package struct OutageSummary {
             )
             page.list(Self.remainder(of: self.outages.count))
         }
+        if !self.skippedJobs.isEmpty {
+            page.add("## Skipped jobs")
+            page.list(
+                self.skippedJobs.prefix(Self.rowLimit).map(Markdown.plain) + Self.remainder(of: self.skippedJobs.count)
+            )
+        }
         page.add("## Open work")
         page.list(
             self.openWork.isEmpty
@@ -129,7 +137,7 @@ package struct OutageSummary {
         return [
             "list": .array(outages), "median_length_ms": .optional(self.median), "pages": .count(self.pages),
             "repeat_offenders": .object(self.repeatOffenders.map { JSONMember($0.node.text, .count($0.count)) }),
-            "open_work": .strings(self.openWork),
+            "open_work": .strings(self.openWork), "skipped_jobs": .strings(self.skippedJobs),
         ]
     }
 }

@@ -221,7 +221,7 @@ extension MonitorSettings {
             "concurrent_jobs",
             .int(1...100),
             \Self.concurrentJobs,
-            "The maximum number of scheduled runs at once. If it is written, 'concurrent_runs', 'limit', 'cooldown' and 'brake' never apply to them."
+            "The maximum number of scheduled runs at once. If it is written, 'concurrent_runs', 'limit' and 'cooldown' never apply to them."
         ),
         Key(
             "panic_threshold",

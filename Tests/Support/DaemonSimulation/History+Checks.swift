@@ -69,7 +69,9 @@ extension History {
         case .message, .approvalRequest:
             let page = self.page(of: message)
             self.checkSilence(of: message)
-            if message.text.contains("'cron:"), message.severity == .critical || !message.text.contains("did not run") {
+            if message.text.contains("'cron:"),
+                message.severity == .critical || !message.title.contains("has skipped a run")
+            {
                 self.violation = "a schedule pages: \(message.text)"
             }
             if row.origin == .escalation, self.isObsolete(page) {

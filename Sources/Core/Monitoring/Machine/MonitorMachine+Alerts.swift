@@ -204,7 +204,8 @@ extension MonitorMachine {
         while let (index, waiting) = self.alerts.next(for: name, from: place, at: self.now, busy: taken) {
             let start = self.start(of: self.runbooks[self.position(of: name)], TriggeredStart.Cause(waiting))
             let obstacle = start.obstacle()
-            if let wait = obstacle?.wait {
+            if let obstacle, let wait = obstacle.wait {
+                self.note(obstacle, toJobsFrom: waiting)
                 self.hold(waiting, wait, isExcused: start.namedNode(in: .underWork) != nil)
                 self.decide(
                     Decision(
@@ -277,9 +278,7 @@ extension MonitorMachine {
     private mutating func hold(_ waiting: AlertQueue.Waiting, _ wait: Rules.Wait, isExcused: Bool) {
         let name = waiting.accepted.runbook
         let (runbook, key) = (self.runbooks[self.position(of: name)], self.problem(of: waiting))
-        self.note(wait, ofJobsFrom: waiting)
-        // A due time that is about to be dropped is reported then.
-        if self.isSilenced(key) || isExcused || self.mayDrop(waiting) {
+        if self.isSilenced(key) || isExcused || self.isQuietJob(waiting) {
             self.problems.obstruct(key, .delayed, wait.reason)
         } else if self.problems.wait(
             key,

@@ -7,31 +7,52 @@ import RunVocabulary
 
 /// Applies `catch_up` to the due schedules that could not start in time.
 ///
-/// A schedule never has more than one start waiting. With `skip`, that one is dropped after a minute, unless it only
-/// waits for other runs: two jobs that share a lock and a time must both run.
+/// A schedule never has more than one start waiting. With `skip`, that one is dropped once it has been blocked for a minute.
+/// Waiting its turn behind other runs does not count: two jobs that share a lock and a time must both run.
 extension MonitorMachine {
+    struct JobWait: Hashable, Sendable {
+        let reason: String
+        /// `nil` while it only waits its turn.
+        let blockedSince: Instant?
+    }
+
     /// Records a wait for a due time, and for those that are queued behind it.
-    mutating func note(_ wait: Rules.Wait, ofJobsFrom first: AlertQueue.Waiting) {
-        guard self.timetable.runbooks.contains(first.accepted.runbook) else {
+    mutating func note(_ obstacle: Rules.Obstacle, toJobsFrom first: AlertQueue.Waiting) {
+        guard let wait = obstacle.wait, self.timetable.runbooks.contains(first.accepted.runbook) else {
             return
         }
+        let isTurn = wait.end == .soon || obstacle.rule is Rules.BlastRadius
         let behind =
             wait.isForSubject ? [] : self.alerts.waiting(for: first.accepted.runbook, after: first.accepted.number)
         for job in [first] + behind where job.trigger.kind == .cron {
-            self.jobWaits[job.accepted.number] = wait
+            let since = self.jobWaits[job.accepted.number]?.blockedSince ?? self.now
+            self.jobWaits[job.accepted.number] = JobWait(reason: wait.reason, blockedSince: isTurn ? nil : since)
         }
     }
 
-    /// Whether it is a due time that is dropped if its present wait lasts.
-    func mayDrop(_ job: AlertQueue.Waiting) -> Bool {
-        job.trigger.kind == .cron && job.trigger.catchUp != .once && self.jobWaits[job.accepted.number]?.end != .soon
+    /// Returns the time since which a due time with `catch_up: skip` has been blocked, also by a stopped daemon.
+    private func blockedSince(_ job: AlertQueue.Waiting) -> Instant? {
+        guard job.trigger.catchUp != .once else {
+            return nil
+        }
+        if let wait = self.jobWaits[job.accepted.number] {
+            return wait.blockedSince.map { max($0, job.earliestStart) }
+        }
+        let stop = self.watchedUntil.map { min($0 + Self.livenessInterval, self.began) }
+        return [job.earliestStart, stop].compactMap { $0 }.max()
+    }
+
+    /// Whether it is a due time whose wait needs no notification, because it is routine or its drop will be reported.
+    func isQuietJob(_ job: AlertQueue.Waiting) -> Bool {
+        job.trigger.kind == .cron
+            && (job.trigger.catchUp != .once || self.jobWaits[job.accepted.number]?.blockedSince == nil)
     }
 
     mutating func dropLateJobs() {
         guard !self.alerts.isEmpty || !self.jobWaits.isEmpty else {
             return
         }
-        var waits: [Int64: Rules.Wait] = [:]
+        var waits: [Int64: JobWait] = [:]
         for runbook in self.timetable.runbooks where !self.alerts.isEmpty(for: runbook) {
             let line = self.alerts.waiting(for: runbook, after: -1).filter { $0.trigger.kind == .cron }
             for job in line {
@@ -46,19 +67,26 @@ extension MonitorMachine {
                     + [wait?.reason, reason].compactMap { $0 }.joined(separator: "; ")
                 self.effects += [.answer([number], text), .note(.missed(runbook: runbook, text))]
                 self.decide(Decision(runbook: runbook, kind: .refused, at: self.now, reason: text))
-                self.reportDrop(of: job.accepted.alert, for: runbook, count: 1, text, isCovered: !self.mayDrop(job))
+                self.reportDrop(
+                    of: job.accepted.alert,
+                    for: runbook,
+                    count: 1,
+                    text,
+                    isCovered: self.blockedSince(job) == nil
+                )
             }
         }
         self.jobWaits = waits
     }
 
     private func reasonToDrop(_ job: AlertQueue.Waiting, in line: [AlertQueue.Waiting]) -> String? {
-        func start(_ job: AlertQueue.Waiting) -> Instant { job.inhibitableUntil ?? job.accepted.at }
         let number = job.accepted.number
-        if line.contains(where: { $0.trigger == job.trigger && $0.accepted.number > number && start($0) <= self.now }) {
-            return "the next one is due, and one run covers both"
+        if line.contains(where: {
+            $0.trigger == job.trigger && $0.accepted.number > number && $0.earliestStart <= self.now
+        }) {
+            return "the next one is due" + (self.blockedSince(job) == nil ? ", and one run covers both" : "")
         }
-        let isLate = self.mayDrop(job) && start(job) + CronTriggers.timeLimit < self.now
+        let isLate = self.blockedSince(job).map { $0 + CronTriggers.timeLimit < self.now } == true
         return isLate ? "it could not start within \(CronTriggers.timeLimit), and has 'catch_up: skip'" : nil
     }
 
@@ -110,4 +138,8 @@ extension MonitorMachine {
             }
         }
     }
+}
+
+extension AlertQueue.Waiting {
+    fileprivate var earliestStart: Instant { self.inhibitableUntil ?? self.accepted.at }
 }

@@ -91,12 +91,15 @@ extension MonitorMachine {
             return nil
         }
         if let run = problem.work.runs.last {
+            let (state, detail) = self.progress(of: run, for: problem, among: active)
             // A schedule that runs on time is not a problem.
-            return problem.key.source == .schedule && problem.jobTrouble == nil
-                ? nil : self.progress(of: run, for: problem, among: active)
+            return problem.key.source == .schedule
+                ? problem.jobTrouble.map { (state, "\(detail); \($0)") } : (state, detail)
         }
         if let trouble = problem.jobTrouble, problem.obstacle?.kind != .refused {
-            return (problem.endedRuns.isEmpty ? .delayed : .needsOperator, trouble)
+            return (
+                problem.endedRuns.isEmpty && problem.work.drops?.isLoss != true ? .delayed : .needsOperator, trouble
+            )
         }
         if let sighting {
             return self.progress(ofOutage: problem, sighting)

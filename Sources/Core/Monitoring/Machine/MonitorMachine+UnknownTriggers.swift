@@ -78,11 +78,12 @@ extension MonitorMachine {
         )
     }
 
-    /// Whether the reason that a runbook's conditions are unknown has its own problem, or is planned work.
+    /// Whether the reason that a runbook's conditions are unknown has its own problem, or needs none.
     private func isExplained(_ runbook: WatchedRunbook) -> Bool {
         let unknown = runbook.scope.filter { self.health(of: $0) == .unknown || self.nodes[$0].hasBlindMonitor }
             .subtracting(runbook.excused)
         return self.suspectSince != nil || !self.nodes.all(.flapping).isDisjoint(with: runbook.scope)
-            || !unknown.isEmpty && unknown.isSubset(of: self.nodes.all(.underWork)) || self.survey.isBlind(runbook)
+            || !unknown.isEmpty && unknown.isSubset(of: self.nodes.all(.underWork))
+            || self.survey.explainsUnknownTriggers(of: runbook)
     }
 }

@@ -36,7 +36,7 @@ package struct MonitorMachine: Hashable, Sendable {
     private(set) var timetable: CronTriggers
     let watchedUntil: Instant?
     /// The latest wait of each due time, by its number.
-    var jobWaits: [Int64: Rules.Wait] = [:]
+    var jobWaits: [Int64: JobWait] = [:]
     var rounds: ProbeRoundCounter
     private var heartbeatAt: Instant?
     private(set) var zones: [String: ZoneRules]
@@ -278,7 +278,7 @@ package struct MonitorMachine: Hashable, Sendable {
     }
 
     /// The maximum age of the persisted liveness timestamp while the daemon is running.
-    private static let livenessInterval = Milliseconds.seconds(30)
+    static let livenessInterval = Milliseconds.seconds(30)
 
     /// The last decision on each runbook, by name.
     package func decision(on runbook: String) -> Decision? {

@@ -35,9 +35,13 @@ struct NodeState: Hashable, Sendable {
         var changes: [Instant] = []
         /// It implies that `changes` is not empty.
         var isFlapping = false
-        /// The active work comes first, and a run's after an operator's hold. Every excuse in it ends by the clock.
+        /// The active work comes first, and a run's after an operator's hold.
+        ///
+        /// Every excuse in it ends by the clock.
         var work: [PlannedWork] = []
-        /// By the monitor's name. None begins while the node is failing.
+        /// By the monitor's name.
+        ///
+        /// None begins while the node is failing.
         var blindness: [String: Blindness] = [:]
 
         /// Whether the node is up and has no recent past, as one without a stored record.

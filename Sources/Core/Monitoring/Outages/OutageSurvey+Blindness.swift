@@ -67,6 +67,7 @@ extension OutageSurvey {
             self.symptomsSeenForCluster, self.losses(around: monitors.nodes, countingUnreadable: true)
         )
         var (stakes, excuses): ([Stake], [String]) = ([], [])
+        var lostSince = Soonest()
         // A node that has failed since then has its own outage.
         for blind in monitors where blind.words != nil && !self.nodes[blind.node].stored.hasOutage {
             let loss = blind.monitor.symptoms == nil ? self.loss(of: blind.node, losses) : nil
@@ -78,7 +79,13 @@ extension OutageSurvey {
                 excuses.append(work.text)
             } else {
                 stakes.append(self.stake(of: blind, hidesLoss: loss != nil, besides: shared))
+                if stakes.last == .lostService {
+                    lostSince.add([blind.since, loss?.since].compactMap { $0 }.max())
+                }
             }
+        }
+        if let since = lostSince.moment {
+            sighting.since = since
         }
         switch stakes.max() {
         case nil where monitors.contains { $0.words == nil }: return nil
@@ -125,14 +132,20 @@ extension OutageSurvey {
         return seen
     }
 
-    /// Whether a monitor that a runbook's triggers read is blind, and so has an outage of its own.
-    func isBlind(_ runbook: WatchedRunbook) -> Bool {
-        self.nodes.all(.blind).intersection(runbook.scope).compactMap { self.inventory[$0] }.contains { node in
-            node.scheduledMonitors.contains { monitor in
+    /// Whether a monitor that a runbook's triggers read has an outage of its own, or asks for what the cluster does not offer.
+    func explainsUnknownTriggers(of runbook: WatchedRunbook) -> Bool {
+        if let reason = runbook.silence?.reason, ProbeFailure(["problem": .string(reason)]).kind == .notOffered {
+            return true
+        }
+        return runbook.scope.lazy.compactMap { self.inventory[$0] }.contains { node in
+            let record = self.nodes[node.name]
+            return node.scheduledMonitors.contains { monitor in
+                guard record.stored.blindness[monitor.name] != nil || record.sight(of: monitor.name) == .notOffered
+                else { return false }
                 let isRead = monitor.symptoms?.contains { symptom in
                     runbook.plan.triggers.contains { $0.reads(symptom: symptom.name) }
                 }
-                return self.nodes[node.name].stored.blindness[monitor.name] != nil && isRead != false
+                return isRead != false
             }
         }
     }

@@ -19,6 +19,7 @@ package enum Rules {
         Entry(Locks(),                 .yes,      .yes,                          .yes,   [.trigger]),
         Entry(Holds(),                 .yes,      .yes,                          .yes,   Stage.allCases),
         Entry(Flapping(),              .no,       .yes,                          .yes,   [.trigger]),
+        Entry(BlockedRun(),            .no,       .no,                           .yes,   [.trigger]),
         Entry(Brake.refusing,          .no,       .no,                           .yes,   [.trigger]),
         Entry(JobBrake.refusing,       .no,       .ifWritten(.refuseAfter),      .no,    [.trigger]),
         Entry(RepeatedFailures(),      .no,       .ifWritten(.failures),         .yes,   [.trigger, .vote]),

@@ -83,12 +83,16 @@ extension ProblemMachine {
             return
         }
         let earlier = problem.work.drops
-        let recent = earlier.flatMap { self.now < $0.reportedAt + Self.reminderInterval ? $0.reportedAt : nil }
+        let isLoss = severity != .info || earlier?.isLoss == true
+        let recent = earlier.flatMap {
+            self.now < $0.reportedAt + Self.reminderInterval && $0.isLoss == isLoss ? $0.reportedAt : nil
+        }
         let drops = Work.Drops(
             count: count + (earlier?.count ?? 0),
             lastAt: self.now,
             last: String(text.prefix(500)),
-            reportedAt: recent ?? self.now
+            reportedAt: recent ?? self.now,
+            isLoss: isLoss
         )
         self.open[key]?.work.drops = drops
         self.open[key]?.work.digest = digest
@@ -98,10 +102,10 @@ extension ProblemMachine {
             var notice = MonitorNotice(
                 severity: severity,
                 runbook: key.runbook,
-                message: "The \(problem.summary) did not run. \(drops.text).",
+                message: "\(problem.summary): \(drops.text).",
                 incident: problem.incident
             )
-            (notice.title, notice.source) = ("\(problem.summary) did not run", .job)
+            (notice.title, notice.source) = ("\(problem.summary) has skipped a run", .job)
             notice.cluster = self.settings.isSpanning ? nil : self.settings.cluster
             // Each job has its own limit, so that none is lost behind the others.
             self.update.notices.append(notice)

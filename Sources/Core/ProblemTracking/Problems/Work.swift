@@ -39,6 +39,8 @@ package struct Work: Hashable, Sendable {
         /// The latest time, with the reason.
         let last: String
         let reportedAt: Instant
+        /// Whether a warning was sent, because no later run covers one of them.
+        package let isLoss: Bool
 
         package var text: String { self.last + (self.count > 1 ? " (\(self.count) times in all)" : "") }
 
@@ -47,6 +49,7 @@ package struct Work: Hashable, Sendable {
             case lastAt = "last_at"
             case last = "last"
             case reportedAt = "reported_at"
+            case isLoss = "is_loss"
         }
     }
 

@@ -38,7 +38,9 @@ private struct StoredProblem: Codable {
         }
     }
 
-    /// It stands for blindness. No monitor has this symptom, so an older daemon closes the problem.
+    /// It stands for blindness.
+    ///
+    /// No monitor has this symptom, so an older daemon closes the problem.
     private static let blindness = Outage.Finding(symptom: "(blind)", isShared: true)
 
     let key: Problem.Key

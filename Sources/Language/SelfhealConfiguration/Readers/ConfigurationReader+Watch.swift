@@ -67,15 +67,16 @@ extension ConfigurationReader {
                 )
             }
         }
-        if reader.keySpan("concurrent_jobs") == nil {
-            let brake = reader.pair("brake")?.value
-            settings.limitsOnJobs = Set(
-                MonitorSettings.Limit.allCases.filter { limit in
-                    let key = String(limit.rawValue.trimmingPrefix("brake."))
-                    return key == limit.rawValue ? reader.keySpan(key) != nil : brake?.pair(key) != nil
+        let (brake, hasOwnBudget) = (reader.pair("brake")?.value, reader.keySpan("concurrent_jobs") != nil)
+        settings.limitsOnJobs = Set(
+            MonitorSettings.Limit.allCases.filter { limit in
+                switch limit {
+                case .concurrency, .rate, .cooldown: !hasOwnBudget && reader.keySpan(limit.rawValue) != nil
+                case .askAfter, .refuseAfter, .failures:
+                    brake?.pair(String(limit.rawValue.trimmingPrefix("brake."))) != nil
                 }
-            )
-        }
+            }
+        )
         self.load(&reader, &load)
         settings.maintenance = self.maintenance(&reader)
     }

@@ -90,8 +90,11 @@ extension [RunbookEntry] {
         for entry in self {
             let next = entry.nextRunAt.map { CalendarText.utc(Instant(milliseconds: $0)) }
             let last = entry.lastRun.map { ($0.outcome ?? $0.state).replacing("_", with: " ") }
-            let skipped = entry.skippedTimes.map { ", \($0.counted("time")) skipped" } ?? ""
-            table.add([entry.name, entry.group?.printable ?? "-", (last ?? "-") + skipped, next ?? "-"])
+            let result = [last, entry.skippedTimes.map { "\($0.counted("time")) skipped" }].compactMap { $0 }
+            table.add([
+                entry.name, entry.group?.printable ?? "-", result.isEmpty ? "-" : result.joined(separator: ", "),
+                next ?? "-",
+            ])
         }
         return self.isEmpty ? "no runbook matches" : table.text
     }

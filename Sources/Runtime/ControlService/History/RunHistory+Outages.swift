@@ -39,9 +39,9 @@ extension RunHistory {
             }
             let label = self.configuration.label(of: scope).map { "[\($0)] " } ?? ""
             report.outages.openWork += open.compactMap(\.openWork).map { label + $0 }
-            for record in records where !record.isOpen {
+            for record in records {
                 if let drops = record.problem.drops, drops.lastAt >= since {
-                    report.notes.append("\(label)The \(record.problem.summary) did not run: \(drops.text).")
+                    report.outages.skippedJobs.append("\(label)\(record.problem.summary): \(drops.text)")
                 }
             }
             if let start = log?.completeSince, start > since, name != nil {

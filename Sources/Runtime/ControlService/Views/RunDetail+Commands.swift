@@ -25,7 +25,7 @@ extension RunDetail {
             ]
         }
         let resumption = self.pause.map { pause in
-            pause.causes == ["freeze"] ? [] : ["To continue: selfheal resume \(run)"]
+            pause.causes.allSatisfy(["freeze", "limit"].contains) ? [] : ["To continue: selfheal resume \(run)"]
         }
         return votes + settlements + (resumption ?? [])
     }

@@ -104,7 +104,7 @@ final class GateWatcher: RunObserver, RunNoticeSource {
     func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
         switch effect {
         case .openGate: self.change { $0.openGates += 1 }
-        case .note(.paused): self.change { $0.isPaused = true }
+        case .note(.paused(let report)): self.change { $0.isPaused = report.pauses.contains { $0.cause != .limit } }
         case .note(.unpaused): self.change { $0.isPaused = false }
         case .closeGate: self.change { $0.openGates = max(0, $0.openGates - 1) }
         case .note(.inDoubt(let step, let target, _)):

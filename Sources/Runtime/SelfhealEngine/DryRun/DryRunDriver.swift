@@ -61,8 +61,18 @@ struct DryRunDriver {
         if let refusal = self.guardRails?.refusalToStart {
             self.report.add(remark: "without --force, the run would be refused: \(refusal)")
         }
-        if let obstacle = self.scheduleRails?.obstacleToSchedule {
-            self.report.add(remark: "a scheduled start would now \(obstacle.forecast)")
+        if let rails = self.scheduleRails {
+            let obstacle = rails.obstacleToSchedule
+            self.report.add(
+                remark:
+                    "a scheduled start would now \(obstacle?.forecast ?? "meet no freeze, window, hold or approval")"
+            )
+            if obstacle?.isWait == true {
+                self.report.add(
+                    remark: "a time that is blocked for a minute is skipped, unless it has 'catch_up: once'"
+                )
+            }
+            self.report.add(remark: "for the rules that read the monitors and other runs, see 'selfheal why'")
         }
         var inbox: ArraySlice<RunEvent> = [.started(at: self.now)]
         for _ in 0..<Self.eventLimit {
@@ -151,10 +161,6 @@ struct DryRunDriver {
             self.report.hasSkippedRead = true
         }
         let verdict = await self.guardRails?.judge(act, isCertain: conditions.isEmpty) ?? .undetermined
-        if case .refused(let reason) = verdict {
-            self.report.add(act, .refused(reason), under: conditions)
-            return CommandReport.refused(because: reason)
-        }
         if case .refused = await self.scheduleRails?.judge(act, isCertain: conditions.isEmpty),
             let obstacle = self.scheduleRails.take()?.lastObstacle
         {
@@ -162,6 +168,10 @@ struct DryRunDriver {
                 remark:
                     "in a scheduled run, the command on \(act.target?.text ?? "this machine") would \(obstacle.forecast)"
             )
+        }
+        if case .refused(let reason) = verdict {
+            self.report.add(act, .refused(reason), under: conditions)
+            return CommandReport.refused(because: reason)
         }
         let forecast = act.hasPlaceholder ? nil : await self.files?.forecast(for: act)
         let place = act.target?.text ?? "this machine"

@@ -51,7 +51,9 @@ struct TriggeredStart {
 
     /// Returns the counted runs that match; the predicate gets an index, because copying a thousand runs for each alert is slow.
     func runs(where matches: (Int) -> Bool) -> [KnownRun] {
-        self.runs.indices.filter { matches($0) && self.counted.contains(self.runs[$0].origin) }.map { self.runs[$0] }
+        self.runs.indices.filter {
+            matches($0) && self.counted.contains(self.runs[$0].origin) && !self.runs[$0].remarks.wasBlocked
+        }.map { self.runs[$0] }
     }
 
     /// Returns a node of a group that an alert passes to its runbook.

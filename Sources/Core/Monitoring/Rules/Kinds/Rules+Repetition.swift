@@ -23,7 +23,7 @@ extension Rules {
             switch self {
             case .refusing:
                 "A trigger is refused after `brake.refuse_after` runs for the same subject within `brake.within`."
-                    + " Cancelled, unneeded and blocked runs that changed nothing do not count."
+                    + " Cancelled and unneeded runs that changed nothing do not count."
             case .asking: "A trigger needs an approval after `brake.ask_after` runs for the same subject."
             }
         }
@@ -39,7 +39,7 @@ extension Rules {
                     && start.cause.concerns(start.runs[$0])
             }
             .filter {
-                $0.person == nil && !$0.remarks.wasBlocked
+                $0.person == nil
                     && ($0.hasActed || ![.notNeeded, .cancelled].contains($0.outcome))
             }
         }
@@ -108,13 +108,38 @@ extension Rules {
         }
     }
 
+    /// Any other rule ignores such a run, so without a pause it would be repeated at once.
+    struct BlockedRun: Rule {
+        private static let pause = Milliseconds.minutes(1)
+
+        let name = "blocked run"
+        let text =
+            "A trigger waits for a minute after a run that the rules have kept from changing anything. "
+            + "No other limit counts such a run."
+
+        func answer(to start: TriggeredStart) -> Answer {
+            let last = start.runs.indices.last {
+                start.runs[$0].remarks.wasBlocked && start.runs[$0].runbook == start.runbook.name
+                    && start.cause.concerns(start.runs[$0])
+            }
+            guard let run = last.map({ start.runs[$0] }), run.person == nil, start.now < run.last + Self.pause else {
+                return .pass
+            }
+            return .wait(
+                "its run \(run.run) was blocked, and it starts again after \(Self.pause)",
+                until: .at(run.last + Self.pause),
+                isForSubject: true
+            )
+        }
+    }
+
     enum Cooldown: Rule {
         case own
         case general
 
         var name: String {
             switch self {
-            case .own: "trigger's cooldown"
+            case .own: "own cooldown"
             case .general: "cooldown"
             }
         }
@@ -157,7 +182,7 @@ extension Rules {
 
         var name: String {
             switch self {
-            case .own: "trigger's rate limit"
+            case .own: "own rate limit"
             case .general: "rate limit"
             }
         }
