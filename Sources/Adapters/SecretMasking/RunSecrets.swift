@@ -58,6 +58,9 @@ package struct RunSecrets: Sendable {
         act.setting.input = try act.setting.input.map(self.reveal(variable:))
         act.setting.environment += act.fileVariables
         act.setting.directory = try act.setting.directory.map(self.reveal(text:))
+        act.setting.scriptFile = try act.setting.scriptFile.map { (file) throws(Missing) in
+            file.with(arguments: try file.arguments.map(self.reveal(text:)))
+        }
         switch act.commandWithTools {
         case .arguments(let words): act.command = .arguments(try words.map(self.reveal(text:)))
         case .script(let text, let environment):

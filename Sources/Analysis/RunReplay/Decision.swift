@@ -150,6 +150,7 @@ extension Action {
         let around =
             self.setting.environment.map { "\($0.name)=\($0.value)" }
             + [
+                self.setting.scriptFile?.details.joined(separator: ", "),
                 self.setting.directory.map { "in \($0)" },
                 self.setting.input.map { "with input \($0.value.debugDescription)" },
             ]

@@ -59,11 +59,12 @@ extension Action.File {
 extension Action.Setting {
     /// The user, directory, environment and input of a command, where they are not the defaults.
     package var details: [String] {
-        [
+        let context: [String?] = [
             self.become.map { "as user \($0.user)" }, self.directory.map { "in \(ShellWords.quote($0))" },
             self.environment.isEmpty ? nil : "with \(self.environment.map(\.assignment).joined(separator: " "))",
             self.input.map { "stdin \(ShellWords.quote($0.value))" }, self.toolSite?.summary,
-        ].compactMap { $0 }
+        ]
+        return (self.scriptFile?.details ?? []) + context.compactMap { $0 }
     }
 }
 

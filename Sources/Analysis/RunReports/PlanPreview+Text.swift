@@ -76,8 +76,12 @@ extension PlanPreview.Step {
         if case .run(let action) = self.state.action, case .script(let text, _) = action.command,
             let script = action.file == nil ? text : self.content ?? action.input?.text
         {
-            let body = script.dropLast(script.hasSuffix("\n") ? 1 : 0)
-            lines += body.split(separator: "\n", omittingEmptySubsequences: false).map { "        | \($0)" }
+            func quoted(_ text: String) -> [String] {
+                let body = text.dropLast(text.hasSuffix("\n") ? 1 : 0)
+                return body.split(separator: "\n", omittingEmptySubsequences: false).map { "        | \($0)" }
+            }
+            lines += quoted(script)
+            lines += (action.scriptFile?.neighbours ?? []).flatMap { ["file    \($0.path)"] + quoted($0.text) }
         }
         if let words = self.probeCommand {
             let verb = self.state.action.acting == nil ? "probe " : "verify"

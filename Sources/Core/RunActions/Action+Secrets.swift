@@ -33,7 +33,7 @@ extension Action {
         let own: [String] =
             switch self.command {
             case .arguments(let words): words
-            case .script: []
+            case .script: self.setting.scriptFile?.arguments ?? []
             case .request(let request): [request.url]
             }
         return own + self.variables.map(\.value)

@@ -20,6 +20,8 @@ extension Action {
         package var file: File?
         /// Set if the step has `uses`.
         package var toolSite: ToolSite?
+        /// Set if the script runs as a file.
+        package var scriptFile: ScriptFile<String>?
 
         package init(
             become: Become? = nil,
@@ -57,5 +59,20 @@ extension Action {
             return .script(text: ToolSite.script(text), environment: environment + variables)
         case (nil, _), (_, .request): return self.command
         }
+    }
+}
+
+extension ScriptFile<String> {
+    /// The script's path and arguments, as they would be typed in a shell.
+    package var commandLine: String {
+        ShellWords.join([self.path] + self.arguments)
+    }
+
+    /// The command line, and each neighbour with the start of its checksum.
+    package var details: [String] {
+        ["as \(self.commandLine)"]
+            + self.neighbours.map {
+                "with \(ShellWords.quote($0.path)) (sha256 \(ContentDigest(of: $0.text.utf8).hexadecimal.prefix(12)))"
+            }
     }
 }

@@ -13,6 +13,8 @@ package struct RunbookLoader: Sendable {
     let file: @Sendable (String) -> SourceFile?
     /// Returns the reason that a runbook may not take a script or a file's content from a path, or `nil`.
     package var refusal: @Sendable (_ path: String, _ runbook: String) -> String? = { _, _ in nil }
+    /// Returns whether a path leads to the file with Selfheal's own environment variables.
+    package var isOwnEnvironment: @Sendable (_ path: String, _ runbook: String) -> Bool = { _, _ in false }
     /// Whether the system has this time zone.
     ///
     /// It returns `true` if that cannot be checked.
@@ -55,7 +57,7 @@ package struct RunbookLoader: Sendable {
             }
         )
         let prepared = root.replacingSteps { step in points.expanded(step) ?? texts.inlined(step).map { [$0] } }
-        let (syntax, shape) = RunbookParser.parse(points.addingParameters(to: prepared ?? root))
+        let (syntax, shape) = RunbookParser.parse(points.addingParameters(to: prepared ?? root), scripts: texts.scripts)
         let diagnostics = document.diagnostics + texts.diagnostics + points.diagnostics + shape
         return Loaded(syntax: syntax, diagnostics: diagnostics, hooks: points.offered)
     }

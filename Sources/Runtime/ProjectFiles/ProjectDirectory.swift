@@ -67,18 +67,29 @@ package struct ProjectDirectory: Sendable {
         return ContentDigest(of: Array(files.map { "\($0) \(TextFile.changeMark(of: $0))" }.joined().utf8)).description
     }
 
-    /// Returns the reason that a runbook may not take a script or a file's content from a path, or `nil`.
-    ///
-    /// Its project is the nearest directory with a `selfheal.yaml` or a `.git`, or else its own.
-    static func refusal(toInclude path: String, in runbook: String) -> String? {
+    /// Returns a runbook's project: the nearest directory with a `selfheal.yaml` or a `.git`, or else its own.
+    private static func root(of runbook: String) -> String? {
         let directories = FileTree.ancestors(of: TextFile.directory(of: runbook))
-        let root = directories.first { directory in
+        return directories.first { directory in
             [self.configurationName, ".git"].contains { TextFile.exists("\(directory)/\($0)") }
+        } ?? directories.first
+    }
+
+    /// Returns whether a path leads to an environment file at the top of a runbook's project.
+    static func isOwnEnvironment(_ path: String, in runbook: String) -> Bool {
+        guard let real = FileTree.realPath(of: path), let root = self.root(of: runbook) else {
+            return false
         }
+        // The packaged unit reads the second name.
+        return [".env", "environment"].contains { FileTree.realPath(of: "\(root)/\($0)") == real }
+    }
+
+    /// Returns the reason that a runbook may not take a script or a file's content from a path, or `nil`.
+    static func refusal(toInclude path: String, in runbook: String) -> String? {
         guard let real = FileTree.realPath(of: path) else {
             return nil
         }
-        guard let root = root ?? directories.first, real.hasPrefix(root + "/") else {
+        guard let root = self.root(of: runbook), real.hasPrefix(root + "/") else {
             return "it is outside the project"
         }
         // A ConfigMap keeps its files in a directory that begins with two dots.

@@ -196,6 +196,7 @@ package struct RunbookFile {
         let called = CalledFiles(read ?? { TextFile.readStored($0) })
         var loader = RunbookLoader(knowsZone: SystemZones.knows) { called.read($0) }
         loader.refusal = ProjectDirectory.refusal
+        loader.isOwnEnvironment = ProjectDirectory.isOwnEnvironment
         let checked = CheckedRunbook(document, loader: loader, roles: roles)
         let selections = (checked.root?["targets"]?.mapping ?? []).map { ($0.key.text, $0.key.span) }
         var file = RunbookFile(

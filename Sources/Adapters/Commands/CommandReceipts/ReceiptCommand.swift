@@ -135,7 +135,8 @@ extension ReceiptCommand {
                 )
             }
         }
-        guard self.standardInput?.count ?? 0 <= Limits.standardInput else {
+        // A launcher has checked the input of its script, which is only a part of its own.
+        guard self.standardInput?.count ?? 0 <= Limits.standardInput || self.words == ScriptLauncher.words else {
             throw ReceiptError(
                 code: .tooLarge,
                 message: "the standard input has more than \(Limits.standardInput) bytes; send it as a file"

@@ -26,7 +26,10 @@ extension ReceiptCommandRunner {
         )
     }
 
-    static func parts(of act: Action) -> (words: [ShellWord], environment: [ReceiptCommand.Variable]) {
+    static func parts(
+        of act: Action
+    ) throws(ReceiptError) -> (words: [ShellWord], environment: [ReceiptCommand.Variable], input: [UInt8]?) {
+        let input = act.setting.input.map { Array($0.value.utf8) }
         var setting = act.setting.environment.map { ReceiptCommand.Variable(name: $0.name, value: ShellWord($0.value)) }
         // A user with a directory for receipts may have no home directory in which a script can keep files.
         if let receipts = act.setting.become?.receipts {
@@ -34,10 +37,18 @@ extension ReceiptCommandRunner {
         }
         switch act.command {
         case .arguments(let arguments):
-            return (arguments.map { ShellWord($0) }, setting)
+            return (arguments.map { ShellWord($0) }, setting, input)
         case .script(let text, let variables):
             let own = variables.map { ReceiptCommand.Variable(name: $0.name, value: ShellWord($0.value)) }
-            return (ReceiptCommand.script(text), own + setting)
+            guard let file = act.setting.scriptFile else {
+                return (ReceiptCommand.script(text), own + setting, input)
+            }
+            let neighbours = file.neighbours.map {
+                ScriptLauncher.File(path: $0.path, text: $0.text, isExecutable: $0.isScript)
+            }
+            let program = try ScriptLauncher(path: file.path, text: text, neighbours: neighbours)
+                .program(arguments: file.arguments.map { ShellWord($0) }, input: input, nonce: Nonce.fresh())
+            return (ScriptLauncher.words, own + setting, program)
         case .request: preconditionFailure("the driver hands requests to a request runner")
         }
     }

@@ -25,11 +25,13 @@ extension ReceiptCommandRunner {
         guard !self.isStopAsked(act.effect) else {
             return CommandReport(.notSent(reason: "it was stopped before it was sent"))
         }
-        let (words, environment) = Self.parts(of: act)
-        var program = PlainProgram(words, timeout: act.timeout.duration)
-        program.environment = environment
+        var program = PlainProgram([], timeout: act.timeout.duration)
+        do {
+            (program.words, program.environment, program.standardInput) = try Self.parts(of: act)
+        } catch {
+            return CommandReport(.notSent(reason: error.message))
+        }
         program.workingDirectory = act.setting.directory
-        program.standardInput = act.setting.input.map { Array($0.value.utf8) }
         program.grace = Self.grace
         let slack = Self.grace + ReceiptWrapper.confirmation + self.timeLimit.slack
         let result = await place.run(program, slack: slack, outputLimit: Self.share(of: act))

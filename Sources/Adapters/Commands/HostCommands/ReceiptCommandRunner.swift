@@ -471,13 +471,13 @@ package final class ReceiptCommandRunner: CommandRunner {
     }
 
     private func command(for act: Action) throws(ReceiptError) -> ReceiptCommand {
-        let (words, environment) = Self.parts(of: act)
+        let (words, environment, input) = try Self.parts(of: act)
         return ReceiptCommand(
             id: try self.receiptID(of: act),
             words: words,
             environment: environment,
             workingDirectory: act.setting.directory,
-            standardInput: act.setting.input.map { Array($0.value.utf8) },
+            standardInput: input,
             budget: act.timeout.duration,
             grace: Self.grace,
             outputLimit: Self.share(of: act),

@@ -90,7 +90,7 @@ extension PlanState {
             templates = (action.environment ?? []).map(\.value)
             switch action.command {
             case .command(let words): templates += words
-            case .script(_, let environment): templates += environment.map(\.value)
+            case .script(_, let environment): templates += environment.map(\.value) + action.scriptArguments
             case .service: break
             }
         case .request(let action): templates = [action.url] + [action.body].compactMap { $0 }

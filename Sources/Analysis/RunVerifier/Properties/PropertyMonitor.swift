@@ -16,6 +16,7 @@ struct PropertyMonitor: Hashable, Sendable {
         ///
         /// All scripts have the same summary, so they are compared by text and variables.
         var script: Action.Command?
+        var scriptArguments: [String]
         /// Its enclosing steps that appear in a mutual exclusion property, because the command may still be running.
         var together: [StepName]
 
@@ -23,10 +24,14 @@ struct PropertyMonitor: Hashable, Sendable {
             (self.step, self.summary, self.target) = (rules.places.step(act.step), act.summary, act.target)
             self.together = rules.places.steps(act.step).filter(rules.isNamedTogether)
             self.script = if case .script = act.command { act.command } else { nil }
+            self.scriptArguments = act.setting.scriptFile?.arguments ?? []
         }
 
         func isAbout(_ act: Action, _ rules: PropertyRules) -> Bool {
-            if let script = self.script, script != act.command, rules.places.step(act.step) != self.step {
+            if let script = self.script,
+                script != act.command || self.scriptArguments != act.setting.scriptFile?.arguments ?? [],
+                rules.places.step(act.step) != self.step
+            {
                 return false
             }
             return act.summary == self.summary && act.target == self.target
@@ -85,8 +90,8 @@ struct PropertyMonitor: Hashable, Sendable {
             fingerprint.mix(doubt.summary)
             fingerprint.mix(doubt.target?.text ?? "")
             if case .script(_, let variables)? = doubt.script {
-                for variable in variables {
-                    fingerprint.mix(variable.value)
+                for value in variables.map(\.value) + doubt.scriptArguments {
+                    fingerprint.mix(value)
                 }
             }
         }

@@ -43,7 +43,7 @@ extension Action {
         let texts: [String] =
             switch self.command {
             case .arguments(let words): words
-            case .script(_, let environment): environment.map(\.value)
+            case .script(_, let environment): environment.map(\.value) + (self.setting.scriptFile?.arguments ?? [])
             case .request(let request): [request.url, request.body?.value ?? ""]
             }
         return self.target == node || texts.contains { $0.contains(node.text) }

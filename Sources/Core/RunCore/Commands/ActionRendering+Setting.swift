@@ -51,6 +51,13 @@ extension ActionRendering {
             }
             setting.input = input
         }
+        if let file = action.scriptFile {
+            do {
+                setting.scriptFile = file.with(arguments: try context.arguments(file.arguments, with: extra))
+            } catch {
+                return .refused(error.reason)
+            }
+        }
         return .setting(setting)
     }
 

@@ -77,18 +77,12 @@ package enum ActionRendering {
             }
             return .command(.arguments(command), summary: "\(verb.rawValue) \(name)")
         case .command(let templates):
-            var words: [String] = []
-            for template in templates {
-                guard let arguments = context.outgoingArguments(of: template, with: extra) else {
-                    let subject = "a value in the command"
-                    return .refused(
-                        context.problem(spreading: template, extra).map { "\(context.undetermined(subject)): \($0)" }
-                            ?? context.undetermined(subject, in: templates, with: extra)
-                    )
-                }
-                words += arguments
+            do {
+                let words = try context.arguments(templates, with: extra)
+                return .command(.arguments(words), summary: self.summary(of: words))
+            } catch {
+                return .refused(error.reason)
             }
-            return .command(.arguments(words), summary: self.summary(of: words))
         case .script(let text, let templates):
             var environment: [Action.Variable] = []
             for template in templates {
@@ -114,6 +108,26 @@ package enum ActionRendering {
 }
 
 extension RunContext {
+    struct UnknownArgument: Error {
+        let reason: String
+    }
+
+    /// Evaluates the words of a command, or the arguments of a script.
+    func arguments(_ templates: [Template], with extra: NamedValues) throws(UnknownArgument) -> [String] {
+        var words: [String] = []
+        for template in templates {
+            guard let arguments = self.outgoingArguments(of: template, with: extra) else {
+                let subject = "a value in the command"
+                throw UnknownArgument(
+                    reason: self.problem(spreading: template, extra).map { "\(self.undetermined(subject)): \($0)" }
+                        ?? self.undetermined(subject, in: templates, with: extra)
+                )
+            }
+            words += arguments
+        }
+        return words
+    }
+
     /// Evaluates a value to send, with secrets kept as references.
     ///
     /// Returns `nil` if the value is unknown.

@@ -88,7 +88,10 @@ extension Action {
         let setting = [self.setting.become?.user, self.setting.directory, self.setting.input?.value]
         let parts = setting.map { JSON.string($0 ?? "") } + [texts(self.setting.environment), .array(command)]
         let site = self.setting.toolSite.map { [JSON.string($0.summary)] } ?? []
-        return ContentDigest(ofCanonical: .array(parts + site)).description
+        // A script without arguments and neighbours keeps the digest that it had in version 0.3.0.
+        let lists = self.setting.scriptFile.map { [$0.arguments, $0.neighbourTexts] } ?? []
+        let file: [JSON] = lists.allSatisfy(\.isEmpty) ? [] : lists.map { .array($0.map(JSON.string)) }
+        return ContentDigest(ofCanonical: .array(parts + site + file)).description
     }
 
     /// The command as an operator must see it to decide about it; the summary of a script omits its text.
@@ -104,8 +107,9 @@ extension Action {
         case .script where self.setting.file != nil: return self.summary + place
         case .script(let text, let environment):
             let variables = environment.map { "\($0.name)=\(ShellWords.quote($0.value))" }.joined(separator: " ")
+            let name = self.setting.scriptFile?.commandLine ?? "a script"
             return
-                "a script\(place)\(variables.isEmpty ? "" : " with \(variables)"): \(text.split(whereSeparator: \.isNewline).joined(separator: " ⏎ "))"
+                "\(name)\(place)\(variables.isEmpty ? "" : " with \(variables)"): \(text.split(whereSeparator: \.isNewline).joined(separator: " ⏎ "))"
         }
     }
 }

@@ -286,7 +286,7 @@ extension PlanAction {
         switch self {
         case .run(let action):
             action.command.templates + (action.verify?.probe.templates ?? []) + (action.environment ?? []).map(\.value)
-                + [action.directory, action.input].compactMap { $0 }
+                + [action.directory, action.input].compactMap { $0 } + action.scriptArguments
         case .request(let action):
             [action.url] + action.headers.map(\.value) + (action.body.map { [$0] } ?? [])
                 + (action.verify?.probe.templates ?? [])

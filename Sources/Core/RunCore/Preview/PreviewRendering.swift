@@ -119,6 +119,9 @@ struct PreviewRendering {
             input: run.input.map { variable(NamedTemplate(name: "stdin", value: $0)) }
         )
         setting.file = Action.File(run.file, command)
+        setting.scriptFile = run.scriptFile.map { file in
+            file.with(arguments: file.arguments.flatMap { self.arguments(of: $0, on: target) })
+        }
         setting = setting.withTools(of: state, on: target, self.context)
         return PlanPreview.CommandPreview(target: target, command: command, setting: setting)
     }

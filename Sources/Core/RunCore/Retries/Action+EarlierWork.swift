@@ -29,7 +29,8 @@ extension Action {
             self.setting.become.map { "as \($0.user)" }, self.setting.directory.map { "in \($0)" },
             self.setting.toolSite?.summary,
         ]
-        return ([command] + variables + setting.compactMap { $0 }).map(\.abridged)
+        let file = self.setting.scriptFile?.details ?? []
+        return ([command] + file + variables + setting.compactMap { $0 }).map(\.abridged)
     }
 }
 

@@ -130,7 +130,7 @@ extension PlanState {
             switch action.command {
             case .service: return setting
             case .command(let words): return words + setting
-            case .script(_, let environment): return environment.map(\.value) + setting
+            case .script(_, let environment): return environment.map(\.value) + setting + action.scriptArguments
             }
         default: return []
         }

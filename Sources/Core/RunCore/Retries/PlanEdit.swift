@@ -50,6 +50,7 @@ struct PlanEdit {
             case .request(let action): texts += [action.method] + action.headers.map(\.name)
             case .run(let action):
                 texts += (action.environment ?? []).map(\.name)
+                texts += action.scriptFile?.neighbourTexts ?? []
                 switch action.command {
                 case .service(let name, let verb): texts += [name, verb.rawValue]
                 case .script(let text, let environment): texts += [text] + environment.map(\.name)

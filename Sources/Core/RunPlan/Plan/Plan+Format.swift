@@ -6,6 +6,9 @@ import CELExpressions
 extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
+        if self.regions.contains(where: { $0.states.contains(where: \.action.runsScriptFile) }) {
+            return 4
+        }
         guard self.skipsHeld == nil, self.assumptions?.liveWipes == nil,
             self.parameters.allSatisfy({ $0.pattern == nil }), self.triggers.allSatisfy({ $0.objection == nil }),
             !self.regions.contains(where: { $0.states.contains(where: \.needsThirdFormat) })
@@ -36,6 +39,10 @@ extension Plan {
 extension PlanAction {
     fileprivate var callsWithPattern: Bool {
         if case .call(let call) = self { call.parameters.contains { $0.pattern != nil } } else { false }
+    }
+
+    fileprivate var runsScriptFile: Bool {
+        if case .run(let action) = self { action.scriptFile != nil } else { false }
     }
 
     fileprivate var reloads: Bool {

@@ -37,6 +37,8 @@ package struct RunAction: Hashable, Sendable, Codable {
     package var file: FileOperation?
     /// `true` if the effect applies to every node on the target's machine, as that of a reboot does; otherwise `nil`.
     package var affectsMachine: Bool?
+    /// Set if the script runs as a file; plans before format 4 hold only its text.
+    package var scriptFile: ScriptFile<Template>?
 
     package init(
         targets: Targets?,
@@ -73,6 +75,7 @@ package struct RunAction: Hashable, Sendable, Codable {
         case input = "input"
         case expected = "expected"
         case file = "file"
+        case scriptFile = "scriptFile"
         case affectsMachine = "affectsMachine"
     }
 }
@@ -82,6 +85,8 @@ extension RunAction {
     ///
     /// A runbook cannot declare a command milder than it is known to be.
     package var fullEffect: EffectClass { self.knownEffect ?? self.effect }
+
+    package var scriptArguments: [Template] { self.scriptFile?.arguments ?? [] }
 }
 
 package enum CommandSpecification: Hashable, Sendable, Codable {

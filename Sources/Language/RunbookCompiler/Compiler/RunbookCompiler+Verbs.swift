@@ -206,6 +206,10 @@ extension RunbookCompiler {
         if case .command = command, !environment.isEmpty {
             action.environment = environment
         }
+        if case .script(let script)? = syntax.command, let path = script.path {
+            let arguments = script.arguments.compactMap { self.template($0, in: types, as: .argument) }
+            action.scriptFile = ScriptFile(path: path, arguments: arguments, neighbours: script.neighbours)
+        }
         action.file = syntax.file == nil ? nil : .write
         scope.commands = syntax.knownCommands
         action.knownEffect = syntax.knownEffect(of: scope.commands)
@@ -235,7 +239,7 @@ extension RunbookCompiler {
             return (.service(name: name.value, verb: known), known.effect)
         case .command(let words): return (.command(self.templates(ofCommand: words, in: types)), nil)
         case .script(let script):
-            if let offset = script.text.offset(of: "${{") {
+            if script.path == nil, let offset = script.text.offset(of: "${{") {
                 self.report(.interpolationInScript(at: script.span(of: offset..<(offset + 3))))
             }
             return (.script(text: script.text, environment: environment), nil)

@@ -338,7 +338,7 @@ extension RunSyntax {
         switch self.command {
         case nil, .service: ""
         case .command(let words): words.map(\.text).joined(separator: " ")
-        case .script(let script): script.text
+        case .script(let script): ([script.text] + script.arguments.map(\.text)).joined(separator: " ")
         }
     }
 }

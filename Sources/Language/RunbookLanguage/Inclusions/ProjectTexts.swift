@@ -5,56 +5,68 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// Replaces `script_file` and `content_file` with the texts of those files, so that the plan holds them.
+/// Reads the files that `script_file`, `files` and `content_file` name, so that the plan holds their texts.
 struct ProjectTexts {
-    /// The size limit of one file, in bytes.
+    /// The size limit of one file, and of a script's neighbours together, in bytes.
     static let limit = 1 << 20
 
     let loader: RunbookLoader
     /// The path of the runbook.
     let path: String
     private(set) var diagnostics: [Diagnostic] = []
+    /// The texts of the scripts and their neighbours, by their normalized paths from the runbook.
+    private(set) var scripts: [String: String] = [:]
 
     init(loader: RunbookLoader, path: String) {
         (self.loader, self.path) = (loader, path)
     }
 
-    /// Returns the step with the text of its file, or `nil` if it names none.
+    /// Reads a step's files, and returns it with `content` in place of `content_file`, or `nil` if it has none.
     mutating func inlined(_ step: YAMLNode) -> YAMLNode? {
         self.warnOfPath(asScript: step["run"]?["script"]?.scalar)
-        for (verb, key) in [("run", "script"), ("file", "content")] {
-            guard let body = step[verb], body[key] == nil, let source = body.pair("\(key)_file"),
-                let name = source.value.scalar, !name.isNull
-            else {
-                continue
-            }
-            let content = self.text(of: name) ?? ":"
-            let text = YAMLScalar(
-                text: key == "script" ? Self.forUnix(content) : content,
-                style: .literal,
-                span: name.span
-            )
-            let pair = YAMLPair(key, YAMLNode(kind: .scalar(text), span: name.span), at: source.key.span)
-            return step.setting(verb, to: body.without([source.key.text]).adding([pair]))
+        if let script = step["run"]?["script_file"]?.scalar, !script.isNull {
+            self.read(script, with: step["run"]?["files"].map { $0.sequence ?? [$0] } ?? [])
         }
-        return nil
+        guard let body = step["file"], body["content"] == nil, let source = body.pair("content_file"),
+            let name = source.value.scalar, !name.isNull
+        else {
+            return nil
+        }
+        let text = YAMLScalar(text: self.text(of: name) ?? ":", style: .literal, span: name.span)
+        let pair = YAMLPair("content", YAMLNode(kind: .scalar(text), span: name.span), at: source.key.span)
+        return step.setting("file", to: body.without([source.key.text]).adding([pair]))
     }
 
-    /// Removes the byte order mark and the carriage returns of a script that was saved on Windows, as YAML does.
-    private static func forUnix(_ script: String) -> String {
-        String(String.UnicodeScalarView(script.unicodeScalars.drop { $0 == "\u{FEFF}" })).replacing("\r\n", with: "\n")
+    private mutating func read(_ script: YAMLScalar, with neighbours: [YAMLNode]) {
+        let path = RunbookLoader.normal(script.text)
+        self.scripts[path] = self.text(of: script)
+        var size = 0
+        for name in neighbours.compactMap(\.scalar) where !name.isNull {
+            let text = self.text(of: name, besideScript: path)
+            self.scripts[Self.path(of: name.text, beside: path)] = text
+            size += text?.utf8.count ?? 0
+            guard size <= Self.limit else {
+                let problem = "the step's 'files' are larger than \(Self.limit >> 20) MiB together"
+                return self.refuse(name, because: problem, help: "let a command download it on the host")
+            }
+        }
     }
 
-    private func path(of name: String) -> String {
-        let directory = self.path.split(separator: "/", omittingEmptySubsequences: false).dropLast()
+    static func path(of name: String, beside file: String) -> String {
+        let directory = file.split(separator: "/", omittingEmptySubsequences: false).dropLast()
         return RunbookLoader.normal((directory + [name[...]]).joined(separator: "/"))
     }
 
-    private mutating func text(of name: YAMLScalar) -> String? {
-        let path = self.path(of: name.text)
-        var (problem, help) = ("it does not exist, or cannot be read", "expected it at '\(path)'")
+    private func path(of name: String) -> String {
+        Self.path(of: name, beside: self.path)
+    }
+
+    private mutating func text(of name: YAMLScalar, besideScript script: String? = nil) -> String? {
+        let path = Self.path(of: name.text, beside: script.map(self.path(of:)) ?? self.path)
+        let origin = "the directory of the \(script == nil ? "runbook" : "script")"
+        var (problem, help) = ("it does not exist, or cannot be read", "expected it at '\(path)', from \(origin)")
         if name.text.hasPrefix("/") || name.text.contains("${{") {
-            (problem, help) = ("it is not a fixed, relative path", "write its path from the directory of the runbook")
+            (problem, help) = ("it is not a fixed, relative path", "write its path from \(origin)")
         } else if let refusal = self.loader.refusal(path, self.path) {
             (problem, help) = (refusal, "move the file into the project, beside or below its selfheal.yaml")
         } else if let text = self.loader.file(path)?.text {
@@ -63,14 +75,34 @@ struct ProjectTexts {
             } else if text.unicodeScalars.contains(where: { $0 == "\u{FFFD}" || $0 == "\0" }) {
                 (problem, help) = ("it is not UTF-8 text", "let a command download it on the host")
             } else {
+                self.warnOfEnvironment(name, at: path)
                 return text
             }
         }
+        self.refuse(name, because: problem, help: help)
+        return nil
+    }
+
+    private mutating func refuse(_ name: YAMLScalar, because problem: String, help: String) {
         let message = "the file '\(name.text.printable)' cannot be used: \(problem)"
         self.diagnostics.append(
             Diagnostic(code: Diagnostic.Code(280), severity: .error, message: message, span: name.span, help: help)
         )
-        return nil
+    }
+
+    private mutating func warnOfEnvironment(_ name: YAMLScalar, at path: String) {
+        guard self.loader.isOwnEnvironment(path, self.path) else {
+            return
+        }
+        self.diagnostics.append(
+            Diagnostic(
+                code: Diagnostic.Code(477),
+                severity: .warning,
+                message: "the step sends '\(name.text.printable)', which holds Selfheal's own environment and secrets",
+                span: name.span,
+                help: "give the host a file of its own, and pass a secret with a setting or a secret parameter"
+            )
+        )
     }
 
     /// Warns about a script that is only the path of a file in the project, which the host does not have.
@@ -91,5 +123,16 @@ struct ProjectTexts {
                 help: "to send the project's file, write 'script_file' with its path from the directory of the runbook"
             )
         )
+    }
+}
+
+extension String {
+    /// The script without a byte order mark, and with the line ends of Windows and classic Mac OS converted.
+    var withUnixLineEnds: String {
+        let text = String(self.unicodeScalars.drop { $0 == "\u{FEFF}" })
+        guard text.utf8.contains(UInt8(ascii: "\r")) else {
+            return text
+        }
+        return text.replacing(text.utf8.contains(UInt8(ascii: "\n")) ? "\r\n" : "\r", with: "\n")
     }
 }

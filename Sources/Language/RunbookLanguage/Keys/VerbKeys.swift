@@ -61,6 +61,8 @@ extension KeyTable {
             Key("command", .command, "The program and its arguments. They are passed exactly, without a shell."),
             Key("script", .text, "A POSIX sh script. It is not interpolated; pass values with 'env'."),
             Key("script_file", .string, "A file of the project that holds the script, relative to the runbook."),
+            Key("args", .list(.text), "The arguments of 'script_file'. They are passed exactly, without a shell."),
+            Key("files", .texts, "Files of the project that are sent with 'script_file', relative to the script."),
             Key("hook", .string, "With 'do: restart', the hook that a caller can have run while the node is stopped."),
             Key(
                 "env",
@@ -102,7 +104,7 @@ extension KeyTable {
         rules: [
             .exactlyOne([["service", "do"], ["command"], ["script"], ["script_file"]]), .key("do", needs: "service"),
             .key("command", needs: "effect"), .key("script", needs: "effect"), .key("script_file", needs: "effect"),
-            .key("hook", needs: "do"),
+            .key("hook", needs: "do"), .key("args", needs: "script_file"), .key("files", needs: "script_file"),
         ]
     )
 

@@ -199,8 +199,10 @@ extension RunbookParser {
         } else if reader.text("script") != nil, let script = reader.take("script")?.scalar {
             run.command = .script(ScriptSyntax(scalar: script))
         } else if let path = reader.text("script_file") {
-            // ``ProjectTexts`` has replaced the key, unless the document has errors.
-            run.command = .script(ScriptSyntax(scalar: YAMLScalar(text: ":", style: .literal, span: path.span)))
+            run.command = .script(self.script(at: path, &reader))
+        }
+        for key in ["args", "files"] where reader.take(key) != nil {
+            _ = reader.require("script_file", because: "'\(key)' applies only to a script of the project")
         }
         _ = reader.text("hook")
         let given = reader.choice(of: Self.commands)
@@ -227,6 +229,21 @@ extension RunbookParser {
         run.input = reader.take("stdin").flatMap { reader.template($0, "stdin") }
         run.expected = self.exitStatuses(&reader)
         return run
+    }
+
+    /// Reads a `script_file`; ``ProjectTexts`` has reported each file that has no text here.
+    private func script(at name: Spanned<String>, _ reader: inout MappingReader) -> ScriptSyntax {
+        let path = RunbookLoader.normal(name.value)
+        let neighbours = Set((reader.texts("files") ?? []).map { ProjectTexts.path(of: $0.value, beside: path) })
+        return ScriptSyntax(
+            scalar: YAMLScalar(text: self.scripts[path]?.withUnixLineEnds ?? ":", style: .literal, span: name.span),
+            path: path,
+            arguments: reader.templates("args") ?? [],
+            neighbours: neighbours.subtracting([path]).sorted().map { path in
+                let file = ScriptNeighbour(path: path, text: self.scripts[path] ?? "")
+                return file.isScript ? ScriptNeighbour(path: path, text: file.text.withUnixLineEnds) : file
+            }
+        )
     }
 
     private static let commands = ["service", "command", "script", "script_file"]

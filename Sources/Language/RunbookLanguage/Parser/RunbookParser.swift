@@ -12,13 +12,18 @@ package import RunbookYAML
 /// and expression syntax errors. The compiler resolves names.
 package struct RunbookParser {
     let sink: DiagnosticSink
+    /// The texts of the scripts and their neighbours, by their normalized paths from the runbook.
+    var scripts: [String: String] = [:]
 
     /// Parses a runbook.
     ///
     /// - Returns: The syntax, even if it has errors, and the diagnostics. There is no syntax if not even a name was
     ///   found.
-    package static func parse(_ root: YAMLNode) -> (syntax: RunbookSyntax?, diagnostics: [Diagnostic]) {
-        var (syntax, found, known) = self.parseAsWritten(root)
+    package static func parse(
+        _ root: YAMLNode,
+        scripts: [String: String] = [:]
+    ) -> (syntax: RunbookSyntax?, diagnostics: [Diagnostic]) {
+        var (syntax, found, known) = self.parseAsWritten(root, scripts)
         var meant = root
         var reported: [Diagnostic] = []
         // The content of a misspelt key is read after the correction, and may contain further typos.
@@ -31,7 +36,7 @@ package struct RunbookParser {
             reported += misplaced?.diagnostics ?? []
             let moved = misplaced?.corrected(meant) ?? meant
             let corrected = misspelt?.corrected(moved) ?? moved
-            (syntax, found, known) = self.parseAsWritten(corrected)
+            (syntax, found, known) = self.parseAsWritten(corrected, scripts)
             if let misspelt {
                 reported += misspelt.diagnostics(taking: &found, in: meant)
             }
@@ -44,10 +49,11 @@ package struct RunbookParser {
 
     /// Returns the syntax, the diagnostics, and the key table of each mapping.
     private static func parseAsWritten(
-        _ root: YAMLNode
+        _ root: YAMLNode,
+        _ scripts: [String: String]
     ) -> (syntax: RunbookSyntax?, diagnostics: [Diagnostic], known: [SourceSpan: KeyTable]) {
         let sink = DiagnosticSink(memory: RunbookMemory(of: root))
-        let syntax = RunbookParser(sink: sink).runbook(root)
+        let syntax = RunbookParser(sink: sink, scripts: scripts).runbook(root)
         return (syntax, sink.diagnostics, sink.tables)
     }
 

@@ -91,6 +91,10 @@ package struct TrafficSyntax: Sendable {
 /// A shell script, with its YAML scalar.
 package struct ScriptSyntax: Sendable {
     package let scalar: YAMLScalar
+    /// The normalized path of a `script_file`.
+    package var path: String?
+    package var arguments: [TemplateSyntax] = []
+    package var neighbours: [ScriptNeighbour] = []
 
     package var text: String {
         self.scalar.text

@@ -79,6 +79,7 @@ private struct StepContent: Hashable {
         switch state.action {
         case .run(let action):
             self.conditions += [action.targets?.nodes.text, action.input?.text]
+            self.command = action.scriptArguments.map(\.text) + (action.scriptFile?.neighbourTexts ?? [])
             switch action.command {
             case .service(let name, let verb): self.command += [name, verb.rawValue]
             case .command(let words): self.command += words.map(\.text)

@@ -163,6 +163,7 @@ extension AuditEvent {
                 "id": action.effect.text, "step": action.step.text, "target": action.target?.text, "command": command,
                 "environment": text(environment), "headers": text(headers), "input": input?.value,
                 "become": action.setting.become?.user, "directory": action.setting.directory,
+                "script_file": action.setting.scriptFile?.details.joined(separator: ", "),
             ]
         )
     }

@@ -3,8 +3,13 @@
 
 /// The interpreter that a script's `#!` line names.
 struct Shebang {
+    /// The length of the line that every kernel reads.
+    private static let kernelLimit = 125
+
     /// The interpreter and its arguments.
-    private let words: [ShellWord]
+    let words: [ShellWord]
+    /// Whether the kernel reads the line in the same way.
+    let suitsKernel: Bool
 
     /// Returns `nil` if the script names no interpreter.
     ///
@@ -19,6 +24,9 @@ struct Shebang {
             words = [interpreter, line[words[1].startIndex...]]
         }
         self.words = words.map { ShellWord(bytes: Array($0)) }
+        self.suitsKernel =
+            script.utf8.starts(with: "#!".utf8) && words.count <= 2 && interpreter.first == UInt8(ascii: "/")
+            && line.count < Self.kernelLimit
     }
 
     /// The command that runs `script` with this interpreter.

@@ -72,7 +72,7 @@ struct ShellProgram {
             return
         }
         self.bytes += "h_feed() {\n{ :".utf8
-        self.appendPrinting(input, redirecting: "")
+        self.bytes += ShellQuoting.printing(input)
         self.bytes += "\n} | h_launch\n}\n".utf8
     }
 
@@ -136,20 +136,8 @@ struct ShellProgram {
             return
         }
         self.bytes += "h_input() {\nprintf '' >\"$h_e/in\"".utf8
-        self.appendPrinting(input, redirecting: " >>\"$h_e/in\"")
+        self.bytes += ShellQuoting.printing(input, redirecting: " >>\"$h_e/in\"")
         self.bytes += "\n}\n".utf8
-    }
-
-    /// Prints the input in chunks, because an external `printf` receives each chunk as one argument.
-    private mutating func appendPrinting(_ input: [UInt8], redirecting redirection: String) {
-        var rest = input[...]
-        while !rest.isEmpty {
-            let piece = rest.prefix(16_384)
-            rest = rest.dropFirst(piece.count)
-            self.bytes += " &&\nprintf -- ".utf8
-            self.append(quoting: ShellQuoting.printfFormat(piece))
-            self.bytes += redirection.utf8
-        }
     }
 
     func script(running verb: String, through store: ReceiptStore) -> RemoteScript {

@@ -52,6 +52,21 @@ enum ShellQuoting {
         String(decoding: Self.quote(text.utf8), as: UTF8.self)
     }
 
+    /// Returns commands that print the bytes, each after `&&`.
+    ///
+    /// They print in chunks, because an external `printf` receives each chunk as one argument.
+    static func printing(_ bytes: [UInt8], redirecting redirection: String = "") -> [UInt8] {
+        var (text, rest) = ([UInt8](), bytes[...])
+        while !rest.isEmpty {
+            let piece = rest.prefix(16_384)
+            rest = rest.dropFirst(piece.count)
+            text += " &&\nprintf -- ".utf8
+            self.quote(self.printfFormat(piece), into: &text)
+            text += redirection.utf8
+        }
+        return text
+    }
+
     /// Writes bytes as the format of `printf`, which can carry NUL.
     static func printfFormat(_ bytes: some Sequence<UInt8>) -> [UInt8] {
         var format: [UInt8] = []
