@@ -30,18 +30,25 @@ package struct ConfigurationWriter {
 
     /// Returns the text of a configuration that loads without errors.
     ///
-    /// Without a fallback login, it has no SSH settings.
+    /// Without a fallback login, it has no SSH settings. A named `cluster` is an entry of `clusters` with its own.
     package static func text(
         of inventory: ImportedInventory,
         from source: String,
-        fallback: Fallback?
+        fallback: Fallback?,
+        cluster: String? = nil
     ) throws(ImportFailure) -> String {
         guard !inventory.nodes.isEmpty else {
             throw ImportFailure("no host can be imported", at: SourceLine(path: source))
         }
         var writer = Self(inventory, fallback)
         writer.writeCluster()
+        let count = writer.lines.count
         writer.writeSSH()
+        if let cluster {
+            let nodes = writer.lines[1..<count].map { "  " + $0 }
+            let ssh = writer.lines[count...].filter { !$0.isEmpty }.map { "    " + $0 }
+            writer.lines = ["clusters:", "  \(FlowYAML.scalar(cluster)):"] + nodes + ssh
+        }
         let text = writer.lines.joined(separator: "\n") + "\n"
         let document = YAMLDocument.parse(SourceFile(path: source, text: text), features: .configuration)
         let loaded = SelfhealConfiguration.load(document, environment: [:], baseDirectory: ".")

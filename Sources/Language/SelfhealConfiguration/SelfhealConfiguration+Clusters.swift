@@ -24,6 +24,16 @@ extension SelfhealConfiguration {
         !self.unselected.isEmpty
     }
 
+    /// Whether the selected cluster is a default one without nodes, which only owns the runs of no single cluster.
+    package var isUndeclared: Bool {
+        self.hasSeveralClusters && self.inventory.home == nil && self.inventory.nodes.isEmpty
+    }
+
+    /// The names of the clusters in which a run can have targets.
+    package var declaredClusters: [String] {
+        self.perCluster.filter { !$0.isUndeclared }.map(\.inventory.clusterName)
+    }
+
     /// The selected cluster with the nodes of all clusters.
     package var spanningInventory: Inventory {
         self.inventory.spanning(self.clusters)
@@ -60,7 +70,7 @@ extension SelfhealConfiguration {
             clusters.first { $0.clusterName == name } ?? clusters.first { $0.home != nil && $0.home == entry?.name }
         guard let found, let selected = self.selecting(home: found.home) else {
             let problem = entry == nil ? "there is no cluster '\(name)'" : "the cluster '\(name)' has no nodes"
-            let known = clusters.map(\.clusterName).joined(separator: ", ")
+            let known = self.declaredClusters.joined(separator: ", ")
             throw UnknownCluster(message: "\(problem); available clusters: \(known)")
         }
         return selected

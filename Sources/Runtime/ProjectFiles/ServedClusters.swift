@@ -58,7 +58,8 @@ package struct ServedClusters {
             }
         }
         if self.configurations.isEmpty {
-            (self.configurations, self.omissions) = ([candidates.first ?? configuration], [])
+            let closest = candidates.first ?? configuration.perCluster.first { !$0.isUndeclared }
+            (self.configurations, self.omissions) = ([closest ?? configuration], [])
         }
     }
 }

@@ -29,6 +29,7 @@ struct ImportCommand: AsyncParsableCommand {
         abstract: "Convert an Ansible inventory, an ssh_config file or a Kafka cluster's brokers to a configuration.",
         discussion: """
             selfheal inventory import hosts.ini --output nodes.yaml
+            selfheal inventory import staging.ini --cluster staging --output staging.yaml
             selfheal inventory import ~/.ssh/config
             selfheal inventory import --from kafka kafka1.example.com:9092
 
@@ -49,6 +50,9 @@ struct ImportCommand: AsyncParsableCommand {
 
     @Option(help: "The file to create, in place of standard output. An existing file is never replaced.")
     var output: String?
+
+    @Option(help: "The name of the nodes' entry under 'clusters'. Without it, they join the default cluster.")
+    var cluster: String?
 
     @Option(help: "The SSH user of hosts that have none. Defaults to the current user.")
     var user: String?
@@ -82,7 +86,12 @@ struct ImportCommand: AsyncParsableCommand {
             if !inventory.omissions.isEmpty {
                 Terminal.printMessage("not converted:" + inventory.omissions.map { "\n  \($0)" }.joined())
             }
-            text = try ConfigurationWriter.text(of: inventory, from: self.source, fallback: fallback)
+            text = try ConfigurationWriter.text(
+                of: inventory,
+                from: self.source,
+                fallback: fallback,
+                cluster: self.cluster
+            )
         } catch let failure as ImportFailure {
             Terminal.printMessage(failure.description)
             throw ExitCode.negativeResult
@@ -104,6 +113,9 @@ struct ImportCommand: AsyncParsableCommand {
             )
         }
         let isMain = self.output.map { ("/" + $0).hasSuffix("/" + ConfigurationOption.defaultPath) } ?? true
+        if !isMain, self.cluster == nil {
+            Terminal.printMessage("note: the nodes join the default cluster; --cluster gives them their own")
+        }
         let include = isMain ? "" : "add 'include: [\(self.output ?? "")]' to selfheal.yaml, then "
         Terminal.printMessage("next: \(include)pin the host keys with 'selfheal inventory scan-keys'")
     }

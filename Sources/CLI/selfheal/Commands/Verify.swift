@@ -120,6 +120,7 @@ struct Verify: ParsableCommand {
         let configuration = try self.configuration()
         var written = try RunbookFile.loadOrExit(self.file, self.format, asIn: configuration)
         if let configuration {
+            try configuration.requireClusterOrExit(for: written)
             written = try PreparedRun.settle(written, by: configuration)
         }
         let settled = try SettingValues.settle(written, self.settings)

@@ -2,7 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
+import RunPlan
 import SelfhealConfiguration
+import SelfhealEngine
 
 /// The `--cluster` option.
 struct ClusterOption: ParsableArguments {
@@ -23,6 +26,15 @@ struct ClusterFilter: ParsableArguments {
 }
 
 extension SelfhealConfiguration {
+    /// Exits with status 2 if the plan needs `--cluster`.
+    func requireClusterOrExit(for plan: Plan) throws {
+        do {
+            try self.requireDeclaredCluster(for: plan)
+        } catch {
+            try error.exit()
+        }
+    }
+
     /// Selects the cluster that `--cluster` names, or exits with status 2.
     func selectingOrExit(_ name: String?) throws -> SelfhealConfiguration {
         do {

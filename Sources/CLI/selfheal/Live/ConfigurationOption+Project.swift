@@ -46,7 +46,7 @@ extension SelfhealConfiguration {
                 severity: plan.severity.rawValue,
                 autonomy: isWatched ? autonomy.rawValue : "manual",
                 clusters: self.clusters(listing: path)
-                    ?? self.clusters.filter { !self.hasSeveralClusters || !$0.nodes.isEmpty }.map(\.clusterName),
+                    ?? self.declaredClusters,
                 mayStart: true
             )
             entry.group = groups[path]

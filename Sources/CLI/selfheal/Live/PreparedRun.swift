@@ -38,6 +38,7 @@ struct PreparedRun {
             Terminal.printMessage(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
             throw loaded.failure
         }
+        try configuration.requireClusterOrExit(for: written)
         let plan = try self.settle(written, by: configuration)
         let binding = RunBinding(
             run: run,
@@ -51,7 +52,7 @@ struct PreparedRun {
         let preview = PlanPreview(of: binding)
         let mismatches = RunbookFit.mismatches(preview, of: binding, in: loaded, configuration, incomplete: incomplete)
         if configuration.hasSeveralClusters, !plan.spansClusters, mismatches.hasErrors {
-            let names = configuration.clusters.map(\.clusterName).joined(separator: ", ")
+            let names = configuration.declaredClusters.joined(separator: ", ")
             let own = configuration.inventory.clusterName
             Terminal.printMessage("the runbook does not fit cluster \(own); --cluster selects one of \(names)")
         }

@@ -125,4 +125,9 @@ extension Plan {
     package var spansClusters: Bool {
         self.allSelections.contains { $0.cluster != nil }
     }
+
+    /// Whether a selector or a parameter takes its nodes from the run's own cluster.
+    package var selectsOwnNodes: Bool {
+        self.allSelections.contains { $0.cluster == nil }
+    }
 }

@@ -42,6 +42,7 @@ extension ControlService {
         }
         try principal.requireExec(inEach: [])
         let configuration = try self.configuration.cluster(named: order.cluster)
+        try configuration.requireDeclaredCluster(for: nil)
         try principal.requireExec(inEach: [configuration.inventory.clusterName])
         return try ManualRunOrder(order, in: configuration)
     }

@@ -10,6 +10,7 @@ import RunVocabulary
 import RunbookCompiler
 import RunbookSource
 package import SelfhealConfiguration
+import SelfhealEngine
 import WatchSettings
 
 /// Builds the run of an ad-hoc command.
@@ -45,6 +46,7 @@ extension ManualRunOrder {
         if let pause = order.pause, Milliseconds(text: pause) == nil {
             throw ControlFailure(.invalid, "the pause must be a duration such as 30s or 5m")
         }
+        try configuration.requireDeclaredCluster(for: nil)
         let nodes = try order.selectedNodes(in: configuration.inventory)
         var source = order.runbookText(for: nodes, batch: order.batch)
         var plan = try Self.compile(source)

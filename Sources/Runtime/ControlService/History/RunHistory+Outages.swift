@@ -38,7 +38,9 @@ extension RunHistory {
             }
             let label = self.configuration.label(of: scope).map { "[\($0)] " } ?? ""
             report.outages.openWork += open.compactMap(\.openWork).map { label + $0 }
-            if let start = log?.completeSince, start > since, name != nil {
+            if let start = log?.completeSince, start > since, name != nil,
+                !self.configuration.seen(by: scope).isUndeclared
+            {
                 let time = CivilDateTime(unixMilliseconds: start.milliseconds).rfc3339
                 report.notes.append("\(label)Outages are recorded only since \(time).")
             }

@@ -71,7 +71,7 @@ extension RunHistory {
                 }
                 let clusters = try await self.store.clusters(ofRun: summary.id)
                 let names = clusters.names(in: self.configuration)
-                guard home.map(clusters.homes.contains) ?? true,
+                guard home.map(clusters.owners.contains) ?? true,
                     self.reader?.may(.read, on: summary.runbook, inEach: names) ?? true
                 else {
                     continue

@@ -98,6 +98,7 @@ extension ControlService {
     ) async throws(ControlFailure) -> RunBinding {
         try principal.requireOperator()
         try principal.require(.start, on: order.plan.runbook, in: .anyCluster)
+        try configuration.requireDeclaredCluster(for: order.plan)
         let settled = ResolvedPlan(order.plan, by: configuration)
         guard !settled.diagnostics.hasErrors else {
             throw ControlFailure(.invalid, Self.list(settled.diagnostics.map(\.message)))

@@ -200,7 +200,8 @@ extension ControlService {
     func clusters(servedBy copies: [LoadedRunbook]) -> [String] {
         let all = self.configuration.clusters
         guard !copies[0].plan.spansClusters else {
-            return all.prefix(1).map(\.clusterName)
+            let needsCluster = self.configuration.isUndeclared && copies[0].plan.selectsOwnNodes
+            return needsCluster ? self.configuration.declaredClusters : all.prefix(1).map(\.clusterName)
         }
         return all.filter { cluster in
             copies.contains {
@@ -215,9 +216,13 @@ extension ControlService {
         let copies = try self.copies(of: name)
         // The copies differ in their clusters' values, and in their autonomy, which a simulation applies.
         let clusters = self.clusters(servedBy: copies)
-        let home = (try? self.configuration.selecting(options.cluster ?? clusters.first))?.inventory.home
-        let plan = copies.copy(in: home)?.plan ?? copies[0].plan
-        guard options.cluster != nil || clusters.count == 1 else {
+        let needsNoCluster =
+            self.configuration.isUndeclared && !copies[0].plan.selectsOwnNodes && copies[0].clusters == nil
+        let cluster = options.cluster ?? (clusters.count == 1 ? clusters[0] : nil)
+        let selected = try? self.configuration.selecting(cluster)
+        let plan = copies.copy(in: selected?.inventory.home)?.plan ?? copies[0].plan
+        try selected?.requireDeclaredCluster(for: plan)
+        guard cluster != nil || needsNoCluster else {
             throw ControlFailure(.invalid, "name the cluster: one of \(clusters.joined(separator: ", "))")
         }
         let given = options.parameters ?? [:]
@@ -254,7 +259,7 @@ extension ControlService {
             source: copies[0].source,
             isAnyway: options.force ?? false
         )
-        order.cluster = options.cluster ?? clusters.first
+        order.cluster = cluster
         order.isStepwise = options.step ?? false
         order.holds = HoldChoices(
             overrides: order.isAnyway,

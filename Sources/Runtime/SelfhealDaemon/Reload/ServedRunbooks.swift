@@ -92,7 +92,7 @@ struct ServedRunbooks {
         return self.configuration.perCluster.filter { cluster in
             let isListed =
                 names?.contains(cluster.inventory.clusterName)
-                ?? (!self.configuration.hasSeveralClusters || !cluster.inventory.nodes.isEmpty)
+                ?? (!cluster.isUndeclared || !entry.plan.selectsOwnNodes)
             return isListed && !entry.version.placements.contains { $0.clusterKey == cluster.inventory.home }
         }.map { copy(in: $0, isOwn: true) }
     }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import ControlAPI
 import Monitoring
 import RunActions
 import RunCore
@@ -17,6 +18,8 @@ package struct RunClusters: Hashable, Sendable, Codable {
     package var home: String?
     /// The homes of the clusters that a run across clusters selects from, including its own; `nil` for other runs.
     var selected: [String?]?
+    /// The other clusters, if the run is in a default cluster without nodes; it may concern any of them.
+    private var others: [String]?
 
     /// The clusters of a run in the default cluster alone.
     package init() {}
@@ -24,6 +27,9 @@ package struct RunClusters: Hashable, Sendable, Codable {
     package init(of binding: RunBinding) {
         self.home = binding.inventory.home
         guard binding.inventory.members != nil else {
+            if self.home == nil, binding.inventory.nodes.isEmpty {
+                self.others = binding.inventory.clusters?.map(\.name)
+            }
             return
         }
         let nodes =
@@ -32,8 +38,13 @@ package struct RunClusters: Hashable, Sendable, Codable {
         self.selected = binding.inventory.homes(of: nodes)
     }
 
-    /// The homes of all its clusters.
+    /// The homes of the clusters whose freezes it obeys.
     package var homes: [String?] {
+        self.owners + (self.others ?? []).map(Optional.some)
+    }
+
+    /// The homes of the clusters that list it, and whose permissions apply to it.
+    package var owners: [String?] {
         self.selected ?? [self.home]
     }
 
@@ -46,7 +57,7 @@ package struct RunClusters: Hashable, Sendable, Codable {
     package func names(in configuration: SelfhealConfiguration) -> [String] {
         let main = configuration.clusters[0]
         // A default cluster without nodes exists only as the owner of such runs.
-        let shown = self.homes.filter { $0 != nil || !main.nodes.isEmpty || self.homes.count == 1 }
+        let shown = self.owners.filter { $0 != nil || !main.nodes.isEmpty || self.owners.count == 1 }
         return shown.map { $0 ?? main.clusterName }
     }
 
@@ -67,6 +78,7 @@ package struct RunClusters: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case home = "home"
         case selected = "selected"
+        case others = "others"
     }
 }
 
@@ -91,6 +103,17 @@ extension RunBinding {
 }
 
 extension SelfhealConfiguration {
+    /// Refuses a plan that would select its nodes from an undeclared cluster; `nil` is an ad-hoc command.
+    package func requireDeclaredCluster(for plan: Plan?) throws(ControlFailure) {
+        if self.isUndeclared, plan?.selectsOwnNodes ?? true {
+            throw ControlFailure(
+                .invalid,
+                "name the cluster: one of \(self.declaredClusters.joined(separator: ", "))",
+                help: "add --cluster NAME; there is no default cluster, because 'cluster' lists no nodes"
+            )
+        }
+    }
+
     /// Returns the names of a run's clusters, in each of which a caller needs a permission to act on the run.
     package func clusterNames(of binding: RunBinding) -> [String] {
         RunClusters(of: binding).names(in: self)

@@ -91,7 +91,7 @@ extension OutboxStore {
 extension SelfhealConfiguration {
     package var noticeRoutes: NoticeRoutes {
         var routes = NoticeRoutes(
-            title: "Selfheal daemon for \(self.clusters.map(\.clusterName).joined(separator: ", "))",
+            title: "Selfheal daemon for \(self.declaredClusters.joined(separator: ", "))",
             channels: self.watch.channels,
             escalation: self.escalation,
             publicURL: self.http?.publicURL
