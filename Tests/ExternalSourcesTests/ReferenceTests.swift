@@ -84,8 +84,8 @@ import Testing
         #expect(try !#require(EffectiveConfiguration(plain, withDefaults: true)).yaml.contains("sesame"))
     }
 
-    @Test(arguments: [("settings: { a: %s }", true), ("defaults: { heal: { a: %s } }", false)])
-    func `a run can be submitted without a value only if the daemon supplies it`(text: String, isPossible: Bool) {
+    @Test(arguments: ["settings: { a: %s }", "defaults: { heal: { a: %s } }"])
+    func `the daemon can be found without a value`(text: String) {
         let text = Self.vault + text.replacing("%s", with: "'${vault:a#b}'")
         let file = SourceFile(path: "selfheal.yaml", text: "cluster: {}\n\(text)")
         let sources = ConfigurationSources(environment: [:])
@@ -94,7 +94,7 @@ import Testing
             from: sources,
             baseDirectory: "."
         )
-        #expect(loaded.configuration == nil && (loaded.forSubmittingRuns != nil) == isPossible)
+        #expect(loaded.configuration == nil && loaded.lacksValues && loaded.partial != nil)
     }
 
     @Test func `a layer overrides the files, and --set overrides the layer`() {

@@ -6,7 +6,7 @@ package import RunVocabulary
 
 /// A runbook to execute.
 ///
-/// The engine supplies the nodes and settings.
+/// The engine supplies the nodes, the settings and the defaults of parameters.
 package struct ManualRunOrder: Hashable, Sendable, Codable {
     package var plan: Plan
     package var parameters: [String: Fact]

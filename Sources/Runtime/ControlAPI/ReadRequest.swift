@@ -16,6 +16,20 @@ package enum ReadRequest: Hashable, Sendable, Codable {
     case catalogue([RunbookEntry], CatalogueQuery, isJSON: Bool)
     /// The ``StoreCounts`` as JSON.
     case storeCounts
+    /// The ``DryRunResult`` as JSON; the order contains a plan, so only the control socket offers it.
+    indirect case dryRun(ManualRunOrder, DryRunOptions)
+}
+
+package struct DryRunOptions: Hashable, Sendable, Codable {
+    /// The width for which reasons are shortened.
+    package var width: Int
+    package var showsExpressions: Bool
+    /// Whether it executes the commands and requests that only read.
+    package var runsReads: Bool
+
+    package init(width: Int = 200, showsExpressions: Bool = false, runsReads: Bool = false) {
+        (self.width, self.showsExpressions, self.runsReads) = (width, showsExpressions, runsReads)
+    }
 }
 
 /// The output of a command that changes nothing.

@@ -108,7 +108,11 @@ extension Store {
 
     /// Finds the run with this id, or the only run whose id starts with it.
     package func findRun(_ prefix: String) async throws(StoreError) -> RunSummary {
-        let matches = try await self.runs(.identifierPrefix(prefix))
+        try self.findRun(prefix, among: await self.runs(.identifierPrefix(prefix)))
+    }
+
+    /// Does the same among some of the runs whose ids start with the prefix.
+    package func findRun(_ prefix: String, among matches: [RunSummary]) throws(StoreError) -> RunSummary {
         if let exact = matches.first(where: { $0.id == prefix }) {
             return exact
         }

@@ -22,8 +22,8 @@ struct Diagnose: AsyncParsableCommand {
         abstract: "Rank the likely causes of a node's failure, with evidence and a recommendation.",
         discussion: """
             It checks DNS, TCP, TLS, the host over SSH, the quorum and the node's rack, and changes nothing. \
-            For a run, it shows the diagnosis that the daemon recorded when the run started. With --server, or if \
-            the store belongs to another user, the daemon does the checks.
+            For a run, it shows the diagnosis that the daemon recorded when the run started. While a daemon is \
+            running, it does the checks, except with --rules or --set.
 
             Exit status: 0 if no node fails and no cause is found, 1 otherwise, 2 for wrong usage or invalid rules, \
             3 for an internal failure.
@@ -67,7 +67,8 @@ struct Diagnose: AsyncParsableCommand {
             return try document.print(isJSON: self.output.isJSON)
         }
         let isAlone = self.listRules && !self.configuration.isNamed && !TextFile.exists(self.configuration.resolvedPath)
-        let configuration = try isAlone ? SelfhealConfiguration() : self.configuration.loadForReading()
+        let load = self.listRules ? self.configuration.loadForOperator : self.configuration.loadForReading
+        let configuration = try isAlone ? SelfhealConfiguration() : load()
         let loaded = LoadedRules(configuration.diagnosis.rules + self.rules)
         for message in loaded.messages {
             Terminal.printMessage(message)
@@ -109,7 +110,7 @@ struct Diagnose: AsyncParsableCommand {
             )
         }
         guard self.configuration.layers.firstEngineSetting == nil,
-            let configuration = self.configuration.loadForOtherUsersEngine()
+            let configuration = self.configuration.loadForEngine()
         else {
             return nil
         }
@@ -117,6 +118,9 @@ struct Diagnose: AsyncParsableCommand {
             return try await OperatorClient(configuration: configuration, timeLimit: Document.timeLimit)
                 .read(.diagnosis(target: self.target, isFresh: self.now, showsFacts: self.facts, isJSON: isJSON))
         } catch {
+            if error.kind == .noDaemon, !StoreState(configuration: configuration).belongsToAnotherUser {
+                return nil
+            }
             // Nodes can also be checked with this user's own credentials, but a run is only in the store.
             guard [.noDaemon, .forbidden].contains(error.kind), self.query.run(in: configuration) == nil else {
                 try error.exit()

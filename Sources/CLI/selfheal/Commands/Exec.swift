@@ -102,12 +102,11 @@ struct Exec: AsyncParsableCommand {
         if let configuration = self.configuration.loadForOtherUsersEngine() {
             try await self.submit(order, configuration)
         }
-        let (all, incomplete) = try await self.configuration.loadForRun()
-        let configuration = try all.selectingOrExit(self.cluster.name)
+        let (all, isComplete) = try await self.configuration.loadForRun()
+        let configuration = isComplete ? try all.selectingOrExit(self.cluster.name) : all
         try await self.submit(order, configuration)
-        guard incomplete == nil else {
-            Terminal.printMessage("the run was not started: the daemon has stopped, and the configuration lacks values")
-            throw ExitCode.weFailed
+        guard isComplete else {
+            try ControlFailure.daemonStopped.exit()
         }
         // No daemon holds the store, so this process becomes its engine.
         let (binding, run) = try Self.bind(order, in: configuration)

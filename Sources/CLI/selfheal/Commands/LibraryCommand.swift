@@ -57,7 +57,7 @@ struct LibraryList: AsyncParsableCommand {
             )
             return Terminal.output(try entries.text(isJSON: isJSON).printableLines)
         }
-        let site = try self.configuration.loadForReading()
+        let site = try self.configuration.loadForOperator()
         let entries = site.catalogue(in: query.cluster)
         guard FileTree.exists(site.storeDirectory) || site.storePostgres != nil else {
             let cluster = try query.cluster.map { try site.selectingOrExit($0).inventory.clusterName }

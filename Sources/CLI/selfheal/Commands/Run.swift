@@ -106,29 +106,37 @@ struct Run: AsyncParsableCommand {
             )
         }
         let file = try self.configuration.runbookPath(for: self.file)
-        let (all, incomplete) = try await self.loadConfiguration(toRun: file)
+        let (all, isComplete) = try await self.loadConfiguration(toRun: file)
+        guard isComplete else {
+            return try await self.leaveToDaemon(file, all)
+        }
         let configuration = try all.selectingOrExit(self.cluster.name)
         var binding = try PreparedRun.load(
             file,
             run: RunNaming.fresh(),
             parameters: self.parameters,
             secretFiles: self.parameterFiles,
-            configuration,
-            incomplete: incomplete ?? []
+            configuration
         ).binding
+        let order = self.order(binding.plan, binding.parameters, binding.secrets, from: file)
         if self.dryRun {
+            if self.configuration.layers.firstEngineSetting == nil, StoreState(configuration: all).isHeldByDaemon {
+                do {
+                    return try await self.printDaemonsDryRun(of: order, all)
+                } catch {
+                    Terminal.printMessage(
+                        "note: probing as this user, because the daemon did not: \(error.text.printable)"
+                    )
+                }
+            }
             return try await self.printDryRun(of: binding, configuration)
         }
         binding.isStepwise = self.step ? true : nil
-        binding.revision = self.configuration.revision(ofRunbook: file)
-        try await self.submit(binding, from: file, configuration)
-        guard incomplete == nil else {
-            Terminal.printMessage("the run was not started: the daemon has stopped, and the configuration lacks values")
-            throw ExitCode.weFailed
-        }
+        binding.revision = order.revision
+        try await self.submit(order, configuration)
         // No daemon holds the store, so this process becomes its engine.
         let session = try await LiveSession.open(all, isQuiet: self.quiet, showsExpressions: self.expressions.isSet) {
-            try await self.submit(binding, from: file, configuration)
+            try await self.submit(order, configuration)
         }
         let duties = self.configuration.accompany(session.control)
         defer { duties.cancel() }
@@ -143,11 +151,67 @@ struct Run: AsyncParsableCommand {
         self.leftOut.choices(force: self.anyway)
     }
 
+    private func order(
+        _ plan: Plan,
+        _ parameters: [String: Fact],
+        _ secrets: [String: SecretReference]?,
+        from file: String
+    ) -> ManualRunOrder {
+        var order = ManualRunOrder(
+            plan: plan,
+            parameters: parameters,
+            secrets: secrets,
+            source: TextFile.text(of: file),
+            isAnyway: self.anyway
+        )
+        (order.holds, order.cluster, order.isStepwise) = (self.holds, self.cluster.name, self.step)
+        order.revision = self.configuration.revision(ofRunbook: file)
+        return order
+    }
+
+    /// Sends the runbook as it is written, for the daemon to apply its settings, defaults and checks.
+    private func leaveToDaemon(_ file: String, _ partial: SelfhealConfiguration) async throws {
+        let plan = try PreparedRun.compile(file, partial).plan
+        let order = self.order(
+            plan,
+            try ParameterValues.parse(self.parameters, for: plan),
+            try ParameterValues.secrets(self.parameters, files: self.parameterFiles, for: plan),
+            from: file
+        )
+        guard self.dryRun else {
+            try await self.submit(order, partial)
+            try ControlFailure.daemonStopped.exit()
+        }
+        try await self.configuration.refuseSettings(ignoredBy: RemoteSession(partial, isQuiet: true))
+        do {
+            try await self.printDaemonsDryRun(of: order, partial)
+        } catch {
+            try error.exit()
+        }
+    }
+
+    private func printDaemonsDryRun(
+        of order: ManualRunOrder,
+        _ configuration: SelfhealConfiguration
+    ) async throws(ControlFailure) {
+        let options = DryRunOptions(
+            width: Terminal.width(of: STDERR_FILENO),
+            showsExpressions: self.expressions.isSet,
+            runsReads: self.runReads
+        )
+        let result = try await OperatorClient(configuration: configuration, timeLimit: Document.timeLimit).dryRun(
+            order,
+            options
+        )
+        await StoreState(configuration: configuration).printFreezeNotice()
+        result.print(isQuiet: self.quiet, self.format)
+    }
+
     /// Lets the store's daemon execute the run, and returns only if there is none.
-    private func submit(_ binding: RunBinding, from file: String, _ configuration: SelfhealConfiguration) async throws {
+    private func submit(_ order: ManualRunOrder, _ configuration: SelfhealConfiguration) async throws {
         let session = RemoteSession(configuration, isQuiet: self.quiet, showsExpressions: self.expressions.isSet)
         try await self.configuration.refuseSettings(ignoredBy: session)
-        try await session.submitToDaemon(binding, source: TextFile.text(of: file), holds: self.holds)
+        try await session.submit(order)
     }
 
     private func printDryRun(of binding: RunBinding, _ configuration: SelfhealConfiguration) async throws {
@@ -172,11 +236,11 @@ struct Run: AsyncParsableCommand {
         Terminal.output(self.format == .json ? report.json.prettyText : report.summary.joined(separator: "\n"))
     }
 
-    private func loadConfiguration(toRun file: String) async throws -> (SelfhealConfiguration, [IncompleteChannel]?) {
+    private func loadConfiguration(toRun file: String) async throws -> (SelfhealConfiguration, isComplete: Bool) {
         if let standalone = try self.configuration.standalone(toRun: file) {
-            return (standalone, nil)
+            return (standalone, true)
         }
-        return self.dryRun ? (try self.configuration.load(), nil) : try await self.configuration.loadForRun()
+        return try await self.configuration.loadForRun()
     }
 }
 
@@ -234,6 +298,21 @@ enum SettingValues {
 enum ParameterValues {
     /// Resolves each parameter from the given value or its default.
     static func read(_ given: [String], for plan: Plan) throws -> [String: Fact] {
+        var values = try self.parse(given, for: plan)
+        for parameter in plan.parameters where values[parameter.name] == nil && parameter.kind != .secret {
+            guard let value = parameter.defaultValue else {
+                try self.refuse("the parameter '\(parameter.name)' is required; add --param \(parameter.name)=…")
+            }
+            values[parameter.name] = value
+        }
+        if let refusal = plan.refusal(of: values) {
+            try self.refuse(refusal)
+        }
+        return values
+    }
+
+    /// Parses the given values, without defaults.
+    static func parse(_ given: [String], for plan: Plan) throws -> [String: Fact] {
         try self.refuseConflicts(among: given)
         var values: [String: Fact] = [:]
         for text in given {
@@ -255,15 +334,6 @@ enum ParameterValues {
                 try self.refuse("'\(value)' is not a valid value for '\(name)'; expected \(parameter.kind.example)")
             }
             values[name] = fact
-        }
-        for parameter in plan.parameters where values[parameter.name] == nil && parameter.kind != .secret {
-            guard let value = parameter.defaultValue else {
-                try self.refuse("the parameter '\(parameter.name)' is required; add --param \(parameter.name)=…")
-            }
-            values[parameter.name] = value
-        }
-        if let refusal = plan.refusal(of: values) {
-            try self.refuse(refusal)
         }
         return values
     }

@@ -100,18 +100,17 @@ struct ConfigurationOption: ParsableArguments {
         try self.report(self.loadFiles()).configuration.withExternalSecrets()
     }
 
-    /// Loads the configuration for starting a run, which a daemon can execute with its cache while Vault is down.
+    /// Loads the configuration for a run, which needs none of its secrets here while a daemon is running.
     ///
-    /// `incomplete` is `nil` unless values are missing, in which case this process must not execute the run.
-    func loadForRun() async throws -> (configuration: SelfhealConfiguration, incomplete: [IncompleteChannel]?) {
+    /// An incomplete configuration serves only to reach that daemon.
+    func loadForRun() async throws -> (configuration: SelfhealConfiguration, isComplete: Bool) {
         let loaded = try self.loadFiles()
-        if loaded.lacksExternalValues, let reduced = try? self.loadFiles(leavingOutIncompleteChannels: true),
-            let configuration = reduced.forSubmittingRuns, await RemoteSession(configuration, isQuiet: true).isWatched()
+        if loaded.lacksValues, let partial = loaded.partial, await RemoteSession(partial, isQuiet: true).isWatched(),
+            !self.layers.settings.contains(where: { $0.hasPrefix("defaults.") })
         {
-            Terminal.printMessage("note: some values cannot be read from Vault or Consul; the daemon uses its own")
-            return (configuration, reduced.incomplete)
+            return (partial, false)
         }
-        return (try self.report(loaded).configuration.withExternalSecrets(), nil)
+        return (try self.report(loaded).configuration.withExternalSecrets(), true)
     }
 
     /// Loads the configuration for a command that sends no notifications, ignoring channels whose variables are
@@ -124,14 +123,7 @@ struct ConfigurationOption: ParsableArguments {
     /// secrets.
     func loadForOperator() throws -> SelfhealConfiguration {
         let loaded = try self.loadFiles(leavingOutIncompleteChannels: true, needsCurrentNodes: false)
-        if let partial = loaded.partial, loaded.configuration == nil,
-            loaded.diagnostics.allSatisfy({ $0.severity != .error || loaded.isAboutMissingValue($0) }),
-            StoreState(configuration: partial).engine != nil
-        {
-            // The running engine decides with its own configuration.
-            return partial
-        }
-        return try self.report(loaded).configuration
+        return try loaded.besideEngine ?? self.report(loaded).configuration
     }
 
     /// Returns enough of the configuration to reach the engine's socket, without reporting errors.
@@ -149,6 +141,9 @@ struct ConfigurationOption: ParsableArguments {
         let loaded = try self.loadFiles(leavingOutIncompleteChannels: true, needsCurrentNodes: false)
         guard loaded.configuration == nil else {
             return try self.report(loaded).configuration
+        }
+        if let partial = loaded.besideEngine, partial.storePostgres?.reveal() != "" {
+            return partial
         }
         Terminal.printMessage(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
         guard let partial = loaded.partial ?? self.namedStore else {
@@ -220,6 +215,19 @@ struct ConfigurationOption: ParsableArguments {
             throw ExitCode.negativeResult
         }
         return (configuration, loaded.incomplete)
+    }
+}
+
+extension LoadedConfiguration {
+    /// The configuration if it lacks only values, and a running engine decides with its own.
+    fileprivate var besideEngine: SelfhealConfiguration? {
+        guard let partial = self.partial,
+            self.diagnostics.allSatisfy({ $0.severity != .error || self.isAboutMissingValue($0) }),
+            StoreState(configuration: partial).engine != nil
+        else {
+            return nil
+        }
+        return partial
     }
 }
 

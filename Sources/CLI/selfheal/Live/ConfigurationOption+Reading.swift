@@ -54,9 +54,14 @@ extension ConfigurationOption {
     }
 
     /// Returns the configuration if another user's engine holds its store, and otherwise `nil`.
+    func loadForOtherUsersEngine() -> SelfhealConfiguration? {
+        self.loadForEngine().flatMap { StoreState(configuration: $0).belongsToAnotherUser ? $0 : nil }
+    }
+
+    /// Returns the configuration if an engine holds its store, and otherwise `nil`.
     ///
     /// That engine uses its own configuration, so Vault and discovery are not asked, and unreadable secrets are not reported.
-    func loadForOtherUsersEngine() -> SelfhealConfiguration? {
+    func loadForEngine() -> SelfhealConfiguration? {
         // The caller loads the file again, which would fail for a pipe.
         var status = stat()
         guard stat(self.resolvedPath, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
@@ -77,8 +82,7 @@ extension ConfigurationOption {
         guard let configuration = loaded.configuration ?? loaded.partial else {
             return nil
         }
-        let state = StoreState(configuration: configuration)
-        return state.belongsToAnotherUser && state.engine != nil ? configuration : nil
+        return StoreState(configuration: configuration).engine != nil ? configuration : nil
     }
 }
 
@@ -107,6 +111,11 @@ extension Document {
 }
 
 extension ControlFailure {
+    static let daemonStopped = ControlFailure(
+        .unavailable,
+        "the run was not started: the daemon has stopped, and the configuration lacks values"
+    )
+
     /// Prints the failure, and exits with its status.
     func exit() throws -> Never {
         Terminal.printMessage(self.text.printableLines)

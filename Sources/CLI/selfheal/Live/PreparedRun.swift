@@ -33,11 +33,7 @@ struct PreparedRun {
         _ configuration: SelfhealConfiguration,
         incomplete: [IncompleteChannel] = []
     ) throws -> PreparedRun {
-        let loaded = RunbookFile.load(path).variant(for: configuration)
-        guard let written = loaded.plan else {
-            Terminal.printMessage(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
-            throw loaded.failure
-        }
+        let (loaded, written) = try self.compile(path, configuration)
         try configuration.requireClusterOrExit(for: written)
         let plan = try self.settle(written, by: configuration)
         let binding = RunBinding(
@@ -58,6 +54,19 @@ struct PreparedRun {
         }
         try self.expectNone(loaded.diagnostics.filter { $0.code == .supersededCopy } + mismatches, in: loaded)
         return PreparedRun(binding: binding, preview: preview)
+    }
+
+    /// Compiles the runbook, or prints its errors and exits.
+    static func compile(
+        _ path: String,
+        _ configuration: SelfhealConfiguration
+    ) throws -> (file: RunbookFile, plan: Plan) {
+        let loaded = RunbookFile.load(path).variant(for: configuration)
+        guard let plan = loaded.plan else {
+            Terminal.printMessage(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
+            throw loaded.failure
+        }
+        return (loaded, plan)
     }
 
     /// Returns the plan with the configuration's settings applied, or prints their errors and exits with status 2.

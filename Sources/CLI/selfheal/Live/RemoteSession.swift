@@ -58,22 +58,6 @@ final class RemoteSession: Sendable {
     /// Returns without doing anything if no daemon is running.
     ///
     /// - Throws: The run's exit status.
-    func submitToDaemon(_ binding: RunBinding, source: String, holds: HoldChoices) async throws {
-        var order = ManualRunOrder(
-            plan: binding.plan,
-            parameters: binding.parameters,
-            secrets: binding.secrets,
-            source: source,
-            isAnyway: holds.overrides
-        )
-        order.holds = holds
-        order.revision = binding.revision
-        order.cluster = binding.inventory.home
-        order.isStepwise = binding.isStepwise ?? false
-        try await self.submit(order)
-    }
-
-    /// Submits an order and follows its run, as ``submitToDaemon(_:source:holds:)`` does.
     func submit(_ order: ManualRunOrder) async throws {
         try await self.submit(.carryOut(order))
     }

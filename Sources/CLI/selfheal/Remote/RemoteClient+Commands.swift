@@ -116,10 +116,7 @@ extension RemoteClient {
             ["runbooks", Self.name(of: runbook), "dry-run"],
             options
         )
-        for line in result.lines where line.progress ? !isQuiet : format == .text {
-            (line.progress ? Terminal.printMessage : Terminal.output)(line.text.printableLines)
-        }
-        Terminal.output((format == .json ? result.json : result.summary.joined(separator: "\n")).printableLines)
+        result.print(isQuiet: isQuiet, format)
     }
 
     /// Starts a run and follows it to its end; the run continues if this command is interrupted.
@@ -205,6 +202,15 @@ extension RemoteClient {
             throw ExitCode.negativeResult
         }
         return gate
+    }
+}
+
+extension DryRunResult {
+    func print(isQuiet: Bool, _ format: OutputFormat) {
+        for line in self.lines where line.progress ? !isQuiet : format == .text {
+            (line.progress ? Terminal.printMessage : Terminal.output)(line.text.printableLines)
+        }
+        Terminal.output((format == .json ? self.json : self.summary.joined(separator: "\n")).printableLines)
     }
 }
 

@@ -106,6 +106,11 @@ package struct LoadedConfiguration: Sendable {
         self.unreadExternal.contains { $0.contains(diagnostic.span) }
     }
 
+    /// Whether a variable, a secret file, Vault or Consul did not provide a value or a layer.
+    package var lacksValues: Bool {
+        self.diagnostics.contains { $0.severity == .error && self.isAboutMissingValue($0) }
+    }
+
     /// Whether a diagnostic concerns a reference that has no value in this environment.
     package func isAboutMissingValue(_ diagnostic: Diagnostic) -> Bool {
         self.lacksLayer || self.broken.contains { $0.contains(diagnostic.span) }

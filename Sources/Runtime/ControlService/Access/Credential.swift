@@ -25,7 +25,7 @@ struct Credential: Hashable, Sendable, Codable {
     let isListed: Bool
     let label: String
     let createdAt: Instant
-    let expiresAt: Instant
+    var expiresAt: Instant
     /// The user of the identity provider who started this session.
     var user: ProviderUser?
     /// The name in the client certificate that started this session.

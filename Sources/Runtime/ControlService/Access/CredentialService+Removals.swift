@@ -31,11 +31,18 @@ extension CredentialService {
     private static let removalLimit = 1_000
 
     /// Deletes the credentials that the configuration no longer supports, and records who has been removed.
+    ///
+    /// It also shortens the sessions that would outlast the configured lifetime.
     func applyRemovals(of configuration: SelfhealConfiguration) async throws {
         // A request that was in progress during a removal may have stored a credential afterwards.
         let removed = Set(try await self.people.elements().filter { !$0.isListed }.map(\.name))
         try await self.change(by: Engine.daemonName) { all in
             all.removeAll { $0.holder(in: configuration) == nil || $0.isListed && removed.contains($0.person) }
+            for (index, session) in all.enumerated() where session.kind == .session {
+                let lifetime =
+                    (session.user == nil ? nil : configuration.oidc?.sessionLifetime) ?? configuration.sessionLifetime
+                all[index].expiresAt = min(session.expiresAt, session.createdAt + lifetime)
+            }
         }
         try await self.users.change { $0.removeAll { configuration.person(of: $0) == nil } }
         let (listed, now) = (Set(configuration.people.map(\.name)), self.now)

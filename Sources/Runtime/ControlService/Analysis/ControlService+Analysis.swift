@@ -28,9 +28,9 @@ extension ControlService {
     ) async throws(ControlFailure) -> SimulationSummary {
         try principal.require(.read, on: runbook, in: .anyCluster)
         // Only a binding gives the inventory, and it needs every parameter. The scenario states its own choices.
-        let (plan, given) = (try self.copies(of: runbook)[0].plan, options.parameters ?? [:])
+        let (plan, given) = (try self.copies(of: runbook, for: principal)[0].plan, options.parameters ?? [:])
         let cluster = try? self.configuration.cluster(
-            named: options.cluster ?? self.clusters(servedBy: self.copies(of: runbook)).first
+            named: options.cluster ?? self.clusters(servedBy: self.copies(of: runbook, for: principal)).first
         )
         let chosen = SyntheticInventory.chosenParameters(
             for: plan,
@@ -59,7 +59,7 @@ extension ControlService {
         case .run(let id):
             try principal.require(.read, on: nil)
             return try await ControlFailure.describing {
-                let summary = try await self.store.findRun(id)
+                let summary = try await self.findRun(id, for: principal)
                 try principal.require(.read, on: summary.runbook, inEach: try await self.entry(of: summary).clusters)
                 let binding = try await self.store.binding(of: RunID(summary.id))
                 return AnalysisInput(plan: binding.plan, parameters: binding.parameters, inventory: binding.inventory)

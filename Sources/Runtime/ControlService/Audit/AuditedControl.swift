@@ -192,13 +192,14 @@ extension ReadRequest: AuditedRequest {
         case .runReport, .runTest, .periodReport: "report"
         case .diagnosis: "diagnose"
         case .storeCounts: "doctor"
+        case .dryRun: "dry run"
         }
     }
 
     var auditedRun: String? {
         switch self {
         case .timeline(let run, _, _, _, _, _), .runReport(let run, _), .runTest(let run, _): run
-        case .runList, .catalogue, .periodReport, .diagnosis, .storeCounts: nil
+        case .runList, .catalogue, .periodReport, .diagnosis, .storeCounts, .dryRun: nil
         }
     }
 

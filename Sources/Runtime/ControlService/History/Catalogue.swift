@@ -17,8 +17,7 @@ extension RunHistory {
     func catalogue(of entries: [RunbookEntry], _ query: CatalogueQuery) async throws -> [RunbookEntry] {
         let cluster = try query.cluster.map { try self.configuration.cluster(named: $0).inventory.clusterName }
         var listed: [RunbookEntry] = []
-        for var entry in entries.matching(query.search, in: cluster)
-        where self.reader?.may(.read, on: entry.name, in: .anyCluster) ?? true {
+        for var entry in entries.matching(query.search, in: cluster) {
             let newest = try await self.search(RunQuery(runbook: entry.name, cluster: cluster), limit: 1).runs.first
             entry.lastRun = newest.map { RunEntry($0.summary, clusters: $0.clusters.names(in: self.configuration)) }
             listed.append(entry)

@@ -17,6 +17,9 @@ extension ControlService {
     }
 
     package func read(_ request: ReadRequest, as principal: Principal) async throws(ControlFailure) -> Document {
+        if case .dryRun(let order, let options) = request {
+            return try await self.dryRun(order, options, as: principal)
+        }
         // Root and the engine's user can read the store's files anyway.
         let history = self.history(for: principal.isPrivileged ? nil : principal)
         let diagnoser = self.hooks.withLock { $0.diagnoser }
@@ -45,7 +48,7 @@ extension ReadRequest {
     fileprivate var isSlow: Bool {
         switch self {
         case .runList(let query, _, _): query.node != nil
-        case .runTest, .periodReport, .diagnosis: true
+        case .runTest, .periodReport, .diagnosis, .dryRun: true
         case .timeline, .runReport, .catalogue, .storeCounts: false
         }
     }

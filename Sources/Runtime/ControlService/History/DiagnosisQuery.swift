@@ -48,7 +48,7 @@ package struct DiagnosisQuery: Sendable {
             .flatMap(\.nodes).sorted { $0.name < $1.name }
         var (subjects, notes) = (Diagnoser.Subjects(), [String]())
         if let prefix = self.run(in: configuration) {
-            let (store, run) = try await Self.findRun(prefix, in: open, besides: readable)
+            let (store, run) = try await Self.findRun(prefix, in: open, for: reader, configuration, besides: readable)
             let binding = try await store.binding(of: run)
             let clusters = configuration.clusterNames(of: binding)
             try reader?.require(.read, on: binding.plan.runbook, inEach: clusters)
@@ -99,11 +99,13 @@ package struct DiagnosisQuery: Sendable {
     private static func findRun(
         _ prefix: String,
         in open: () async throws -> any Store,
+        for reader: Principal?,
+        _ configuration: SelfhealConfiguration,
         besides nodes: [Node]
     ) async throws -> (any Store, RunID) {
         do {
             let store = try await open()
-            return (store, RunID(try await store.findRun(prefix).id))
+            return (store, RunID(try await store.findRun(prefix, for: reader, in: configuration).id))
         } catch let error as StoreError {
             switch error.code {
             case .noStore, .unknownRun:

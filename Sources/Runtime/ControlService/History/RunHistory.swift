@@ -32,7 +32,7 @@ package struct RunHistory: Sendable {
             switch request {
             case .runList(let query, let width, let isJSON): try await self.list(query, width: width, isJSON: isJSON)
             case .catalogue(let entries, let query, let isJSON):
-                Document(try await self.catalogue(of: entries, query).text(isJSON: isJSON))
+                Document(try await self.catalogue(of: entries.filter(self.isReadable), query).text(isJSON: isJSON))
             case .timeline(let run, let isBrief, let isAbsolute, let showsExpressions, let width, let isJSON):
                 try await self.timeline(
                     of: self.run(run),
@@ -49,8 +49,13 @@ package struct RunHistory: Sendable {
                 try await DiagnosisQuery(target: target, isFresh: isFresh, showsFacts: showsFacts, isJSON: isJSON)
                     .answer(in: self.configuration, for: self.reader, by: diagnoser) { self.store }
             case .storeCounts: try await self.counts()
+            case .dryRun: throw ControlFailure.noDaemon
             }
         }
+    }
+
+    private func isReadable(_ entry: RunbookEntry) -> Bool {
+        entry.clusters.contains { self.reader?.may(.read, on: entry.name, in: .cluster($0)) ?? true }
     }
 
     /// Returns the run with this id or prefix, or the newest that the caller may read.
@@ -61,7 +66,7 @@ package struct RunHistory: Sendable {
             }
             return newest.summary
         }
-        let summary = try await self.store.findRun(prefix)
+        let summary = try await self.store.findRun(prefix, for: self.reader, in: self.configuration)
         let clusters = try await self.store.clusters(ofRun: summary.id).names(in: self.configuration)
         try self.reader?.require(.read, on: summary.runbook, inEach: clusters)
         return summary

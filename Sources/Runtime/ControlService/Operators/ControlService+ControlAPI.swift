@@ -25,7 +25,7 @@ extension ControlService: ControlAPI {
             {
                 return result
             }
-            let run = try await self.engine.findRun(request.run)
+            let run = RunID(try await self.findRun(request.run, for: principal).id)
             if case .previewRetry(_, let options, let runbook) = request {
                 let retry = try await self.prepareRetry(of: run, options, runbook: runbook, as: principal)
                 return .retry(retry.preview, order: principal.isRemote ? nil : retry.order)

@@ -40,15 +40,7 @@ extension ControlService {
         let (follower, stream) = RunFollower.make(isWatched: isWatched)
         do throws(ControlFailure) {
             let configuration = try self.configuration.cluster(named: order.cluster)
-            let isSpanning = configuration.hasSeveralClusters && order.plan.spansClusters
-            guard let daemon = self.engine.daemon,
-                let monitor = self.engine.monitor(isSpanning ? .spanning : .cluster(configuration.inventory.home))
-            else {
-                throw ControlFailure(
-                    .noDaemon,
-                    "the engine of this store is not a daemon and does not accept other runs"
-                )
-            }
+            let (daemon, monitor) = try self.daemon(for: order.plan, in: configuration)
             let binding = try await self.bind(
                 order,
                 named: id ?? daemon.nextRun(),
@@ -57,6 +49,7 @@ extension ControlService {
                 in: configuration,
                 monitor
             )
+            try await self.requireClearStart(of: binding, order)
             let run = ManualRun(
                 binding: binding,
                 source: order.source,
@@ -72,10 +65,24 @@ extension ControlService {
         return stream
     }
 
+    /// Returns the daemon, and the monitor that would drive a run of the plan in the selected cluster.
+    func daemon(
+        for plan: Plan,
+        in configuration: SelfhealConfiguration
+    ) throws(ControlFailure) -> (any AttachedDaemon, any AttachedMonitor) {
+        let isSpanning = configuration.hasSeveralClusters && plan.spansClusters
+        guard let daemon = self.engine.daemon,
+            let monitor = self.engine.monitor(isSpanning ? .spanning : .cluster(configuration.inventory.home))
+        else {
+            throw ControlFailure(.noDaemon, "the engine of this store is not a daemon and does not accept other runs")
+        }
+        return (daemon, monitor)
+    }
+
     /// Validates and binds an order for an engine that is no daemon, whose own process then drives the run.
     package func binding(of order: ManualRunOrder, named id: RunID) async throws(ControlFailure) -> RunBinding {
         let configuration = try self.configuration.cluster(named: order.cluster)
-        return try await self.bind(
+        let binding = try await self.bind(
             order,
             named: id,
             isOwn: false,
@@ -83,12 +90,14 @@ extension ControlService {
             in: configuration,
             nil
         )
+        try await self.requireClearStart(of: binding, order)
+        return binding
     }
 
     /// Validates a request and binds it to the engine's configuration.
     ///
     /// The client is untrusted, so its checks are repeated.
-    private func bind(
+    func bind(
         _ order: ManualRunOrder,
         named id: RunID,
         isOwn: Bool,
@@ -133,6 +142,10 @@ extension ControlService {
         guard principal.isPrivileged || (order.secrets ?? [:]).isEmpty else {
             throw ControlFailure(.forbidden, "only the engine's user may start a runbook that has secret parameters")
         }
+        var order = order
+        for parameter in settled.plan.parameters where order.parameters[parameter.name] == nil {
+            order.parameters[parameter.name] = parameter.defaultValue
+        }
         if let mismatch = order.mismatch ?? settled.plan.refusal(of: order.parameters) {
             throw ControlFailure(.invalid, mismatch)
         }
@@ -162,7 +175,7 @@ extension ControlService {
             isOwn || principal.isPrivileged
             ? order.revision : self.loadedRunbooks.first { $0.plan.runbook == order.plan.runbook }?.revision
         binding.retry = try await self.earlierWork(for: order, as: principal)
-        binding = try await ControlFailure.describing { [binding] in
+        binding = try await ControlFailure.describing { [binding, order] in
             try await self.engine.binding(binding, under: order.holds)
         }
         let fit = Preflight(
@@ -175,6 +188,11 @@ extension ControlService {
         guard mismatches.isEmpty else {
             throw ControlFailure(.invalid, Self.list(mismatches.map(\.message)))
         }
+        return binding
+    }
+
+    /// Refuses a start with an unreadable secret, after a command in doubt, or against a hold.
+    private func requireClearStart(of binding: RunBinding, _ order: ManualRunOrder) async throws(ControlFailure) {
         do {
             _ = try await RunSecrets.parameters(of: binding)
             if !order.isAnyway,
@@ -193,7 +211,6 @@ extension ControlService {
         } catch {
             throw ControlFailure(describing: error)
         }
-        return binding
     }
 
     private static func list(_ messages: [String]) -> String {

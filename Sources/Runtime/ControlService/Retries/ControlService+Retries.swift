@@ -28,7 +28,7 @@ extension ControlService {
             throw .noDaemon
         }
         return try await ControlFailure.describing {
-            let earlier = try await self.engine.findRun(run)
+            let earlier = RunID(try await self.findRun(run, for: principal).id)
             let order = try await self.prepareRetry(of: earlier, options, runbook: nil, as: principal).order
             try await self.launch(order, named: id, as: principal)
             return try await self.entry(of: self.store.findRun(id.text))
@@ -43,7 +43,7 @@ extension ControlService {
         let prepared = try await ControlFailure.describing {
             let runbook = RunbookVersion(plan: order.plan, source: order.source)
             return try await self.prepareRetry(
-                of: self.engine.findRun(retry.run),
+                of: RunID(self.findRun(retry.run, for: principal).id),
                 retry.options,
                 runbook: runbook,
                 as: principal

@@ -40,7 +40,7 @@ extension ControlService {
     package func run(_ id: String, from line: Int?, as principal: Principal) async throws(ControlFailure) -> RunDetail {
         try principal.require(.read, on: nil)
         return try await ControlFailure.describing {
-            let summary = try await self.store.findRun(id)
+            let summary = try await self.findRun(id, for: principal)
             let entry = try await self.entry(of: summary)
             try principal.require(.read, on: summary.runbook, inEach: entry.clusters)
             let view = try await self.runViews.view(of: RunID(summary.id), in: self.store)
@@ -61,7 +61,7 @@ extension ControlService {
     package func chart(ofRun id: String, as principal: Principal) async throws(ControlFailure) -> RunChart? {
         try principal.require(.read, on: nil)
         return try await ControlFailure.describing { () -> RunChart? in
-            let summary = try await self.store.findRun(id)
+            let summary = try await self.findRun(id, for: principal)
             try principal.require(.read, on: summary.runbook, inEach: try await self.entry(of: summary).clusters)
             let view = try await self.runViews.view(of: RunID(summary.id), in: self.store)
             var chart = view.chart(now: self.engine.clock.now)

@@ -26,9 +26,10 @@ extension ControlService {
         as principal: Principal
     ) async throws(ControlFailure) -> [RunbookEntry] {
         try principal.require(.read, on: nil)
-        let byName = Dictionary(grouping: self.loadedRunbooks, by: \.plan.runbook).filter {
-            principal.may(.read, on: $0.key, in: .anyCluster)
-        }
+        let byName = Dictionary(
+            grouping: self.loadedRunbooks.filter { self.allows(principal, to: .read, $0) },
+            by: \.plan.runbook
+        )
         let groups = RunbookEntry.groups(ofFiles: self.loadedRunbooks.map(\.plan.source))
         let entries = byName.values.map { copies in
             let here = copies.filter { copy in query.cluster.map(self.clusters(servedBy: [copy]).contains) ?? true }
@@ -48,7 +49,7 @@ extension ControlService {
 
     package func runbook(_ name: String, as principal: Principal) async throws(ControlFailure) -> RunbookDetail {
         try principal.require(.read, on: name, in: .anyCluster)
-        let copies = try self.copies(of: name)
+        let copies = try self.copies(of: name, for: principal)
         let plan = copies[0].plan
         var detail = RunbookDetail(
             summary: self.entry(of: copies, for: principal),
@@ -70,7 +71,7 @@ extension ControlService {
 
     package func outline(of runbook: String, as principal: Principal) async throws(ControlFailure) -> [OutlineItem] {
         try principal.require(.read, on: runbook, in: .anyCluster)
-        return try self.copies(of: runbook)[0].plan.outline
+        return try self.copies(of: runbook, for: principal)[0].plan.outline
     }
 
     /// Binds a runbook for a preview, if the caller may read it in each cluster that it selects from.
@@ -80,7 +81,7 @@ extension ControlService {
         as principal: Principal
     ) throws(ControlFailure) -> RunBinding {
         try principal.require(.read, on: runbook, in: .anyCluster)
-        let (order, configuration) = (try self.order(runbook, options), self.configuration)
+        let (order, configuration) = (try self.order(runbook, options, for: principal), self.configuration)
         let binding = order.preview(in: try configuration.cluster(named: order.cluster), for: principal)
         try principal.require(.read, on: runbook, inEach: configuration.clusterNames(of: binding))
         if let problem = binding.plan.problem(withNodesIn: binding.parameters, binding.inventory) {
@@ -96,7 +97,7 @@ extension ControlService {
         as principal: Principal
     ) async throws(ControlFailure) -> RunEntry {
         try principal.require(.start, on: runbook, in: .anyCluster)
-        let order = try self.order(runbook, options)
+        let order = try self.order(runbook, options, for: principal)
         if let secret = order.plan.parameters.first(where: { $0.kind == .secret }) {
             throw ControlFailure(
                 .invalid,
@@ -154,8 +155,24 @@ extension ControlService {
         }
     }
 
-    func copies(of name: String) throws(ControlFailure) -> [LoadedRunbook] {
-        let copies = self.loadedRunbooks.filter { $0.plan.runbook == name }
+    /// Returns whether the caller has a permission on a runbook in one of the clusters that it is meant for.
+    private func allows(_ principal: Principal, to action: Permission.Action, _ copy: LoadedRunbook) -> Bool {
+        let clusters =
+            copy.plan.spansClusters
+            ? self.configuration.clusters(listing: copy.plan.source) : self.clusters(servedBy: [copy])
+        let scopes: [Permission.Scope] = clusters?.map { .cluster($0) } ?? [.anyCluster]
+        return (scopes + [.allClusters]).contains { principal.may(action, on: copy.plan.runbook, in: $0) }
+    }
+
+    /// Returns the copies in the caller's clusters; another cluster's runbook is reported like one that does not exist.
+    func copies(
+        of name: String,
+        for principal: Principal,
+        to actions: [Permission.Action] = [.read]
+    ) throws(ControlFailure) -> [LoadedRunbook] {
+        let copies = self.loadedRunbooks.filter { copy in
+            copy.plan.runbook == name && actions.contains { self.allows(principal, to: $0, copy) }
+        }
         guard !copies.isEmpty else {
             throw ControlFailure(
                 .notFound,
@@ -212,8 +229,10 @@ extension ControlService {
     }
 
     /// Resolves a remote request to the daemon's own plan and typed parameters.
-    func order(_ name: String, _ options: RunOptions) throws(ControlFailure) -> ManualRunOrder {
-        let copies = try self.copies(of: name)
+    func order(_ name: String, _ options: RunOptions, for principal: Principal) throws(ControlFailure) -> ManualRunOrder
+    {
+        _ = try self.copies(of: name, for: principal, to: [.read, .start])
+        let copies = self.loadedRunbooks.filter { $0.plan.runbook == name }
         // The copies differ in their clusters' values, and in their autonomy, which a simulation applies.
         let clusters = self.clusters(servedBy: copies)
         let needsNoCluster =

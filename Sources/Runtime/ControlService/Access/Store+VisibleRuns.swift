@@ -1,0 +1,37 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import RunStorage
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+
+extension Store {
+    /// Finds a run by its whole id, or by a prefix among the runs on which the caller has a permission.
+    func findRun(
+        _ prefix: String,
+        for caller: Principal?,
+        in configuration: SelfhealConfiguration
+    ) async throws -> RunSummary {
+        guard let caller, !caller.isPrivileged else {
+            return try await self.findRun(prefix)
+        }
+        let actions: [Permission.Action] = [.read, .start, .approve, .cancel, .pause, .settle]
+        var visible: [RunSummary] = []
+        for run in try await self.runs(.identifierPrefix(prefix)) {
+            if run.id == prefix {
+                return run
+            }
+            let clusters = try await self.clusters(ofRun: run.id).names(in: configuration)
+            visible += actions.contains { caller.may($0, on: run.runbook, inEach: clusters) } ? [run] : []
+        }
+        return try self.findRun(prefix, among: visible)
+    }
+}
+
+extension ControlService {
+    func findRun(_ prefix: String, for caller: Principal) async throws -> RunSummary {
+        try await self.store.findRun(prefix, for: caller, in: self.configuration)
+    }
+}
