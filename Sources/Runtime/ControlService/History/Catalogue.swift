@@ -19,8 +19,7 @@ extension RunHistory {
         let cluster = try query.cluster.map { try self.configuration.cluster(named: $0).inventory.clusterName }
         let jobs = try await self.jobsWithDrops(in: cluster)
         var listed: [RunbookEntry] = []
-        for var entry in entries.matching(query.search, in: cluster)
-        where self.reader?.may(.read, on: entry.name, in: .anyCluster) ?? true {
+        for var entry in entries.matching(query.search, in: cluster) {
             let newest = try await self.search(RunQuery(runbook: entry.name, cluster: cluster), limit: 1).runs.first
             entry.lastRun = newest.map { RunEntry($0.summary, clusters: $0.clusters.names(in: self.configuration)) }
             let skipped = jobs.filter { $0.key.runbook == entry.name }.compactMap(\.work.drops?.count)

@@ -44,7 +44,9 @@ extension RunHistory {
                     report.outages.skippedJobs.append("\(label)\(record.problem.summary): \(drops.text)")
                 }
             }
-            if let start = log?.completeSince, start > since, name != nil {
+            if let start = log?.completeSince, start > since, name != nil,
+                !self.configuration.seen(by: scope).isUndeclared
+            {
                 let time = CivilDateTime(unixMilliseconds: start.milliseconds).rfc3339
                 report.notes.append("\(label)Outages are recorded only since \(time).")
             }
