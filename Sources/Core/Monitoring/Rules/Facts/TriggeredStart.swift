@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ProblemTracking
 import RunPlan
 import RunVocabulary
 import WatchSettings
