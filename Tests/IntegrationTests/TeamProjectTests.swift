@@ -41,6 +41,36 @@ struct TeamProjectTests {
         #expect(check.status == 1 && "\(check)".contains("RB0280") && !"\(check)".contains("root:"), "\(check)")
     }
 
+    @Test func `the plan covers a script's name, arguments and neighbours`() async throws {
+        let project = try Project(["a.sh": "true", "b.sh": "true"])
+        var digests: Set<String> = []
+        for (script, argument, data) in [("a", 1, "x"), ("b", 1, "x"), ("a", 2, "x"), ("a", 1, "y"), ("a", 1, "x")] {
+            let step = "local: true, script_file: \(script).sh, args: [\(argument)], files: [data], effect: reads"
+            let files = [
+                "job.yaml": "runbook: job\nsteps: [{ run: { \(step) } }]", "data": data, "selfheal.yaml": "cluster: {}",
+            ]
+            for (name, text) in files {
+                _ = try Selfheal.write(text, name, in: project.directory)
+            }
+            let plan = try await project.run("plan", "job.yaml")
+            #expect(plan.output.contains("\(script).sh \(argument)"), "\(plan)")
+            digests.insert(String(try #require(plan.output.firstMatch(of: /sha256:\w+/)).0))
+        }
+        #expect(digests.count == 4)
+    }
+
+    @Test(arguments: [
+        ("file: { targets: web, path: /a, content_file: ./.env }", true),
+        ("run: { targets: web, script_file: a.sh, files: [.env], effect: reads }", true),
+        ("file: { targets: web, path: /a, content_file: app.env }", false),
+    ])
+    func `check warns of sending the project's own environment`(step: String, isOwn: Bool) async throws {
+        let job = "runbook: job\n\(Self.head)steps: [{ \(step) }]"
+        let project = try Project(["job.yaml": job, "a.sh": "true", ".env": "A=1", "app.env": "A=1"])
+        let check = try await project.run("check", "job.yaml")
+        #expect(check.status == 0 && "\(check)".contains("RB0477") == isOwn, "\(check)")
+    }
+
     @Test func `a script that was saved on Windows runs`() async throws {
         let job = "runbook: job\n\(Self.head)steps: [{ run: { targets: web, script_file: job.sh, effect: changes } }]"
         try await Self.withHost(["job.yaml": job, "job.sh": "\u{FEFF}#!/bin/sh\r\nset -eu\r\necho ran >>HERE/ledger\r"])

@@ -69,6 +69,24 @@ struct TeammateTests {
         #expect(stopped.status == 3 && stopped.complaint.contains("while its daemon runs"), "\(stopped)")
     }
 
+    @Test func `a member who cannot read a secret starts and previews only what they may`() async throws {
+        let port = try ClosedPort()
+        let project = try await Self.project(
+            nodePort: port.port,
+            """
+            people: [{ name: vic, unix_user: \(OtherUser.secondMember.name), roles: [dev] }]
+            security: { rbac: { permissions: { dev: ["read:open", "start:open"] } } }
+            """
+        )
+        let daemon = try await Self.serve(project).daemon
+        defer { daemon.signal(SIGKILL) }
+        let allowed = [["open"], ["open", "--dry-run"]]
+        for words in allowed + [["closed"], ["closed", "--dry-run"], ["open", "--dry-run", "--run-reads"]] {
+            let run = try await OtherUser.secondMember.start(project.arguments(["run"] + words)).end()
+            #expect(run.status == (allowed.contains(words) ? 0 : 1), "\(words): \(run)")
+        }
+    }
+
     @Test func `a member reads only what their permissions allow`() async throws {
         let port = try ClosedPort()
         let project = try await Self.project(

@@ -12,7 +12,7 @@ import Testing
         .appending(path: "../../docs/diagnostics").standardizedFileURL
 
     /// The codes whose example is not runbook text, or is too long for a page.
-    static let shownInWords: Set<UInt16> = [100, 132, 133, 136, 140, 278, 280, 281, 302, 310, 311, 475, 476]
+    static let shownInWords: Set<UInt16> = [100, 132, 133, 136, 140, 278, 280, 281, 302, 310, 311, 475, 476, 477]
 
     /// The location of the error in the example, for codes that no other test marks.
     static let marks: [UInt16: String] = [

@@ -49,6 +49,25 @@ import Testing
         #expect(try await site.page("/", as: site.signIn("dev")).status == 200)
     }
 
+    @Test func `the runbooks and run ids of another cluster are hidden`() async throws {
+        let bank = "bank: { nodes: [{ name: web3, host: 127.0.0.3 }], watch: { manual: [payroll.yaml] } }"
+        let site = try Site(
+            Self.sections.replacing("clusters: { ", with: "clusters: { \(bank), "),
+            files: ["payroll.yaml": "runbook: payroll\nsteps: [{ finish: { outcome: succeeded } }]"]
+        )
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (dev, ops) = (try await site.token(for: "dev"), try await site.token(for: "ops"))
+        #expect(try await site.call("/runbooks", as: dev).json.text.contains("payroll") == false)
+        #expect(try await site.call("/runbooks/payroll", as: dev).status == 404)
+        #expect(try await site.call("/runbooks/payroll/plan", ["cluster": "staging"], as: dev).status == 404)
+        #expect(try await site.call("/runbooks/payroll/start", ["cluster": "bank"], as: ops).status < 300)
+        #expect(try await site.call("/runs/2", as: dev).status == 404)
+        let own = try await site.call("/runbooks/greet/start", ["cluster": "staging"], as: dev).json["run"]?.stringValue
+        let found = try await site.call("/runs/2", as: dev)
+        #expect(found.status == 200 && found.json.text.contains(own ?? "no run"), "\(found)")
+    }
+
     @Test func `a run across clusters needs the permission in each`() async throws {
         let runbook = """
             runbook: greet

@@ -60,6 +60,25 @@ import Testing
         #expect(try await site.page("/runbooks", as: session).status != 200)
     }
 
+    @Test func `a shorter lifetime applies to an existing sign-in, and a longer one does not`() async throws {
+        let site = try Site()
+        func configure(days: Int) throws {
+            try site.configure(Self.whole.replacing("security:\n", with: "security:\n  session_lifetime: \(days)d\n"))
+        }
+        try configure(days: 8)
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let session = try await site.signIn("max")
+        for (index, days) in [1, 9].enumerated() {
+            try configure(days: days)
+            try await daemon.writes("was reloaded", times: index + 1)
+        }
+        let entry = try JSON(parsing: await site.project.run("token", "list", "--format", "json").output)[0]
+        let start = try #require(entry?["created_at"]?.intValue)
+        #expect(entry?["expires_at"] == .int(start + 86_400_000))
+        #expect(try await site.page("/runbooks", as: session).status == 200)
+    }
+
     @Test func `a stream ends when its token is revoked`() async throws {
         let site = try Site()
         let daemon = try await site.serve()

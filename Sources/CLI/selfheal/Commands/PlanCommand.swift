@@ -182,6 +182,12 @@ extension PlanCommand {
 extension Action.Command {
     fileprivate func json(with setting: Action.Setting) -> [JSONMember] {
         let environment = setting.environment.map { JSONMember($0.name, .string($0.value)) }
+        let script = setting.scriptFile.map { file -> JSON in
+            [
+                "path": .string(file.path), "args": .array(file.arguments.map(JSON.string)),
+                "files": .object(file.neighbours.map { JSONMember($0.path, .string($0.text)) }),
+            ]
+        }
         return [
             JSONMember("command", .string(setting.file?.summary ?? self.text)),
             setting.become.map { JSONMember("become", .string($0.user)) },
@@ -191,6 +197,7 @@ extension Action.Command {
             setting.directory.map { JSONMember("cwd", .string($0)) },
             environment.isEmpty ? nil : JSONMember("env", .object(environment)),
             setting.input.map { JSONMember("stdin", .string($0.value)) },
+            script.map { JSONMember("script_file", $0) },
         ].compactMap { $0 }
     }
 }

@@ -120,7 +120,7 @@ struct Run: AsyncParsableCommand {
         ).binding
         let order = self.order(binding.plan, binding.parameters, binding.secrets, from: file)
         if self.dryRun {
-            if self.configuration.layers.firstEngineSetting == nil, StoreState(configuration: all).isHeldByDaemon {
+            if self.configuration.layers.firstEngineSetting == nil, StoreState(configuration: all).engine != nil {
                 do {
                     return try await self.printDaemonsDryRun(of: order, all)
                 } catch {
@@ -182,7 +182,6 @@ struct Run: AsyncParsableCommand {
             try await self.submit(order, partial)
             try ControlFailure.daemonStopped.exit()
         }
-        try await self.configuration.refuseSettings(ignoredBy: RemoteSession(partial, isQuiet: true))
         do {
             try await self.printDaemonsDryRun(of: order, partial)
         } catch {

@@ -105,8 +105,8 @@ struct ConfigurationOption: ParsableArguments {
     /// An incomplete configuration serves only to reach that daemon.
     func loadForRun() async throws -> (configuration: SelfhealConfiguration, isComplete: Bool) {
         let loaded = try self.loadFiles()
-        if loaded.lacksValues, let partial = loaded.partial, await RemoteSession(partial, isQuiet: true).isWatched(),
-            !self.layers.settings.contains(where: { $0.hasPrefix("defaults.") })
+        if loaded.lacksValues, let partial = loaded.partial, StoreState(configuration: partial).engine != nil,
+            self.layers.settings.allSatisfy({ $0.hasPrefix("store.") })
         {
             return (partial, false)
         }

@@ -113,7 +113,8 @@ extension Document {
 extension ControlFailure {
     static let daemonStopped = ControlFailure(
         .unavailable,
-        "the run was not started: the daemon has stopped, and the configuration lacks values"
+        "the run was not started: no daemon is running, and the configuration lacks values",
+        help: "'selfheal config check' names them"
     )
 
     /// Prints the failure, and exits with its status.
