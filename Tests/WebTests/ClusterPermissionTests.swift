@@ -61,7 +61,9 @@ import Testing
         #expect(try await site.call("/runbooks", as: dev).json.text.contains("payroll") == false)
         #expect(try await site.call("/runbooks/payroll", as: dev).status == 404)
         #expect(try await site.call("/runbooks/payroll/plan", ["cluster": "staging"], as: dev).status == 404)
-        #expect(try await site.call("/runbooks/payroll/start", ["cluster": "bank"], as: ops).status < 300)
+        let started = try await site.call("/runbooks/payroll/start", ["cluster": "bank"], as: ops)
+        let refusal = try await site.call("/runs/\(try #require(started.json["run"]?.stringValue))", as: dev)
+        #expect(refusal.status == 403 && !refusal.json.text.contains("payroll"), "\(refusal)")
         #expect(try await site.call("/runs/2", as: dev).status == 404)
         let own = try await site.call("/runbooks/greet/start", ["cluster": "staging"], as: dev).json["run"]?.stringValue
         let found = try await site.call("/runs/2", as: dev)
