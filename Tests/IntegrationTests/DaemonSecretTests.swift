@@ -50,6 +50,14 @@ struct DaemonSecretTests {
         let words = host.project.arguments(["exec", "--node", "web1", "--effect", "changes"])
         let exec = try await Running(words + ["--", "sh", "-c", "echo exec >>\(host.directory)/ledger"]).end()
         #expect(host.ledger == ["open-sesame 14", "exec"], "\(run) \(exec)")
+        _ = try Selfheal.write("defaults: { job: { days: 2 } }", "selfheal.staging.yaml", in: host.directory)
+        let staging = try await host.project.run("run", "job", "--environment", "staging")
+        #expect(staging.complaint.contains("not started with this environment") && host.ledger.count == 2, "\(staging)")
+        #expect(try await host.project.run("freeze", "--reason", "audit").status == 0)
+        let failed = try await host.project.run("run", "job").output.prefix { $0 != " " }
+        #expect(try await host.project.run("unfreeze").status == 0)
+        let retry = try await host.project.run("retry", String(failed), "--yes")
+        #expect(host.ledger == ["open-sesame 14", "exec", "open-sesame 14"], "\(retry)")
         for words in [["diagnose", "web1"], ["status"], ["library", "list", "--project"]] {
             let read = try await Running(host.project.arguments(words)).end()
             #expect(!read.output.isEmpty && !read.complaint.contains("RB0501"), "\(read)")

@@ -57,6 +57,14 @@ import Testing
         #expect(try self.marks() == ["ran-west1"], "\(run)")
     }
 
+    @Test func `a job without targets belongs to the only cluster that lists it`() async throws {
+        let text = "include: [east.yaml, west.yaml]\nclusters: { east: { watch: { manual: [job.yaml] } } }"
+        _ = try Selfheal.write(text, "selfheal.yaml", in: self.project.directory)
+        #expect(try await self.project.run("freeze", "--cluster", "west", "--reason", "audit").status == 0)
+        let run = try await self.project.run("run", "job")
+        #expect(try self.marks() == ["ran-job"], "\(run)")
+    }
+
     @Test func `a job without targets runs unless a declared cluster is frozen`() async throws {
         #expect(try await self.project.run("freeze", "--cluster", "west", "--reason", "audit").status == 0)
         let frozen = try await self.project.run("run", "job.yaml")

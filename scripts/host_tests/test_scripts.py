@@ -88,6 +88,13 @@ class Scripts(HostCase):
         self.assertIn("input", self.result())
         self.host.run("test", "!", "-e", "/tmp/junk")
 
+    def test_files_that_a_script_writes_beside_itself_are_saved(self) -> None:
+        self.add("job.sh", BASH + f'cd {HERE}\necho "$1" >backup.sql\n')
+        for day in ("monday", "tuesday"):
+            self.assertIn("/srv/out/job.sh.files", self.send("job.sh", args=[day], files="common.sh"))
+            self.assertEqual(self.host.shell("cat /srv/out/job.sh.files/*").strip(), day)
+        self.assertEqual(self.leftovers(), "")
+
     def test_a_timeout_leaves_no_files(self) -> None:
         self.add("job.sh", BASH + "echo began >out\nsleep 600\n")
         self.send("job.sh", status=1, timeout="5s")

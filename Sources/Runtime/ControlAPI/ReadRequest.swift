@@ -16,6 +16,8 @@ package enum ReadRequest: Hashable, Sendable, Codable {
     case catalogue([RunbookEntry], CatalogueQuery, isJSON: Bool)
     /// The ``StoreCounts`` as JSON.
     case storeCounts
+    /// The ``DaemonSetup`` as JSON, which only the control socket offers.
+    case setup
     /// The ``DryRunResult`` as JSON; the order contains a plan, so only the control socket offers it.
     indirect case dryRun(ManualRunOrder, DryRunOptions)
 }

@@ -19,6 +19,7 @@ package final class ControlService: Sendable {
         var logReader: LogReader?
         var debugResponder: DebugResponder?
         var diagnoser: LiveDiagnoser?
+        var setup: DaemonSetup?
     }
 
     package static let socketName = "control.sock"

@@ -50,6 +50,8 @@ package struct ScriptLauncher {
             writes.append("h_write h_text\(index) \"$h_root\"/\(self.place(of: file)) \(file.isExecutable ? 755 : 644)")
         }
         program += "h_files() { \(writes.joined(separator: " && ")); }\n".utf8
+        let places = ([self.script] + self.neighbours).map { "\"$h_root\"/\(self.place(of: $0))" }
+        program += "h_remove_sent() { rm -f \(places.joined(separator: " ")); }\n".utf8
         return program + Self.text.bytes + "}\n".utf8
     }
 
@@ -84,9 +86,25 @@ package struct ScriptLauncher {
             done
             return 1
         }
-        h_used() { grep -qsF "SELFHEAL_SCRIPT=${1##*/}" /proc/[0-9]*/environ; }
+        h_seen() { grep -qsF "SELFHEAL_SCRIPT=${1##*/}" /proc/[0-9]*/environ; }
         # A background process keeps the files. It is sought twice, because its environment is empty during an exec.
-        h_remove() { h_used "$1" || h_used "$1" || rm -rf "$1"; }
+        h_used() { h_seen "$1" || h_seen "$1"; }
+        # Copies what the script wrote beside itself, such as a backup, to a directory that lasts.
+        h_save() {
+            h_remove_sent
+            find "$h_root" -name __pycache__ -prune -exec rm -rf {} +
+            [ "$(find "$h_root" -type f -size +0 | head -n 1)" ] || return 0
+            for h_saved in "$PWD" "${HOME:-$PWD}"; do
+                h_saved=$h_saved/${h_script##*/}.files
+                mkdir -m 700 "$h_saved"
+                [ -O "$h_saved" ] && [ ! -L "$h_saved" ] && cp -RPfp "$h_root/." "$h_saved" || continue
+                printf 'the files that the script wrote beside itself are now in %s\n' "$h_saved" >&7
+                return 0
+            done
+            printf 'the files that the script wrote beside itself could not be saved; move them from %s within a day\n' "$h_root" >&7
+            [ "$h_status" != 0 ] || h_status=74
+            return 1
+        }
         command -v "$1" >/dev/null || {
             printf "the script's interpreter %s was not found; install it or change the #! line\n" "$1" >&2
             exit 127
@@ -109,9 +127,9 @@ package struct ScriptLauncher {
         h_status=$?
         unset SELFHEAL_SCRIPT
         trap '' HUP INT TERM
-        h_remove "$h_root"
+        h_used "$h_root" || { h_save && rm -rf "$h_root"; }
         for h_old in "$h_base"/.selfheal-script-*; do
-            [ -O "$h_old" ] && [ "$(find "$h_old" -prune -type d -mtime +0)" ] && h_remove "$h_old"
+            [ -O "$h_old" ] && [ "$(find "$h_old" -prune -type d -mtime +0)" ] && ! h_used "$h_old" && rm -rf "$h_old"
         done
         exit "$h_status"
         """#

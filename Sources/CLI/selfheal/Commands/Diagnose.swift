@@ -114,6 +114,11 @@ struct Diagnose: AsyncParsableCommand {
         else {
             return nil
         }
+        if await !self.configuration.leavesProbes(toDaemonOf: configuration),
+            try !self.configuration.loadFiles(leavingOutIncompleteChannels: true).lacksValues
+        {
+            return nil
+        }
         do {
             return try await OperatorClient(configuration: configuration, timeLimit: Document.timeLimit)
                 .read(.diagnosis(target: self.target, isFresh: self.now, showsFacts: self.facts, isJSON: isJSON))

@@ -5,6 +5,7 @@ import ArgumentParser
 import ControlAPI
 import ControlService
 import RunVocabulary
+import SelfhealConfiguration
 import SelfhealEngine
 import SocketAPI
 import WebAPI
@@ -54,6 +55,13 @@ struct FreezeCommand: AsyncParsableCommand {
             self.configuration,
             evenIfWrong: true
         )
+        if let name = self.cluster.name,
+            (try? self.configuration.loadForSocket()?.selecting(name))?.isUndeclared == true
+        {
+            Terminal.printMessage(
+                "warning: the cluster '\(name)' has no nodes; to freeze every cluster, omit --cluster"
+            )
+        }
     }
 }
 

@@ -69,8 +69,8 @@ struct RetryCommand: AsyncParsableCommand {
                 isQuiet: self.quiet
             )
         }
-        let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.load()
-        guard await !StoreState(configuration: configuration).hasEngine() else {
+        let (configuration, isComplete) = try await self.loadConfiguration()
+        guard isComplete, await !StoreState(configuration: configuration).hasEngine() else {
             let order = try await self.order(in: configuration) {
                 try await OperatorOptions.answerOfEngine(to: $0, configuration)
             }
@@ -81,6 +81,13 @@ struct RetryCommand: AsyncParsableCommand {
             throw ExitCode.weFailed
         }
         try await self.runInForeground(configuration)
+    }
+
+    private func loadConfiguration() async throws -> (SelfhealConfiguration, isComplete: Bool) {
+        if let standalone = try self.configuration.standaloneWithStore() {
+            return (standalone, true)
+        }
+        return try await self.configuration.loadForRun()
     }
 
     private func runInForeground(_ configuration: SelfhealConfiguration) async throws {

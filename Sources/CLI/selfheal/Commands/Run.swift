@@ -107,9 +107,20 @@ struct Run: AsyncParsableCommand {
         }
         let file = try self.configuration.runbookPath(for: self.file)
         let (all, isComplete) = try await self.loadConfiguration(toRun: file)
-        guard isComplete else {
-            return try await self.leaveToDaemon(file, all)
+        var command = self
+        command.cluster.name = self.cluster.name ?? Self.impliedCluster(of: file, in: all)
+        try await isComplete ? command.start(file, all) : command.leaveToDaemon(file, all)
+    }
+
+    /// Returns the only cluster that lists a runbook without targets, if there is no default cluster.
+    private static func impliedCluster(of file: String, in all: SelfhealConfiguration) -> String? {
+        guard all.isUndeclared, let names = all.clusters(listing: file), Set(names).count == 1 else {
+            return nil
         }
+        return RunbookFile.load(file).plan?.selectsOwnNodes == false ? names[0] : nil
+    }
+
+    private func start(_ file: String, _ all: SelfhealConfiguration) async throws {
         let configuration = try all.selectingOrExit(self.cluster.name)
         var binding = try PreparedRun.load(
             file,
@@ -120,7 +131,7 @@ struct Run: AsyncParsableCommand {
         ).binding
         let order = self.order(binding.plan, binding.parameters, binding.secrets, from: file)
         if self.dryRun {
-            if self.configuration.layers.firstEngineSetting == nil, StoreState(configuration: all).engine != nil {
+            if await self.configuration.leavesProbes(toDaemonOf: all) {
                 do {
                     return try await self.printDaemonsDryRun(of: order, all)
                 } catch {

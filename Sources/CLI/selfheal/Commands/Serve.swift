@@ -113,6 +113,7 @@ struct Serve: AsyncParsableCommand {
         control.attachLog { request in
             log.entries(last: request.logLines, following: request.isFollowing)?.mapped { $0.json }
         }
+        control.attach(self.configuration.setup)
         control.attachDiagnoser { try await Diagnose.inDaemon($0, $1) }
         let daemon = Daemon(
             control: control,

@@ -100,19 +100,6 @@ struct ConfigurationOption: ParsableArguments {
         try self.report(self.loadFiles()).configuration.withExternalSecrets()
     }
 
-    /// Loads the configuration for a run, which needs none of its secrets here while a daemon is running.
-    ///
-    /// An incomplete configuration serves only to reach that daemon.
-    func loadForRun() async throws -> (configuration: SelfhealConfiguration, isComplete: Bool) {
-        let loaded = try self.loadFiles()
-        if loaded.lacksValues, let partial = loaded.partial, StoreState(configuration: partial).engine != nil,
-            self.layers.settings.allSatisfy({ $0.hasPrefix("store.") })
-        {
-            return (partial, false)
-        }
-        return (try self.report(loaded).configuration.withExternalSecrets(), true)
-    }
-
     /// Loads the configuration for a command that sends no notifications, ignoring channels whose variables are
     /// missing.
     func loadForReading() throws -> SelfhealConfiguration {
@@ -233,7 +220,7 @@ extension LoadedConfiguration {
 
 extension SelfhealConfiguration {
     /// Reads the secrets that probes and requests take from Vault and Consul, and keeps them fresh.
-    fileprivate func withExternalSecrets() -> Self {
+    func withExternalSecrets() -> Self {
         ExternalSources.adopt(self)
         ExternalLoad(waits: true).prefetch(for: self)
         return self

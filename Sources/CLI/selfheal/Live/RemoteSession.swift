@@ -48,9 +48,10 @@ final class RemoteSession: Sendable {
 
     /// Returns whether a daemon owns the store.
     ///
-    /// Only a daemon answers the `why` request.
+    /// Only a daemon answers the `why` request. A caller who may not ask must assume that there is one.
     func isWatched() async -> Bool {
-        (try? await self.line.send(.why(runbook: nil)))?.isDone ?? false
+        let answer = try? await self.line.send(.why(runbook: nil))
+        return answer?.isDone == true || answer?.failure?.kind == .forbidden
     }
 
     /// Submits the run to the store's daemon and follows it to its end.
@@ -59,6 +60,7 @@ final class RemoteSession: Sendable {
     ///
     /// - Throws: The run's exit status.
     func submit(_ order: ManualRunOrder) async throws {
+        try await DaemonSetup.requireSupport(for: order.plan, byDaemonOf: self.configuration)
         try await self.submit(.carryOut(order))
     }
 

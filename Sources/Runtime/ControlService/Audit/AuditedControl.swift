@@ -193,13 +193,14 @@ extension ReadRequest: AuditedRequest {
         case .diagnosis: "diagnose"
         case .storeCounts: "doctor"
         case .dryRun: "dry run"
+        case .setup: "daemon setup"
         }
     }
 
     var auditedRun: String? {
         switch self {
         case .timeline(let run, _, _, _, _, _), .runReport(let run, _), .runTest(let run, _): run
-        case .runList, .catalogue, .periodReport, .diagnosis, .storeCounts, .dryRun: nil
+        case .runList, .catalogue, .periodReport, .diagnosis, .storeCounts, .dryRun, .setup: nil
         }
     }
 

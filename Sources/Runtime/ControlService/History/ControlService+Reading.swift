@@ -3,6 +3,7 @@
 
 package import ControlAPI
 import RunStorage
+import RunVocabulary
 import SelfhealEngine
 import Synchronization
 
@@ -16,9 +17,16 @@ extension ControlService {
         self.hooks.withLock { $0.diagnoser = diagnoser }
     }
 
+    package func attach(_ setup: DaemonSetup) {
+        self.hooks.withLock { $0.setup = setup }
+    }
+
     package func read(_ request: ReadRequest, as principal: Principal) async throws(ControlFailure) -> Document {
         if case .dryRun(let order, let options) = request {
             return try await self.dryRun(order, options, as: principal)
+        }
+        if request == .setup, let setup = self.hooks.withLock({ $0.setup }) {
+            return try await ControlFailure.describing { Document(try JSONEncoding.encode(setup).text) }
         }
         // Root and the engine's user can read the store's files anyway.
         let history = self.history(for: principal.isPrivileged ? nil : principal)
@@ -49,7 +57,7 @@ extension ReadRequest {
         switch self {
         case .runList(let query, _, _): query.node != nil
         case .runTest, .periodReport, .diagnosis, .dryRun: true
-        case .timeline, .runReport, .catalogue, .storeCounts: false
+        case .timeline, .runReport, .catalogue, .storeCounts, .setup: false
         }
     }
 }

@@ -49,7 +49,7 @@ package struct RunHistory: Sendable {
                 try await DiagnosisQuery(target: target, isFresh: isFresh, showsFacts: showsFacts, isJSON: isJSON)
                     .answer(in: self.configuration, for: self.reader, by: diagnoser) { self.store }
             case .storeCounts: try await self.counts()
-            case .dryRun: throw ControlFailure.noDaemon
+            case .dryRun, .setup: throw ControlFailure.noDaemon
             }
         }
     }

@@ -1,0 +1,107 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import ControlService
+import Glibc
+import RunPlan
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+
+/// Decides whether the store's daemon acts in place of a command, with its own configuration and secrets.
+extension ConfigurationOption {
+    /// The setup of a daemon with these options.
+    var setup: DaemonSetup {
+        DaemonSetup(
+            path: self.resolvedPath.absolutePath,
+            environment: self.layers.sources.overlay,
+            planFormat: Plan.formatVersion
+        )
+    }
+
+    /// Loads the configuration for a run, which needs none of its secrets here while a daemon is running.
+    ///
+    /// An incomplete configuration serves only to reach that daemon.
+    func loadForRun() async throws -> (configuration: SelfhealConfiguration, isComplete: Bool) {
+        let loaded = try self.loadFiles()
+        if loaded.lacksValues, let partial = loaded.partial, StoreState(configuration: partial).engine != nil,
+            self.layers.settings.allSatisfy({ $0.hasPrefix("store.") }),
+            let daemon = try? await DaemonSetup(ofStoreOf: partial)
+        {
+            if self.sharesEnvironment(with: daemon) {
+                return (partial, false)
+            }
+            Terminal.printMessage("note: the daemon was not started with this environment, so its values do not apply")
+        }
+        return (try self.report(loaded).configuration.withExternalSecrets(), true)
+    }
+
+    /// Whether the daemon does the probing for a command whose own configuration is usable.
+    ///
+    /// It does not if the store's owner tries out another file or environment.
+    func leavesProbes(toDaemonOf configuration: SelfhealConfiguration) async -> Bool {
+        let store = StoreState(configuration: configuration)
+        guard self.layers.firstEngineSetting == nil, store.engine != nil else {
+            return false
+        }
+        guard let daemon = try? await DaemonSetup(ofStoreOf: configuration) else {
+            return store.belongsToAnotherUser
+        }
+        if self.sharesFile(with: daemon), self.sharesEnvironment(with: daemon) {
+            return true
+        }
+        if store.belongsToAnotherUser {
+            Terminal.printMessage(
+                "note: the daemon uses its own configuration and environment: \(daemon.path.printable)"
+            )
+        }
+        return store.belongsToAnotherUser
+    }
+
+    private func sharesEnvironment(with daemon: DaemonSetup) -> Bool {
+        [nil, daemon.environment].contains(self.setup.environment)
+    }
+
+    private func sharesFile(with daemon: DaemonSetup) -> Bool {
+        var (own, other) = (stat(), stat())
+        return stat(self.resolvedPath, &own) == 0 && stat(daemon.path, &other) == 0
+            && (own.st_dev, own.st_ino) == (other.st_dev, other.st_ino)
+    }
+}
+
+extension DaemonSetup {
+    /// The plan format of the last release whose daemon does not report its setup.
+    private static let unreportedFormat = 3
+
+    /// Asks the store's daemon.
+    fileprivate init(ofStoreOf configuration: SelfhealConfiguration) async throws {
+        let text = try await OperatorClient(configuration: configuration).read(.setup).text
+        self = try JSONDecoding.decode(from: JSON(parsing: Array(text.utf8)))
+    }
+
+    /// Exits if the store's daemon is too old for the plan, because it would ignore the parts that it does not know.
+    static func requireSupport(for plan: Plan, byDaemonOf configuration: SelfhealConfiguration) async throws {
+        guard plan.oldestFormat > self.unreportedFormat else {
+            return
+        }
+        let reason: String
+        do {
+            guard try await Self(ofStoreOf: configuration).planFormat < plan.oldestFormat else {
+                return
+            }
+            reason = "the daemon is too old for this runbook"
+        } catch let failure as ControlFailure {
+            guard failure.kind == .unavailable else {
+                return
+            }
+            reason = failure.text
+        }
+        try ControlFailure(
+            .unavailable,
+            "the run was not started: \(reason)",
+            help: "after an upgrade, restart the daemon"
+        )
+        .exit()
+    }
+}
