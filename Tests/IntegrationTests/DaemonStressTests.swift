@@ -268,7 +268,11 @@ extension IntegrationTests {
         @Test(.enabled(if: geteuid() == 0 && access("/usr/sbin/ip", X_OK) == 0, "only root can make a network"))
         func `an isolated daemon takes no action and reports that once`() async throws {
             let ports = [19_091, 19_092, 19_093]
-            let configuration = try self.configuration(ports, interval: "interval: 3s, timeout: 2900ms")
+            let configuration = try self.configuration(
+                ports,
+                "  report_after: 15s",
+                interval: "interval: 3s, timeout: 2900ms"
+            )
             let runbook = try self.write(
                 """
                 runbook: start_them
@@ -306,6 +310,7 @@ extension IntegrationTests {
             try await daemon.writes(" of 3 nodes are unreachable; no run will start")
             let why = try await Selfheal.run("why", "start_them", "--config", configuration)
             #expect(why.output.hasPrefix("start_them: unknown"), "\(why)")
+            try await self.heard("nodes are unreachable")
             try await link("up")
             try await daemon.writes("more than half of the nodes are reachable again")
             #expect(!daemon.output.contains("' started: "), "\(daemon.output)")
