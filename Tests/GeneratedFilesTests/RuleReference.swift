@@ -29,7 +29,8 @@ enum RuleReference {
 
             ¹ Unless the runbook has `mass_failure: true`, and a person has approved the start.
 
-            ² Once `watch.concurrent_jobs` is written, `concurrent_runs`, `limit` and `cooldown` count as not written.
+            ² Once `watch.concurrent_jobs` is written, `concurrent_runs`, `limit` and `cooldown` count as not written. \
+            So do keys of `brake` that have their default values.
 
             """
     }

@@ -112,6 +112,11 @@ import WatchSettings
         #expect(root["watch"]?["channels"] == nil && root["watch"]?["touch"] == nil && root["http"] == nil)
     }
 
+    @Test func `beside concurrent_jobs, only a brake that differs from the default applies to jobs`() {
+        let loaded = Loaded.withCluster("watch: { concurrent_jobs: 4, brake: { failures: 1, ask_after: 1 } }")
+        #expect(loaded.configuration?.watch.limitsOnJobs == [.failures])
+    }
+
     // The printed configuration is equivalent to the original. The test loads it again, including all non-default
     // values.
     @Test func `the printed configuration can be loaded again`() throws {

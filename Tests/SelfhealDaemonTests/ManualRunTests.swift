@@ -105,7 +105,8 @@ import Testing
     @Test func `an invalid request is refused with the reason, and nothing is stored`() async throws {
         let directory = try Service.directory()
         let service = try await Service(directory, people: true)
-        let missing = try await self.ask(service, Self.slow, ["size": .string("small")])
+        let required = Self.slow.replacing(", default: none", with: "")
+        let missing = try await self.ask(service, required, ["size": .string("small")])
         #expect(self.refusal(missing)?.text == "'event' is required; expected text")
         let wrong = try await self.ask(service, Self.slow, ["event": .string("x"), "size": .string("huge")])
         #expect(self.refusal(wrong)?.text == "'size' is required; expected one of small, large")

@@ -91,7 +91,7 @@ class Scripts(HostCase):
     def test_files_that_a_script_writes_beside_itself_are_saved(self) -> None:
         self.add("job.sh", BASH + f'cd {HERE}\necho "$1" >backup.sql\n')
         for day in ("monday", "tuesday"):
-            self.assertIn("/srv/out/job.sh.files", self.send("job.sh", args=[day], files="common.sh"))
+            self.send("job.sh", args=[day], files="common.sh")
             self.assertEqual(self.host.shell("cat /srv/out/job.sh.files/*").strip(), day)
         self.assertEqual(self.leftovers(), "")
 

@@ -163,7 +163,7 @@ struct NodeState: Hashable, Sendable {
                 self.countChange(at: moment, settings)
             }
         }
-        self.followFailure(at: moment)
+        self.followFailure(at: moment, settings)
         if isUp {
             // A node that a run has just stopped may still answer.
             self.stored.work.removeAll { [lapse = self.leftDownBy] in
@@ -181,9 +181,14 @@ struct NodeState: Hashable, Sendable {
         self.stored.isFlapping = self.stored.isFlapping || recent.count > settings.flapChanges
     }
 
-    private mutating func followFailure(at moment: Instant) {
+    private mutating func followFailure(at moment: Instant, _ settings: MonitorSettings) {
         if self.state.isOutage {
             self.stored.hasOutage = true
+            // A monitor that failed just before was only the first to notice the outage.
+            let (start, lead) = (
+                self.failureStart(at: moment), max(settings.reportAfter, settings.every + settings.timeout)
+            )
+            self.stored.blindness = self.stored.blindness.filter { $0.value.since + lead <= start }
         } else if self.health.hasRecovered {
             self.stored.hasOutage = false
         }

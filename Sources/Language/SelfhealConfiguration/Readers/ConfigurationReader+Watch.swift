@@ -67,18 +67,32 @@ extension ConfigurationReader {
                 )
             }
         }
+        settings.limitsOnJobs = Self.limitsOnJobs(in: reader, settings)
+        self.load(&reader, &load)
+        settings.maintenance = self.maintenance(&reader)
+    }
+
+    /// Returns the limits that the site has written.
+    ///
+    /// A printed configuration has every key, including `concurrent_jobs`, and must mean the same as its original.
+    private static func limitsOnJobs(
+        in reader: MappingReader,
+        _ settings: MonitorSettings
+    ) -> Set<MonitorSettings.Limit> {
         let (brake, hasOwnBudget) = (reader.pair("brake")?.value, reader.keySpan("concurrent_jobs") != nil)
-        settings.limitsOnJobs = Set(
+        func isChosen(_ key: String, _ value: KeyPath<MonitorSettings, Int>) -> Bool {
+            brake?.pair(key) != nil && (!hasOwnBudget || settings[keyPath: value] != MonitorSettings()[keyPath: value])
+        }
+        return Set(
             MonitorSettings.Limit.allCases.filter { limit in
                 switch limit {
                 case .concurrency, .rate, .cooldown: !hasOwnBudget && reader.keySpan(limit.rawValue) != nil
-                case .askAfter, .refuseAfter, .failures:
-                    brake?.pair(String(limit.rawValue.trimmingPrefix("brake."))) != nil
+                case .askAfter: isChosen("ask_after", \.startsBeforeAsking)
+                case .refuseAfter: isChosen("refuse_after", \.startsBeforeRefusing)
+                case .failures: isChosen("failures", \.failuresBeforeHolding)
                 }
             }
         )
-        self.load(&reader, &load)
-        settings.maintenance = self.maintenance(&reader)
     }
 
     func channelNames(_ names: [Spanned<String>], _ reachable: Reachable) -> [String] {
