@@ -92,7 +92,7 @@ class Scripts(HostCase):
         self.add("job.sh", BASH + f'cd {HERE}\necho "$1" >backup.sql\n')
         for day in ("monday", "tuesday"):
             self.send("job.sh", args=[day], files="common.sh")
-            self.assertEqual(self.host.shell("cat /srv/out/job.sh.files/*").strip(), day)
+            self.assertEqual(self.host.shell("cat /srv/out/job.sh.files/bin/*").strip(), day)
         self.assertEqual(self.leftovers(), "")
 
     def test_a_timeout_leaves_no_files(self) -> None:
