@@ -159,8 +159,8 @@ let package = Package(
         module(
             "Core/Monitoring",
             [
-                "CELExpressions", "CronCalendar", "Escalations", "Outbox", "ProblemTracking", "RunActions", "RunCore",
-                "RunPlan", "RunVocabulary", "WatchSettings",
+                "CELExpressions", "CronCalendar", "Escalations", "KafkaAssessment", "Outbox", "ProblemTracking",
+                "RunActions", "RunCore", "RunPlan", "RunVocabulary", "WatchSettings",
             ]
         ),
 
@@ -289,11 +289,12 @@ let package = Package(
             "Runtime/SelfhealEngine",
             [
                 "AuditLog", "CLinux", "ControlAPI", "CronCalendar", "Crypto", "CurlTransfer", "Escalations", "Failover",
-                "HTTPRequests", "HostCommands", "KubernetesAPI", "Leadership", "LiveProbes", "MonitorProbes",
-                "Monitoring", "Notifications", "Outbox", "PostgresStorage", "Probes", "ProblemTracking", "RootCauses",
-                "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports", "RunStorage", "RunTracing",
-                "RunVocabulary", "RunbookCompiler", "RunbookSource", "SQLiteStorage", "SSHClient", "SecretMasking",
-                "SecretSources", "SelfhealConfiguration", "SystemIO", "WatchSettings",
+                "HTTPRequests", "HostCommands", "KafkaAssessment", "KubernetesAPI", "Leadership", "LiveProbes",
+                "MonitorProbes", "Monitoring", "Notifications", "Outbox", "PostgresStorage", "Probes",
+                "ProblemTracking", "RootCauses", "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
+                "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "RunbookCompiler", "RunbookSource",
+                "SQLiteStorage", "SSHClient", "SecretMasking", "SecretSources", "SelfhealConfiguration", "SystemIO",
+                "WatchSettings",
             ]
         ),
         module(

@@ -367,16 +367,6 @@ steps:
       - title: Is one of them down?
         if: steps.has_it_room.results.exists(r, !r.open)
         then:
-          - id: assess
-            title: Check that they have crashed, and may be started without an approval
-            when: run.unattended
-            probe: { targets: full, kafka: { ask: [assessment] } }
-            timeout: 20s
-          - title: The evidence for the starts is complete
-            ensure: "!run.unattended || steps.assess.results.all(r, r.answered || r.objection == '')"
-            else: >-
-              ${{ full }} of ${{ cluster.name }} have free disk space again, but were not started without an approval:
-              ${{ steps.assess.results.map(r, r.objection).filter(o, o != '').join('; ') }}. Use runbook restart_service.
           # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
           - id: session_expires
             title: Wait until its ZooKeeper session has expired

@@ -146,10 +146,10 @@ cases:
         expect: { outcome: not_needed, reason: recovered on their own }
       - row: another broker fails
         timeline: [{ at: 20s, kill: kafka5 }]
-        expect: { outcome: escalated, reason: "'No other broker has failed' failed" }
+        expect: { outcome: escalated, reason: brokers are still failing }
       - row: another becomes unreachable
         timeline: [{ at: 20s, cut: kafka5 }]
-        expect: { outcome: escalated, reason: "'No other broker has failed' failed" }
+        expect: { outcome: escalated, reason: brokers are still failing }
     expect: { commands: [] }
 
   - case: some recover on their own, and the others are started

@@ -28,7 +28,7 @@ parameters:
   threshold_percentage:
     type: int
     default: 50
-    description: The percentage of down brokers above which recovery starts after 15s; two down brokers start it after 1m
+    description: The percentage of down brokers above which recovery starts after 15s instead of 1m
 
 settings:
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
@@ -44,41 +44,35 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  found: steps.look.results
-  to_start: >-
-    steps.look_again.results.filter(r, r.start_position >= 0 && !(r.target.name in run.left_out)
-    && (!run.unattended || r.objection == ''))
-  started: "node in first ? first : [node]"
-  is_down: "!(r.finding in ['', 'sick_leader', 'offline_directory', 'lagging'])"
-  is_coming: "!is_down || r.finding == 'starting'"
-  # An unattended run leaves the starts that need an approval, and new crashes, to the next run.
-  remaining: steps.look_at_the_end.results.filter(r, is_down && (r.target in fallen || !run.unattended || r.repair != 'start'))
+  found: kafka_summary(steps.look.results)
+  settled: kafka_summary(steps.look_again.results)
+  at_the_end: kafka_summary(steps.look_at_the_end.results)
   # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
-  session_expiry: settings.zookeeper_session_timeout + duration('3s')
-  startable: brokers.filter(b, symptom(b, 'focus') == 'brokers' && symptom(b, 'repair') == 'start')
+  session_expiry: "size(ensemble) > 0 ? settings.zookeeper_session_timeout + duration('3s') : duration('0s')"
+  settling: "size(found.urgent) > 0 ? duration('0s') : parameters.settle_time"
+  # For the triggers. An unreachable broker is unknown, not down.
+  shares_incidents: settings.one_runbook_per_incident
+  down: brokers.filter(b, b.health == 'down' && (!shares_incidents || symptom(b, 'focus') in ['', 'brokers']))
+  startable: brokers.filter(b, start_kind(b) == 'together')
   has_crashes: startable.exists(b, has_symptom(b, 'crashed'))
-  is_ours: >-
-    !has_crashes && (size(startable) > 0 || !settings.one_runbook_per_incident || !brokers.exists(b, has_symptom(b, 'focus')))
-  objections: startable.map(b, symptom(b, 'objection'))
 
 triggers:
   # Their service managers will not restart them, so there is nothing to wait for.
   - title: Brokers have crashed
     condition: has_crashes
-    objection: &objection "size(objections) == 0 || '' in objections ? '' : objections[0]"
+    objection: start_objection(startable)
     for: 3s
     cooldown: 1h
     limit: 2 per 24h
-  # An unreachable broker is unknown, not down.
   - title: More than the threshold of brokers are down
-    condition: size(brokers.filter(b, b.health == 'down')) * 100 > parameters.threshold_percentage * size(brokers) && is_ours
-    objection: *objection
+    condition: size(down) * 100 > parameters.threshold_percentage * size(brokers) && !has_crashes
+    objection: start_objection(startable)
     for: 15s
     cooldown: 1h
     limit: 2 per 24h
   - title: At least two brokers are down
-    condition: (size(brokers.filter(b, b.health == 'down')) >= 2 || size(startable) > 0) && is_ours
-    objection: *objection
+    condition: (size(down) >= 2 || size(startable) > 0) && !has_crashes
+    objection: start_objection(startable)
     for: 1m
     cooldown: 1h
     limit: 2 per 24h
@@ -111,19 +105,19 @@ steps:
         timeout: 20s
         if_failed: fail
       - title: Does every broker run?
-        if: found.all(r, is_coming)
+        if: found.all_run
         then:
           - finish: { outcome: not_needed, message: every broker accepts connections or is starting }
       - title: The brokers have a quorum, or bring their own
-        ensure: found.all(r, r.focus != 'quorum')
+        ensure: "!found.lacks_quorum"
         else: >-
           No action taken on the brokers of ${{ cluster.name }}: a broker that starts without a quorum exits, and
           ${{ size(ensemble) > 0 ? 'ZooKeeper has' : 'its controllers have' }} no quorum. Restore it first with
           runbook ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
-          ${{ found.filter(r, is_down).map(r, r.evidence).join('; ') }}
+          ${{ found.faults }}
       - title: A start can help
-        ensure: found.exists(r, r.repair == 'start')
-        else: "No action taken on ${{ cluster.name }}, because no start can help: ${{ found.filter(r, is_down).map(r, r.evidence).join('; ') }}"
+        ensure: size(found.to_start) > 0
+        else: "No action taken on ${{ cluster.name }}, because no start can help. ${{ found.faults }}"
       - id: announce_start
         title: Announce the recovery
         when: "!run.unattended"
@@ -131,35 +125,36 @@ steps:
           channels: [oncall]
           severity: critical
           message: >-
-            Brokers ${{ found.filter(r, is_down).map(r, r.target) }} of ${{ cluster.name }} are down. A conservative
-            recovery begins ${{ found.exists(r, r.repair == 'start' && r.restores_writes) ? 'now, because writes are refused'
+            Brokers ${{ found.down }} of ${{ cluster.name }} are down. A conservative recovery begins
+            ${{ size(found.urgent) > 0 ? 'now, because writes are refused'
             : 'in ' + string(parameters.settle_time) + ' if no other broker fails' }}.
       - title: Wait for further failures, and for the old ZooKeeper sessions to expire
-        pause: >-
-          [found.exists(r, r.repair == 'start' && r.restores_writes) ? duration('0s') : parameters.settle_time,
-          size(ensemble) > 0 ? session_expiry : duration('0s')].max()
+        pause: "[settling, session_expiry].max()"
       - id: look_again
         title: Check the brokers again
         probe: *assess
         timeout: 20s
       - title: Have the brokers recovered on their own?
-        if: steps.look_again.results.all(r, is_coming)
+        if: settled.all_run
         then:
           - finish:
               outcome: not_needed
               severity: warning
               message: The brokers of ${{ cluster.name }} recovered on their own. No action taken.
       - title: No other broker has failed
-        ensure: >-
-          to_start.exists(r, r.restores_writes)
-          || steps.look_again.results.filter(r, is_down).all(s, found.exists(r, r.target == s.target && is_down))
-      - title: Order the brokers, those that restore writes first
+        ensure: size(settled.urgent) > 0 || settled.down.all(b, b in found.down)
+        else: "No action taken on ${{ cluster.name }}, because brokers are still failing. ${{ settled.faults }}"
+      # An unattended run leaves the starts that need an approval to the next run, which asks.
+      - title: Select the brokers to start
         set:
-          fallen: to_start.sortBy(r, r.start_position).map(r, r.target)
-          first: to_start.filter(r, r.restores_writes).sortBy(r, r.start_position).map(r, r.target)
+          fallen: >-
+            settled.to_start.filter(b, !(b.name in run.left_out) && !(run.unattended && b in settled.need_approval))
       - title: A broker can be started
         ensure: size(fallen) > 0
-        else: "No action taken on ${{ cluster.name }}: ${{ steps.look_again.results.filter(r, is_down).map(r, r.objection).join('; ') }}"
+        else: "No action taken on ${{ cluster.name }}. ${{ settled.faults }} ${{ settled.objections }}"
+      - title: Those that restore writes start first, and together
+        set:
+          first: fallen.filter(b, b in settled.urgent)
 
   - id: recover_brokers
     title: Start the brokers, one at a time
@@ -178,7 +173,7 @@ steps:
         timeout: 20s
       - id: start_broker
         title: Start the broker
-        when: node == fallen[0] || steps.check_broker.results.all(r, r.repair == 'start' && (!run.unattended || r.objection == ''))
+        when: node == fallen[0] || node in kafka_summary(steps.check_broker.results).to_start
         run: { targets: node, service: kafka, do: start }
         # A broker that starts without a quorum exits, unless it is one of the voters.
         require: "quorum_is_up || 'kraft_controller' in node.roles"
@@ -191,7 +186,11 @@ steps:
         then:
           - id: broker_recovers
             title: Wait until the cluster lists the broker as alive, or it has exited
-            wait: { targets: started, kafka: { ask: [metadata, process] }, until: result.serving || result.exited, consecutive: 3 }
+            wait:
+              targets: &started "node in first ? first : [node]"
+              kafka: { ask: [metadata, process] }
+              until: result.serving || result.exited
+              consecutive: 3
             timeout: parameters.validation_timeout   # includes log recovery after an unclean shutdown
             if_timed_out: continue
           # Only its own replicas count, because the cluster's counts may not improve until the last broker is back.
@@ -200,7 +199,7 @@ steps:
             title: Wait until its replicas are in sync
             when: steps.broker_recovers.succeeded
             wait:
-              targets: started
+              targets: *started
               kafka: { ask: [replication] }
               until: "!result.answered || result.serving && result.lagging_replicas == 0"
               consecutive: 2
@@ -222,12 +221,9 @@ steps:
         title: Check every broker
         probe: *assess
         timeout: 20s
-      - title: No broker remains down
-        ensure: size(remaining) == 0
-        else: >-
-          ${{ remaining.map(r, r.evidence).join('; ') }}.
-          ${{ remaining.exists(r, r.finding == 'empty_disk') ? 'For an empty disk, use runbook replace_broker_disk. ' : '' }}Brokers
-          of ${{ cluster.name }} that serve again: ${{ steps.look_at_the_end.results.filter(r, r.target in fallen && !is_down).map(r, r.target) }}
+      - title: No broker remains down, except those that the next run asks about
+        ensure: at_the_end.down.all(b, run.unattended && b in at_the_end.to_start && !(b in fallen))
+        else: "${{ at_the_end.faults }} The run tried to start ${{ fallen }} of ${{ cluster.name }}."
       - id: validate_cluster
         title: Wait until the brokers serve and their replicas are in sync
         wait:
@@ -242,4 +238,6 @@ steps:
         ensure: quorum_is_up
       - finish:
           outcome: succeeded
-          message: "${{ cluster.name }} has recovered after ${{ run.elapsed }}. Brokers started: ${{ fallen }}"
+          message: >-
+            ${{ cluster.name }} has recovered after ${{ run.elapsed }}. Brokers started: ${{ fallen }}.
+            ${{ at_the_end.faults }}

@@ -38,13 +38,33 @@ cases:
         timeline: [{ at: 29s, cut: [controller1, controller2] }]
       - row: all of them cannot be reached
         timeline: [{ at: 29s, cut: [controller1, controller2, controller3] }]
-      - row: one is down, and another one cannot be reached
-        timeline: [{ at: 26s, kill: controller1 }, { at: 29s, cut: controller2 }]
     expect:
       outcome: escalated
       path: [look, is_it_lost, ...]
       commands: []
       notices: [{ to: oncall, severity: critical, says: the state of some controllers is unknown }]
+
+  - case: a dead host is named, and does not stop the start that restores the quorum
+    timeline: [{ at: 22s, cut: controller2 }]
+    expect:
+      outcome: succeeded
+      commands: [{ controller1: script }, { controller3: script }, { controller1: start kafka_controller }]
+      notices: [{ says: controller2 does not answer }]
+
+  - case: beside a dead host, two readings must find the logs of a majority
+    timeline: [{ at: 22s, cut: controller2 }]
+    table:
+      - row: the first does not
+        answers: [{ ssh: metadata-log, on: controller1, from: 1s, exit_status: 1 }]
+        expect: { reason: controller2 does not answer }
+      - row: the second does not
+        answers: [{ ssh: metadata-log, on: controller1, from: 2m, exit_status: 1 }]
+        expect: { path: [..., look_at_disks_again, ...] }
+    expect: { outcome: escalated, commands: [] }
+
+  - case: no start helps while a majority hangs
+    timeline: [{ at: 22s, start: [controller1, controller2] }, { at: 29s, hang: [controller1, controller2] }]
+    expect: { outcome: escalated, reason: controller1 does not answer, commands: [] }
 
   - case: controllers that all run without a leader are not touched
     timeline: [{ at: 22s, start: [controller1, controller2] }, { at: 28s, isolate: [controller1, controller2, controller3] }]
@@ -113,7 +133,7 @@ cases:
           notices: [{ severity: warning, says: No action taken }]
       - row: one becomes unreachable
         timeline: [{ at: 1m, cut: controller1 }]
-        expect: { outcome: escalated, path: [..., look_again, ...], reason: the state of some controllers is unknown }
+        expect: { outcome: escalated, path: [..., look_again, ...], reason: controller1 does not answer }
       - row: one came back, and the majority is still down
         timeline: [{ at: 25s, kill: controller3 }, { at: 1m, start: controller1 }]
         expect: { outcome: escalated, path: [..., look_again, ...], reason: Check the network between them }
@@ -177,3 +197,4 @@ cases:
 cannot_be_walked:
   - { step: may_i_start, on: refused, because: the assessment always has a repair and an objection }
   - { step: start_controllers, on: skipped, because: a majority with logs and a majority that is down always overlap }
+  - { step: look_at_brokers, on: refused, because: the controllers are always among its targets }

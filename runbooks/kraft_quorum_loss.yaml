@@ -15,7 +15,10 @@ description: |
 
 parameters:
   metadata_folder: { type: string, default: /var/lib/kafka, description: The controllers' metadata.log.dir }
-  backup_folder: { type: string, default: /var/backups/selfheal, description: The directory in which each controller keeps the backup of its log }
+  backup_folder:
+    type: string
+    default: /var/backups/selfheal
+    description: The directory in which each controller keeps the backup of its log
   settle_time: { type: duration, default: 2m, description: How long the new leader must remain stable }
 
 targets:
@@ -24,28 +27,30 @@ targets:
 
 define:
   spare_voters: size(controllers) - quorum(controllers)
-  down: steps.look.results.filter(r, !r.answered)
-  disks: steps.look_at_disks.results
-  has_log: r.answered && r.exit_status == 0
-  logs: "disks.map(r, r.target.name + ': ' + r.stdout.trim())"
-  # Only the leader reports which voters are in sync.
-  is_in_sync: results.exists(r, r.serving && r.quorum_leader >= 0 && r.synced_voters >= quorum(controllers))
-  has_crashes: controllers.exists(n, has_symptom(n, 'crashed') && symptom(n, 'focus') == 'quorum')
-  objections: controllers.filter(n, symptom(n, 'repair') == 'start').map(n, symptom(n, 'objection')).filter(o, o != '')
+  found: kraft_summary(steps.look.results)
+  after_approval: kraft_summary(steps.look_again.results)
+  assessed: kafka_summary(steps.assess.results)
+  # The exit statuses and the output are those of the script 'metadata-log' below.
+  with_log: steps.look_at_disks.results.filter(r, r.target in found.reachable && r.problem == '' && r.exit_status == 0)
+  without_log: steps.look_at_disks.results.filter(r, r.problem == '' && r.exit_status == 1)
+  logs: "steps.look_at_disks.results.map(r, r.target.name + ': ' + (r.problem == '' ? r.stdout.trim() : r.problem))"
+  # For the triggers.
+  down: controllers.filter(n, n.health == 'down')
+  has_crashes: controllers.exists(n, has_symptom(n, 'crashed') && start_kind(n) == 'quorum')
   advice: >-
-    'Check the network between them, their certificates and their disks. Do not restart any broker: it would stay down.'
+    'Check the network between them, their certificates and disks. Do not restart any broker: it would stay down.'
 
 triggers:
   # Their service managers will not restart them, so there is nothing to wait for.
   - title: Controllers have crashed, and the quorum is lost
     condition: has_crashes
-    objection: &objection "size(objections) == 0 ? '' : objections[0]"
+    objection: start_objection(controllers)
     for: 3s
     cooldown: 30m
     limit: 2 per 24h
   - title: At least half of the controllers are down
-    condition: size(controllers.filter(n, n.health == 'down')) * 2 >= size(controllers) && size(controllers) > 0 && !has_crashes
-    objection: *objection
+    condition: size(down) * 2 >= size(controllers) && size(controllers) > 0 && !has_crashes
+    objection: start_objection(controllers)
     for: 1m                                # an election takes seconds, a restart less than a minute
     cooldown: 30m
     limit: 2 per 24h
@@ -65,12 +70,8 @@ properties:
 report_to: [oncall]
 if_failed:
   escalate: >-
-    Stopped at ${{ run.step }}: ${{ run.reason }}. Do not restart any broker of ${{ cluster.name }} while its controllers
-    have no leader.
-if_unknown: &unknown                       # unknown does not mean down
-  escalate: >-
-    No action taken on the controllers of ${{ cluster.name }}: the state of some controllers is unknown:
-    ${{ problems(steps.look.results) }}. ${{ advice }} Details: ${{ run.reason }}
+    Stopped at ${{ run.step }}: ${{ run.reason }}. Do not restart any broker of ${{ cluster.name }} while its
+    controllers have no leader.
 steps:
   - title: Assess the quorum
     steps:
@@ -81,14 +82,13 @@ steps:
         if_failed: fail
       - id: is_it_lost
         title: Is a majority of the controllers running?
-        if: size(down) <= spare_voters
+        if: found.majority_runs || found.has_leader
         then:
           - title: The controllers have a leader
-            ensure: steps.look.results.exists(r, r.serving && r.quorum_leader >= 0)
+            ensure: found.has_leader
             else: >-
-              No action taken on the controllers of ${{ cluster.name }}:
-              ${{ steps.look.results.filter(r, r.answered).map(r, r.target) }} are running but have no leader, so starting
-              or restarting them would not help. ${{ advice }}
+              No action taken on the controllers of ${{ cluster.name }}: a majority is running but has no leader, so
+              starting or restarting them would not help. ${{ found.faults }} ${{ advice }}
           - finish: { outcome: not_needed, message: the controllers have a leader }
       # A stopped controller cannot be queried, so its disk is read over SSH.
       - id: look_at_disks
@@ -96,7 +96,7 @@ steps:
         uses: [files]
         probe:
           targets: controllers
-          ssh:
+          ssh: &read_log
             command:
               - sh
               - -c
@@ -107,41 +107,41 @@ steps:
                 newest=$(ls __cluster_metadata-0 2>/dev/null | grep '^[0-9]*\.log$' | sort | tail -n 1)
                 [ -n "$newest" ] || { echo "it has no metadata log"; exit 1; }
                 # Print the epoch, the active segment and its size, padded so that the newest log sorts last.
-                epoch=$(sed -n 's/.*"leaderEpoch" *: *\([0-9]*\).*/\1/p' __cluster_metadata-0/quorum-state 2>/dev/null)
-                printf 'epoch %010d segment %s size %014d\n' "${epoch:-0}" "${newest%.log}" "$(wc -c <"__cluster_metadata-0/$newest")"
-              - metadata-log                   # exit 0: the log exists, and stdout is sortable; 1: no log; other: unknown
+                state=__cluster_metadata-0/quorum-state
+                epoch=$(sed -n 's/.*"leaderEpoch" *: *\([0-9]*\).*/\1/p' "$state" 2>/dev/null)
+                size=$(wc -c <"__cluster_metadata-0/$newest")
+                printf 'epoch %010d segment %s size %014d\n' "${epoch:-0}" "${newest%.log}" "$size"
+              - metadata-log               # exit 0: the log exists, and stdout is sortable; 1: no log; other: unknown
               - ${{ parameters.metadata_folder }}
         timeout: 20s
       - title: A majority has not lost its log
-        ensure: size(disks.filter(r, r.answered && r.exit_status == 1)) <= spare_voters
+        ensure: size(without_log) <= spare_voters
         else: >-
-          A majority of the controllers of ${{ cluster.name }} has lost its metadata log: ${{ logs }}. Nothing was started,
-          because empty controllers would elect one of themselves and the cluster would lose its topics. Do not restart
-          brokers or format disks. Back up every remaining __cluster_metadata-0 and get expert help: Kafka has no
-          supported recovery for this case.
+          A majority of the controllers of ${{ cluster.name }} has lost its metadata log: ${{ logs }}. Nothing was
+          started, because empty controllers would elect one of themselves and the cluster would lose its topics. Do not
+          restart brokers or format disks. Back up every remaining __cluster_metadata-0 and get expert help: Kafka has
+          no supported recovery for this case.
       - title: A majority is known to have its log
-        ensure: size(disks.filter(r, has_log)) >= quorum(controllers)
-        else: *unknown
-      - title: Order the controllers, newest log first
+        ensure: size(with_log) >= quorum(controllers)
+        else: >-
+          No action taken on the controllers of ${{ cluster.name }}: the state of some controllers is unknown.
+          ${{ found.faults }} Metadata logs: ${{ logs }}. ${{ advice }}
+      - title: Order the controllers that are down, newest log first
         set:
-          # Sort by the output of 'metadata-log': highest epoch first, then longest log.
-          order: >-
-            disks.filter(r, has_log && steps.look.results.exists(l, l.target == r.target && !l.answered))
-            .sortBy(r, r.target.name).sortBy(r, r.stdout).reverse().map(r, r.target)
-          holders: disks.filter(r, has_log).map(r, r.target)
+          holders: with_log.map(r, r.target)
+          order: with_log.filter(r, r.target in found.down).sortBy(r, r.stdout).reverse().map(r, r.target)
       - id: assess
-        title: Check that the controllers have crashed, and may be started without an approval
-        when: run.unattended_repairs
-        probe: { targets: controllers, kafka: { ask: [assessment] } }
+        title: Find out why they are down, and what their start risks
+        probe: { targets: order, kafka: { ask: [assessment] } }
         timeout: 20s
       - id: may_i_start
         title: Start the controllers that are down?
-        when: "!run.unattended_repairs || steps.assess.results.exists(r, r.target in order && (r.repair != 'start' || r.objection != ''))"
+        when: "!run.unattended_repairs || size(assessed.need_approval) > 0"
         approve:
-          message: |
-            The controllers of ${{ cluster.name }} have no leader; ${{ down.map(r, r.target) }} are down.
-            Back up the metadata logs and start ${{ order }}, one at a time in this order? No running broker is touched, and nothing is formatted.
-            Metadata logs: ${{ logs }}
+          message: >-
+            The controllers of ${{ cluster.name }} have no leader. ${{ assessed.data_risks }} ${{ found.faults }}
+            Back up the metadata logs and start ${{ order }}, one at a time in this order? No running broker is touched,
+            and nothing is formatted. Metadata logs: ${{ logs }}
           from: [role:sre]
           timeout: 15m
           on_timeout: refused
@@ -151,17 +151,25 @@ steps:
         probe: { targets: controllers, kafka: { ask: [quorum] } }
         timeout: 10s
       - title: Did anything change during the approval?
-        if: >-
-          size(steps.look_again.results.filter(r, !r.answered)) <= spare_voters
-          || !order.all(n, steps.look_again.results.exists(r, r.target == n && !r.answered))
+        if: after_approval.has_leader || after_approval.down != found.down
         then:
           - title: The controllers have a leader again
-            ensure: steps.look_again.results.exists(r, r.serving && r.quorum_leader >= 0)
-            else: The controllers of ${{ cluster.name }} changed during the approval, and have no leader. ${{ advice }}
+            ensure: after_approval.has_leader
+            else: >-
+              The controllers of ${{ cluster.name }} changed during the approval, and have no leader.
+              ${{ after_approval.faults }} ${{ advice }}
           - finish:
               outcome: not_needed
               severity: warning
               message: The controllers of ${{ cluster.name }} have a leader again. No action taken.
+      # One wrong reading could start an empty controller.
+      - id: look_at_disks_again
+        title: Read the logs a second time
+        uses: [files]
+        probe: { targets: holders, ssh: *read_log }
+        timeout: 20s
+      - title: Both readings find the logs
+        ensure: steps.look_at_disks_again.results.all(r, r.problem == '' && r.exit_status == 0)
 
   - title: Restore the quorum
     steps:
@@ -176,9 +184,9 @@ steps:
             DATA=$(host_paths "$DATA")
             folder="$BACKUP/$NODE-$RUN"
             mkdir -p "$BACKUP"
-            # A controller without a leader replaces quorum-state at every election round, and tar fails on a directory that
-            # changes while it is read. So tar gets the log's files by name, and quorum-state is copied separately. An
-            # unfinished backup starts over; a finished one is kept.
+            # A controller without a leader replaces quorum-state at every election round, and tar fails on a directory
+            # that changes while it is read. So tar gets the log's files by name, and quorum-state is copied separately.
+            # An unfinished backup starts over; a finished one is kept.
             if [ ! -e "$folder/complete" ]; then
               rm -rf "$folder"
               mkdir "$folder"
@@ -226,24 +234,30 @@ steps:
     steps:
       - id: they_have_a_leader
         title: Wait for a leader with a majority in sync
-        wait: { targets: controllers, kafka: { ask: [quorum] }, until: is_in_sync, every: 2s, consecutive: 5 }
+        wait:
+          targets: controllers
+          kafka: { ask: [quorum] }
+          until: kraft_summary(results).is_in_sync
+          every: 2s
+          consecutive: 5
         timeout: 10m
       - title: Let the leader settle
         pause: parameters.settle_time
       - id: it_holds
         title: Check that there is still a leader
-        wait: { targets: controllers, kafka: { ask: [quorum] }, until: is_in_sync, consecutive: 3 }
+        wait:
+          targets: controllers
+          kafka: { ask: [quorum] }
+          until: kraft_summary(results).is_in_sync
+          consecutive: 3
         timeout: 5m
       # Brokers that failed in the meantime could not rejoin without a leader. Other runbooks repair them.
       - id: look_at_brokers
-        title: Check the brokers
-        probe: { targets: brokers, kafka: { ask: [metadata, replication] } }
-        timeout: 10s
-        if_failed: continue
+        title: Find the nodes that are still down
+        probe: { targets: (controllers + brokers).distinct(), kafka: { ask: [assessment] } }
+        timeout: 20s
       - finish:
           outcome: succeeded
           message: >-
-            The controllers of ${{ cluster.name }} have a leader again after ${{ run.elapsed }}. Still down:
-            ${{ steps.it_holds.results.filter(r, !r.answered).map(r, r.target) }}. Unhealthy brokers (use runbook
-            under_replicated_partitions for one, cascade_failure for several): ${{ steps.look_at_brokers.results.filter(r,
-            !r.serving || r.under_replicated > 0).map(r, r.target) }}
+            The controllers of ${{ cluster.name }} have a leader again after ${{ run.elapsed }}.
+            ${{ kafka_summary(steps.look_at_brokers.results).faults }}

@@ -348,6 +348,16 @@ cases:
     timeline: [{ at: 1s, kill: kafka2 }, { at: 1m, fail_directory: kafka2 }]
     expect: { outcome: escalated, reason: in an offline log directory, commands: [{ kafka2: script }, { kafka2: start kafka }] }
 
+  - case: a dead host is named, and does not stop the start of another node
+    timeline: [{ at: 1s, cut: kafka1 }]
+    table:
+      - { row: a member, timeline: [{ at: 1s, kill: zk3 }], expect: { commands: [..., { zk3: start zookeeper }] } }
+      - row: a broker
+        parameters: { node: kafka3 }
+        timeline: [{ at: 1s, kill: kafka3 }]
+        expect: { commands: [..., { kafka3: start kafka }] }
+    expect: { outcome: succeeded, notices: [{ says: kafka1 does not answer }] }
+
   # ── Without an approval ──
   - case: a node is started without an approval only if it has crashed
     watch: { unattended_repairs: true }
@@ -360,9 +370,9 @@ cases:
         expect: { outcome: succeeded, commands: [{ kafka2: script }, { kafka2: start kafka }], notices: [{ severity: info }] }
       - row: it was stopped
         answers: [{ service: own, state: stopped }]
-        expect: { outcome: escalated, reason: stopped on request, commands: [] }
+        expect: { outcome: escalated, reason: stopped on request, commands: [{ kafka2: script }] }
       - row: that is unknown
-        expect: { outcome: escalated, reason: does not say whether it crashed, commands: [] }
+        expect: { outcome: escalated, reason: does not say whether it crashed, commands: [{ kafka2: script }] }
       - row: another broker has crashed too
         timeline: [{ at: 1s, kill: kafka3 }]
         expect: { outcome: not_needed, commands: [] }
@@ -381,6 +391,7 @@ cases:
         expect: { outcome: escalated, reason: was not restarted without an approval, commands: [{ kafka2: script }] }
 
 cannot_be_walked:
+  - { step: assess_again, on: refused, because: the chosen node is always a target }
   - { step: look_at_brokers, on: refused, because: the chosen node is always a target }
   - step: are_its_partitions_healthy
     on: unknown

@@ -7,8 +7,8 @@ description: |
   Starts or restarts the service of a single node. A restart of the wrong node or at the wrong moment causes harm, so
   the runbook checks the rest of the cluster first and saves diagnostics before it acts.
 
-  An open port does not count as success. A member must serve this cluster's data, and the cluster must list a broker as
-  alive.
+  An open port does not count as success. A member must serve this cluster's data, and the cluster must list a broker
+  as alive.
 
 parameters:
   node: { type: string, description: The name of the node in the configuration }
@@ -31,22 +31,24 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  is_chosen: n.name == parameters.node
-  other_members_suffice: size(ensemble.filter(n, n.serving && !is_chosen)) >= quorum(ensemble)
-  other_controllers_suffice: size(controllers.filter(n, n.serving && !is_chosen)) >= quorum(controllers)
-  found: steps.look_at_brokers.results.filter(r, r.target == chosen[0])[0]
+  other_members_suffice: size(ensemble.filter(n, n.serving && n.name != parameters.node)) >= quorum(ensemble)
+  other_controllers_suffice: size(controllers.filter(n, n.serving && n.name != parameters.node)) >= quorum(controllers)
+  servers: (ensemble + controllers + brokers).distinct()
+  dedicated_controllers: controllers.filter(n, !('kafka_broker' in n.roles))
+  # The chosen node is the first target of each assessment.
+  found: steps.look_at_brokers.results[0]
+  rechecked: steps.check_broker_again.results[0]
+  assessed: kafka_summary(steps.look_at_brokers.results)
+  others: kafka_summary(steps.look_at_brokers.results.slice(1, size(brokers)))
+  all_others_respond: size(others.responding) == size(brokers) - 1
   broker_is_down: found.finding in ['crashed', 'stopped', 'down', 'starting', 'stopping', 'crash_loop', 'full_disk']
-  # The assessment leaves a lost quorum, and brokers that must start together, to other runbooks.
-  is_ours: >-
-    symptom(node, 'repair') == 'start' && symptom(node, 'focus') != 'quorum'
-    && !(symptom(node, 'focus') == 'brokers' && node in brokers)
-  is_down: node.health == 'down' && !(has_symptom(node, 'crashed') && is_ours)
+  partitions: steps.does_the_broker_serve.results[0]
 
 triggers:
   # Its service manager will not restart it, so there is nothing to wait for.
   - title: A node has crashed
-    for_each: { as: node, in: (ensemble + controllers + brokers).distinct() }
-    condition: has_symptom(node, 'crashed') && is_ours
+    for_each: { as: node, in: servers }
+    condition: has_symptom(node, 'crashed') && start_kind(node) == 'alone'
     parameters: { node: node.name }
     objection: symptom(node, 'objection')
     for: 3s
@@ -54,15 +56,15 @@ triggers:
     limit: 6 per 24h
   - title: A ZooKeeper member is down while the quorum holds
     for_each: { as: node, in: ensemble }
-    condition: is_down && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
+    condition: node.health == 'down' && !has_symptom(node, 'crashed') && has_quorum(ensemble)
     parameters: { node: node.name }
     objection: symptom(node, 'objection')
     for: 30s                               # give the node's service manager time to restart it
     cooldown: 10m
     limit: 6 per 24h
   - title: A controller is down while the quorum holds
-    for_each: { as: node, in: "controllers.filter(n, !('kafka_broker' in n.roles))" }
-    condition: is_down && size(controllers.filter(n, n.serving)) >= quorum(controllers)
+    for_each: { as: node, in: dedicated_controllers }
+    condition: node.health == 'down' && !has_symptom(node, 'crashed') && has_quorum(controllers)
     parameters: { node: node.name }
     objection: symptom(node, 'objection')
     for: 30s
@@ -70,8 +72,7 @@ triggers:
     limit: 6 per 24h
   - title: A broker is down
     for_each: { as: node, in: brokers }
-    condition: >-
-      is_down && (!has_symptom(node, 'focus') || (settings.one_runbook_per_incident ? is_ours : symptom(node, 'repair') == 'start'))
+    condition: node.health == 'down' && !has_symptom(node, 'crashed') && start_kind(node) in ['alone', 'unassessed']
     parameters: { node: node.name }
     objection: symptom(node, 'objection')
     for: 1m
@@ -80,8 +81,7 @@ triggers:
   - title: A broker hangs, is unregistered, or has dropped its followers
     for_each: { as: node, in: brokers }
     condition: >-
-      symptom(node, 'repair') == 'restart'
-      && (has_symptom(node, 'hung') || has_symptom(node, 'unregistered') || has_symptom(node, 'sick_leader'))
+      symptom(node, 'repair') == 'restart' && ['hung', 'unregistered', 'sick_leader'].exists(s, has_symptom(node, s))
     parameters: { node: node.name }
     objection: symptom(node, 'objection')
     for: 1m
@@ -93,6 +93,14 @@ triggers:
     condition: node.health == 'down' && has_symptom(node, 'starting')
     parameters: { node: node.name }
     for: 30m
+    cooldown: 10m
+    limit: 6 per 24h
+  - title: One of several brokers is down, and cascade_failure may not be watched
+    for_each: { as: node, in: brokers }
+    condition: node.health == 'down' && start_kind(node) == 'together' && !settings.one_runbook_per_incident
+    parameters: { node: node.name }
+    objection: symptom(node, 'objection')
+    for: 1m
     cooldown: 10m
     limit: 6 per 24h
 autonomy: approve
@@ -116,11 +124,11 @@ if_failed: escalate
 steps:
   - title: Find the node
     set:
-      chosen: (ensemble + controllers + brokers).filter(n, is_chosen).distinct()
+      chosen: servers.filter(n, n.name == parameters.node)
       # A node needs only the service of its own role. A combined node is started as a broker.
-      member: ensemble.filter(n, is_chosen)
-      broker: brokers.filter(n, is_chosen)
-      controller: controllers.filter(n, is_chosen && !('kafka_broker' in n.roles) && !(n in ensemble))
+      member: ensemble.filter(n, n.name == parameters.node)
+      broker: brokers.filter(n, n.name == parameters.node)
+      controller: dedicated_controllers.filter(n, n.name == parameters.node)
   - title: The node has a known service
     ensure: size(chosen) > 0
     else:
@@ -130,34 +138,26 @@ steps:
   - id: look_at_brokers
     title: Assess the cluster
     when: size(broker) > 0 || run.unattended
-    probe: { targets: (brokers + chosen).distinct(), kafka: { ask: [assessment] } }
+    probe: { targets: (chosen + brokers).distinct(), kafka: { ask: [assessment] } }
     timeout: 20s
-  - title: Did the run start without an approval?
-    if: run.unattended
+  - title: Is the fault of an unattended run over, or one for another runbook?
+    if: run.unattended && !(chosen[0] in assessed.repairable_alone)
     then:
-      - title: Is its fault over, or one for another runbook?
-        if: "!(found.repair in ['start', 'restart']) || found.focus == 'quorum' || found.focus == 'brokers' && size(broker) > 0"
-        then:
-          - finish: { outcome: not_needed, message: "no start or restart of this node alone helps now" }
-      - title: The evidence for the repair is complete
-        ensure: found.objection == ''
-        else: >-
-          ${{ found.evidence }}. It was not repaired without an approval, because ${{ found.objection }}. To repair it:
-          selfheal run builtin:restart_service node=${{ parameters.node }}
+      - finish: { outcome: not_needed, message: "no start or restart of this node alone helps now" }
 
   - title: Is it a ZooKeeper member?
-    if: size(member) > 0
+    if: &is_member size(member) > 0 && (size(broker) == 0 || found.finding_role == 'zookeeper')
     then:
       - id: look_at_member
         title: Read its state and its disk
         probe: { targets: member, expect_targets: 1, zookeeper: { ask: [srvr, disk_epoch] } }
         timeout: 1m
       - title: Is the member serving?
-        if: steps.look_at_member.results.all(r, r.serving)
+        if: steps.look_at_member.results[0].serving
         then: &healthy
           - finish: { outcome: not_needed, message: the service is healthy }
       - title: The member's data is intact   # otherwise it needs the runbook zookeeper_member_lost
-        ensure: steps.look_at_member.results.all(r, r.data == 'intact')
+        ensure: steps.look_at_member.results[0].data == 'intact'
     else:
       - title: Is it a dedicated controller?
         if: size(controller) > 0
@@ -167,14 +167,14 @@ steps:
             probe: { targets: controller, kafka: { ask: [quorum] } }
             timeout: 10s
           - title: Is the controller serving?
-            if: steps.check_controller.results.all(r, r.serving)
+            if: steps.check_controller.results[0].serving
             then: *healthy
           - title: The other controllers have a quorum
             ensure: other_controllers_suffice
             else: &quorum_first >-
               No action taken on ${{ parameters.node }}: a node that starts or restarts now could not join the cluster,
-              because ${{ size(ensemble) > 0 ? 'ZooKeeper has no quorum' : 'the controllers have no leader' }}. Restore the
-              quorum first with runbook ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
+              because ${{ size(ensemble) > 0 ? 'ZooKeeper has no quorum' : 'the controllers have no leader' }}. Restore
+              the quorum first with runbook ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
         else:
           - title: ZooKeeper or the controllers have a quorum
             ensure: quorum_is_up
@@ -182,16 +182,13 @@ steps:
           # An empty broker could be elected as a leader, and the other replicas would then be truncated to match.
           - title: The broker is reachable, and has its data
             ensure: "!(found.finding in ['unreachable', 'empty_disk', 'unknown_data'])"
-            else: >-
-              No action taken: ${{ found.evidence }}.${{ found.finding == 'empty_disk' ? ' Use runbook replace_broker_disk.' : '' }}
-          - title: The fault is not on other brokers
-            ensure: >-
-              broker_is_down ? size(brokers) == 1 || steps.look_at_brokers.results.exists(r, r.answered)
-              : steps.look_at_brokers.results.all(r, r.target == chosen[0] || r.answered)
+            else: "No action taken on ${{ parameters.node }}. ${{ assessed.faults }}"
+          - title: Another broker runs, and for a restart all others do
+            ensure: "broker_is_down ? size(brokers) == 1 || size(others.responding) > 0 : all_others_respond"
             else: &not_this_one >-
               No action taken on ${{ parameters.node }}: other brokers are down, or another broker's replicas are out of
               sync. Use runbook cascade_failure to start several brokers, or under_replicated_partitions to find the
-              broker that is out of sync.
+              broker that is out of sync. ${{ others.faults }}
           - title: Does the broker run, without a fault that a restart repairs?
             if: "!broker_is_down && found.repair != 'restart'"
             then:
@@ -200,10 +197,10 @@ steps:
                 probe: { targets: broker, kafka: { ask: [metadata, replication] } }
                 timeout: 10s
               - title: Is the broker serving?
-                if: steps.does_the_broker_serve.results.all(r, r.serving)
+                if: steps.does_the_broker_serve.results[0].serving
                 then:
                   - title: Are its partitions healthy?
-                    if: steps.does_the_broker_serve.results.all(r, r.under_replicated == 0 && r.offline == 0)
+                    if: partitions.under_replicated == 0 && partitions.offline == 0
                     then: *healthy
                     else:
                       - finish: { outcome: escalated, message: *not_this_one }
@@ -236,10 +233,10 @@ steps:
 
   # Without a quorum the start order matters, so zookeeper_quorum_loss handles that case.
   - title: Is a ZooKeeper member to be repaired?
-    if: size(member) > 0
+    if: *is_member
     then:
       - title: Is the member down?
-        if: steps.look_at_member.results.all(r, !r.answered)
+        if: "!steps.look_at_member.results[0].answered"
         then:
           - id: start_member
             title: Start the member, which is down with its data intact
@@ -271,18 +268,14 @@ steps:
         title: Check that it is still serving
         wait: { targets: member, zookeeper: { ask: [srvr] }, until: result.serving, every: 2s, consecutive: 3 }
         timeout: 1m
-      - finish: &repaired
-          outcome: succeeded
-          message: >-
-            ${{ parameters.node }} of ${{ cluster.name }} is serving again${{ run.unattended ? ', without an approval. The fault: '
-            + found.evidence : '' }}. Diagnostics from before the repair: ${{ steps.keep_evidence.results.map(r, r.stdout.trim()).join(', ') }}
+        next: assess_again
 
   # Kafka refuses to start a controller whose metadata log is gone, and this runbook formats nothing.
   - title: Is a controller to be repaired?
     if: size(controller) > 0
     then:
       - title: Is the controller down?
-        if: steps.check_controller.results.all(r, !r.answered)
+        if: "!steps.check_controller.results[0].answered"
         then:
           - id: start_controller
             title: Start the controller, which is down
@@ -310,7 +303,7 @@ steps:
         title: Check that it is still serving
         wait: { targets: controller, kafka: { ask: [quorum] }, until: result.serving, every: 2s, consecutive: 3 }
         timeout: 1m
-      - finish: *repaired
+        next: assess_again
 
   - title: Is the broker down?
     if: broker_is_down
@@ -319,13 +312,7 @@ steps:
       - id: session_expires
         title: Wait until the cluster no longer lists the broker
         when: size(ensemble) > 0
-        wait:
-          targets: brokers
-          kafka: { ask: [metadata] }
-          until: >-
-            results.exists(r, r.serving)
-            && results.all(r, !r.answered || r.alive_brokers <= size(results.filter(s, s.answered && s.cluster_id == r.cluster_id)))
-          every: 2s
+        wait: { targets: broker, kafka: { ask: [metadata, process] }, until: "!result.registered", every: 2s }
         timeout: settings.zookeeper_session_timeout + duration('3s')
         if_timed_out: continue         # by then the session has expired, whether or not another broker confirms it
       - id: start_broker
@@ -345,7 +332,8 @@ steps:
             ${{ found.finding == 'sick_leader' ? found.evidence + '. Its partitions are offline while it restarts.'
             : parameters.node + ' of ' + cluster.name + ' is running but does not appear to be serving.' }}
             ${{ found.finding == 'sick_leader' ? 'Check its network and its disk first.'
-            : 'It may be recovering its logs after an unclean shutdown, and a restart would start that over.' }} Restart it?
+            : 'It may be recovering its logs after an unclean shutdown, and a restart would start that over.' }}
+            Restart it?
           from: [role:sre]
           timeout: 30m
           on_timeout: refused
@@ -355,18 +343,18 @@ steps:
         probe: { targets: broker, kafka: { ask: [metadata, assessment] } }
         timeout: 20s
       - title: Has the broker recovered?
-        if: steps.check_broker_again.results.all(r, r.serving && r.finding != 'sick_leader')
+        if: rechecked.serving && rechecked.finding != 'sick_leader'
         then:
-          - finish: { outcome: not_needed, severity: info, message: "${{ chosen }} has recovered, and was not restarted." }
+          - finish:
+              outcome: not_needed
+              severity: info
+              message: ${{ chosen }} has recovered, and was not restarted.
         if_unknown: continue
-      - title: The evidence for the restart is still complete
-        ensure: "!run.unattended_repairs || steps.check_broker_again.results.all(r, r.finding == 'hung' && r.objection == '')"
-        else: "${{ parameters.node }} was not restarted without an approval: ${{ steps.check_broker_again.results[0].objection }}."
       - id: restart_broker
         title: Restart the broker
         run: { targets: broker, service: kafka, do: restart }
         # The approval may be 30 minutes old, so repeat the checks.
-        require: quorum_is_up && brokers.filter(b, b != chosen[0]).all(b, b.serving)
+        require: quorum_is_up && brokers.all(b, b == chosen[0] || b.serving)
         timeout: 10m                   # SIGTERM needs time to flush logs
         verify: { kafka: { ask: [metadata, process] }, expect: result.serving, abort_if: result.exited, every: 5s }
   - title: Let the broker settle
@@ -375,13 +363,20 @@ steps:
     title: Check that the cluster still lists it as alive
     wait: { targets: broker, kafka: { ask: [metadata] }, until: result.serving, consecutive: 3 }
     timeout: 5m
+
   - id: assess_again
-    title: Assess the broker again
-    probe: { targets: broker, kafka: { ask: [assessment] } }
+    title: Assess the cluster again
+    probe: { targets: (chosen + servers).distinct(), kafka: { ask: [assessment] } }
     timeout: 20s
   - title: Its log directories are online
-    ensure: steps.assess_again.results.all(r, r.finding != 'offline_directory')
+    ensure: steps.assess_again.results[0].finding != 'offline_directory'
     else: >-
       ${{ parameters.node }} of ${{ cluster.name }} is serving again, but ${{ steps.assess_again.results[0].evidence }}.
       Its log has the error.
-  - finish: *repaired
+  - finish:
+      outcome: succeeded
+      message: >-
+        ${{ parameters.node }} of ${{ cluster.name }} is serving
+        ${{ run.unattended ? 'again, without an approval. The fault: ' + found.evidence : 'again' }}.
+        Diagnostics from before the repair: ${{ steps.keep_evidence.results[0].stdout.trim() }}
+        ${{ kafka_summary(steps.assess_again.results).faults }}

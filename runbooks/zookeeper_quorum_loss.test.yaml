@@ -38,7 +38,7 @@ cases:
     cluster: { zookeeper: { zk3: { state: down, epoch: 9 } } }
     expect:
       outcome: escalated
-      reason: "[zk3, not serving, epoch 9]"
+      reason: "zk3 is down (epoch 9"
       commands: []
 
   - case: no action is taken on an unknown state
@@ -46,7 +46,7 @@ cases:
     expect:
       outcome: escalated
       commands: []
-      reason: "zk2: timed out"
+      reason: "zk2 does not answer (timed out)"
       notices: [{ severity: critical, says: selfheal run builtin:zookeeper_hosts_lost }]
 
   - case: no member has data
@@ -94,9 +94,31 @@ cases:
           commands: [{ zk2: start zookeeper }]
     expect: { outcome: escalated }
 
-  - case: it is unknown which members are down
-    timeline: [{ at: 1s, kill: [zk1, zk2] }, { at: 1s, cut: zk3 }]
-    expect: { outcome: escalated, path: [look, ..., look_once_more, ..., start_members, escalate], commands: [] }
+  - case: a dead host is named, and does not stop the others
+    timeline: [{ at: 1s, cut: zk3 }, { at: 1s, kill: zk2 }]
+    table:
+      - row: one member has crashed
+        expect: { commands: [{ zk2: start zookeeper }] }
+      - row: both others have
+        timeline: [{ at: 1s, kill: zk1 }]
+        expect: { commands: [{ zk1: start zookeeper }, { zk2: start zookeeper }] }
+      - row: the trigger starts the run
+        start: on_trigger
+        expect: { commands: [{ zk2: start zookeeper }] }
+    expect: { outcome: succeeded, notices: [{ says: zk3 does not answer }] }
+
+  - case: beside a dead host, a majority of all voters must have data
+    timeline: [{ at: 1s, cut: zk3 }, { at: 1s, wipe: zk2 }, { at: 1s, kill: zk1 }]
+    table:
+      - row: of three
+      - row: of five, where a rebuild would be possible if the host were read
+        cluster: { zookeeper: { zk4: {}, zk5: {} } }
+        timeline: [{ at: 1s, wipe: [zk4, zk5] }]
+    expect: { outcome: escalated, reason: zk3 does not answer, commands: [] }
+
+  - case: the data of a member that hangs does not count, because an empty one would vote in its place
+    timeline: [{ at: 1s, hang: zk2 }, { at: 1s, kill: zk1 }, { at: 1s, wipe: zk3 }, { at: 2s, start: zk3 }]
+    expect: { outcome: escalated, reason: zk2 does not answer, commands: [] }
 
   - case: a disk with two different readings is not trusted
     durations: { probe: 1s }
@@ -104,10 +126,10 @@ cases:
     table:
       - row: no majority has intact data in both readings
         timeline: [{ at: 11500ms, wipe: [zk2, zk3] }]
-        expect: { path: [look, ..., look_once_more, ...], reason: "'Both readings find a majority with data' failed" }
+        expect: { path: [look, ..., look_once_more, ...], reason: two readings of the disks differ }
       - row: one of them stops responding
         timeline: [{ at: 11500ms, cut: [zk2, zk3] }]
-        expect: { path: [look, ..., look_once_more, ...], reason: the state of some members is unknown }
+        expect: { path: [look, ..., look_once_more, ...], reason: zk2 does not answer }
     expect: { outcome: escalated, commands: [] }
 
   - case: running members are given time to elect a leader
@@ -117,7 +139,7 @@ cases:
       outcome: succeeded
       path: [look, ..., look_once_more, ..., start_members, validate_cluster_state, ...]
       commands: []
-      notices: [{ severity: info, says: "still down: zk3" }]
+      notices: [{ severity: info, says: "zk3 is down" }]
 
   - case: the run escalates if the members elect no leader
     timeline: [{ at: 1s, wipe: zk3 }]
@@ -126,7 +148,7 @@ cases:
       outcome: escalated
       path: [look, ..., look_once_more, ..., start_members, validate_cluster_state, ...]
       commands: []
-      notices: [{ severity: critical, says: "[zk1, not serving]" }]
+      notices: [{ severity: critical, says: "zk1 runs but is not serving" }]
       ends_after: 10m
 
   # ── A majority has lost its data ──
@@ -184,10 +206,10 @@ cases:
     table:
       - row: an empty member was started outside the run
         timeline: [{ at: 3m, kill: zk1 }, { at: 3m, start: zk2 }]
-        expect: { path: [..., look_again, ...], reason: "'Nothing changed during the approval' failed" }
+        expect: { path: [..., look_again, ...], reason: zk2 runs but is not serving (data lost) }
       - row: the member with the data becomes unreachable
         timeline: [{ at: 3m, cut: zk1 }]
-        expect: { path: [..., look_again, ...], reason: the state of some members is unknown }
+        expect: { path: [..., look_again, ...], reason: zk1 does not answer }
     expect: { outcome: escalated, commands: [] }
 
   - case: a command of the rebuild that fails or hangs escalates
@@ -290,3 +312,5 @@ cases:
 cannot_be_walked:
   - { step: start_holders, on: skipped, because: the trusted member is always among the holders }
   - { step: start_empty_members, on: skipped, because: "if a majority has data, the run takes the other branch" }
+  - { step: look_once_more, on: refused, because: a majority was readable }
+  - { step: start_members, on: refused, because: the lists of a summary are always known }

@@ -14,7 +14,7 @@ parameters:
     type: enum
     values: [when_data_is_lost, never]
     default: when_data_is_lost
-    description: When to stop the brokers; they keep serving without ZooKeeper, so by default only while its data is rebuilt
+    description: When to stop the brokers; they serve without ZooKeeper, so by default only while its data is rebuilt
   settle_time:
     type: duration
     default: 2m
@@ -39,25 +39,17 @@ targets:
 assume: { left_stopped: [brokers] }
 
 define:
-  members: steps.look.results
-  # Only voters count, because an observer cannot form a quorum.
-  intact_voters: members.filter(r, r.target.voter && r.data == 'intact')
-  empty_voters: members.filter(r, r.target.voter && r.data == 'lost')
-  is_still_intact: r.data == 'intact' && steps.look_once_more.results.exists(s, s.target == r.target && s.data == 'intact')
+  found: zookeeper_summary(steps.look.results)
+  # Of two readings, only the data on which both agree counts.
+  confirmed: zookeeper_summary(steps.look.results + steps.look_once_more.results)
+  after_approval: zookeeper_summary(steps.look.results + steps.look_again.results)
+  at_the_end: zookeeper_summary(steps.look.results + steps.validate_cluster_state.results)
   missing_voters: quorum(ensemble) - size(holders)
-  objections: ensemble.filter(n, symptom(n, 'repair') == 'start').map(n, symptom(n, 'objection')).filter(o, o != '')
-  to_start: members.filter(r, !r.answered && is_still_intact && !(r.target.name in run.left_out))
-  unproved: >-
-    steps.assess.results.filter(a, to_start.exists(m, m.target == a.target)
-    && (a.repair != 'start' || a.objection != '' || 'kafka_broker' in a.target.roles))
-  last_reading: >-
-    steps.look_again.succeeded ? steps.look_again.results
-    : steps.look_once_more.succeeded ? steps.look_once_more.results : members
 
 triggers:
   - title: ZooKeeper has no quorum
     condition: size(ensemble.filter(n, n.serving)) < quorum(ensemble)
-    objection: "size(objections) == 0 ? '' : objections[0]"
+    objection: start_objection(ensemble)
     for: 30s                               # long enough to ignore an election
     cooldown: 30m
     limit: 2 per 24h
@@ -77,60 +69,47 @@ properties:
 
 report_to: [oncall]
 if_failed: escalate
-if_unknown:
-  escalate: >-
-    No action taken on ${{ cluster.name }}: the state of some members is unknown: ${{ problems(last_reading) }}. If their
-    hosts are gone for good, move them from zookeeper_nodes to nodes with 'roles: [retired_zookeeper]' (see
-    docs/runbooks/zookeeper_hosts_lost.md), then run: selfheal run builtin:zookeeper_hosts_lost
 steps:
   - id: look
     title: Read the state and the disk of each member
-    probe: &read_disks { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }
+    probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }
     timeout: 1m
     if_failed: fail
   - title: Does the ensemble have its quorum?
-    if: size(members.filter(r, r.target.voter && r.serving)) >= quorum(ensemble)
+    if: found.has_quorum
     then:
-      # If a member outside the quorum has a later epoch, the quorum formed without the data. That may be the last copy.
+      # Otherwise the quorum formed without the data, and a member outside it may have the last copy.
       - title: The quorum has the newest data
-        ensure: "!members.exists(r, !r.serving && r.data == 'intact' && members.exists(s, s.serving && s.epoch < r.epoch))"
+        ensure: "!found.quorum_is_behind"
         else: &unsafe >-
-          No action taken on ${{ cluster.name }}: no safe recovery is known for these members:
-          ${{ members.map(r, r.problem != '' ? [r.target.name, r.problem] : [r.target.name,
-          r.serving ? 'serving' : 'not serving', r.data == 'intact' ? 'epoch ' + string(r.epoch) : 'data ' + r.data]) }}
-        if_unknown:
+          No action taken on ${{ cluster.name }}: no safe recovery is known for these members. ${{ found.report }}
+      - title: The other members can be checked
+        ensure: size(found.unreadable) == 0
+        else:
           severity: warning
           escalate: >-
             ${{ cluster.name }} has its quorum, so no action was taken. However, a member that is not serving could not
-            be checked, and may have newer data than the others. Inspect its disk before you wipe it. ${{ problems(members) }}
+            be checked, and may have newer data than the others. Inspect its disk before you wipe it.
+            ${{ found.faults }}
       - finish: { outcome: not_needed, message: the ensemble has its quorum }
+  - title: Go on with the members that can be reached
+    set:
+      members: found.reachable
 
   - title: Does a majority have its data?
-    if: size(intact_voters) >= quorum(ensemble)
+    if: found.majority_has_data
     then:
-      # One wrong reading could start an empty member too early, so a member is started only if two readings agree.
+      # One wrong reading could start an empty member too early.
       - id: look_once_more
         title: Read the disks a second time
-        probe: *read_disks
+        probe: { targets: found.readable, zookeeper: { ask: [srvr, disk_epoch] } }
         timeout: 1m
       - title: Both readings find a majority with data
-        ensure: size(members.filter(r, r.target.voter && is_still_intact)) >= quorum(ensemble)
-      - id: assess
-        title: Check that the members have crashed, and may be started without an approval
-        when: run.unattended
-        probe: { targets: ensemble, kafka: { ask: [assessment] } }
-        timeout: 20s
-      - title: The evidence for the starts is complete
-        ensure: "!run.unattended || size(unproved) == 0"
-        else: >-
-          The members of ${{ cluster.name }} were not started without an approval, because
-          ${{ unproved[0].objection != '' ? unproved[0].objection : unproved[0].target.name + ' is not known to have crashed' }}.
-          To start them: selfheal run builtin:zookeeper_quorum_loss
+        ensure: confirmed.majority_has_data
+        else: "No action taken on ${{ cluster.name }}: two readings of the disks differ. ${{ confirmed.report }}"
       - id: start_members
-        title: Start the members that are down, newest data first
-        for_each:
-          as: node
-          in: to_start.sortBy(r, -r.zxid).sortBy(r, -r.epoch).map(r, r.target)
+        title: Start the stopped members, newest data first
+        for_each: { as: node, in: "confirmed.to_start.filter(n, !(n.name in run.left_out))" }
         steps:
           - id: start_member
             title: Start the member
@@ -143,38 +122,40 @@ steps:
             wait:
               targets: node
               zookeeper: { ask: [srvr] }
-              until: result.serving || size(ensemble.filter(n, n.answered)) < quorum(ensemble)
+              until: result.serving || size(members.filter(n, n.answered)) < quorum(ensemble)
               every: 1s
             timeout: 2m
         next: validate_cluster_state
 
+  - title: Every member can be read
+    ensure: size(found.unreadable) == 0
+    else: >-
+      No action taken on ${{ cluster.name }}: the state of some members is unknown. ${{ found.faults }} If their hosts
+      are gone for good, move them from zookeeper_nodes to nodes with 'roles: [retired_zookeeper]' (see
+      docs/runbooks/zookeeper_hosts_lost.md), then run: selfheal run builtin:zookeeper_hosts_lost
   - title: A majority has lost its data, and a copy remains
-    ensure: >-
-      size(empty_voters) > size(ensemble.filter(n, n.voter)) - quorum(ensemble)
-      && size(intact_voters) > 0 && members.all(r, r.data == 'lost' || r.data == 'intact')
+    ensure: found.can_rebuild
     else: *unsafe
   - title: Select the member with the newest data, and the empty members
     set:
-      # Ties go to the lowest name, so that the choice is deterministic.
-      trusted: intact_voters.sortBy(r, r.target.name).sortBy(r, -r.zxid).sortBy(r, -r.epoch)[0].target
-      holders: intact_voters.map(r, r.target)
-      empty: empty_voters.sortBy(r, r.target.name).map(r, r.target)
+      trusted: found.with_data[0]
+      holders: found.with_data
+      empty: found.empty
   - id: tell_data_loss
     title: Report the loss of data
     notify:
       channels: [oncall]
       severity: critical
       message: >-
-        A majority of ${{ cluster.name }} has lost its data: ${{ empty }} are empty. ${{ trusted }} has the newest copy.
-        The rebuild needs two approvals.
+        A majority of ${{ cluster.name }} has lost its data: ${{ empty }} are empty. ${{ trusted }} has the newest
+        copy. The rebuild needs two approvals.
   - id: allow_rebuild
     title: Rebuild the ensemble from the newest copy?
     approve:
       message: |
         A majority of ${{ cluster.name }} has lost its data (${{ empty }}).
         Rebuild the other members from the data of ${{ trusted }}? The brokers are stopped during the rebuild.
-        Data on each member: ${{ steps.look.results.map(r, r.target.name + ': '
-        + (r.data == 'intact' ? 'epoch ' + string(r.epoch) + ', zxid ' + string(r.zxid) : r.data)) }}
+        ${{ found.report }}
       from: [role:sre]
       needed: 2
       timeout: 15m
@@ -182,13 +163,14 @@ steps:
       channels: [oncall]
   - id: look_again
     title: Read the disks after the approval
-    probe: *read_disks
+    probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }
     timeout: 1m
   # If there is a quorum now, it formed without the data or an operator repaired it.
   - title: Nothing changed during the approval
-    ensure: >-
-      holders.all(h, steps.look_again.results.exists(r, r.target == h && r.data == 'intact'))
-      && empty.all(e, steps.look_again.results.exists(r, r.target == e && r.data == 'lost' && !r.answered))
+    ensure: after_approval.can_rebuild && after_approval.empty_are_down
+    else: >-
+      No action taken on ${{ cluster.name }}: the members changed during the approval, or an empty one is running.
+      ${{ after_approval.report }}
 
   - title: Stop the brokers                # so that they do not write to ZooKeeper during the rebuild
     steps:
@@ -238,13 +220,13 @@ steps:
           effect: changes
         timeout: 10m
 
-  # Start the members with data first, then just enough empty members for a majority. Start the rest only after a member
-  # with data leads, because two empty members could elect one of themselves.
+  # Start the members with data first, then just enough empty members for a majority. Start the rest only after a
+  # member with data leads, because two empty members could elect one of themselves.
   - title: Restore the quorum
     steps:
       - id: start_holders
         title: Start every member that has data, newest first
-        for_each: { as: holder, in: "[trusted] + holders.filter(h, h != trusted)" }
+        for_each: { as: holder, in: holders }
         steps:
           - id: start_holder
             title: Start the member
@@ -298,26 +280,20 @@ steps:
       - id: validate_cluster_state
         title: Check for one leader and the same data on every running member
         wait:
-          targets: ensemble
+          targets: members
           zookeeper: { ask: [srvr, cluster_id] }
-          until: >-
-            results.exists_one(r, r.mode == 'leader')
-            && size(results.filter(r, r.serving)) >= quorum(ensemble)
-            && results.filter(r, r.answered).all(r, r.serving && r.cluster_id == cluster.id)
-            && results.filter(r, r.serving).all(r, r.node_count == results.filter(s, s.serving)[0].node_count)
+          until: zookeeper_summary(results).is_consistent && zookeeper_summary(results).cluster_id == cluster.id
           every: 1s
           consecutive: 3
         timeout: 10m
         if_failed:
           escalate: >-
-            ${{ cluster.name }} failed validation. Expected: one leader, ${{ quorum(ensemble) }} serving members, cluster
-            id '${{ cluster.id }}', and equal znode counts. Found: ${{ steps.validate_cluster_state.results.map(r,
-            r.problem != '' ? [r.target.name, r.problem] : !r.serving ? [r.target.name, 'not serving']
-            : [r.target.name, r.mode, r.cluster_id, string(r.node_count) + ' znodes']) }}
+            ${{ cluster.name }} failed validation. Expected: one leader, ${{ quorum(ensemble) }} serving members,
+            cluster id '${{ cluster.id }}', and equal znode counts. ${{ at_the_end.report }}
 
   - title: Start the brokers
     steps:
-      # The stopped brokers could not close their sessions. One that starts before its session expires exits with NodeExists.
+      # The stopped brokers could not close their sessions, and would exit with NodeExists until those expire.
       - id: settle
         title: Let the quorum settle
         when: steps.stop_kafka_brokers.succeeded
@@ -332,7 +308,11 @@ steps:
             run: { targets: broker, service: kafka, do: start }
             require: has_quorum(ensemble)
             timeout: 5m
-            verify: { kafka: { ask: [metadata, process] }, expect: result.answered, abort_if: result.exited, every: 2s }
+            verify:
+              kafka: { ask: [metadata, process] }
+              expect: result.answered
+              abort_if: result.exited
+              every: 2s
           - title: Let the broker settle
             pause: parameters.broker_pause
 
@@ -340,5 +320,4 @@ steps:
       outcome: succeeded
       message: >-
         ${{ cluster.name }} has its quorum again after ${{ run.elapsed }}.
-        ${{ steps.validate_cluster_state.results.all(r, r.answered) ? 'Every member is running.' :
-        'Members still down: ' + steps.validate_cluster_state.results.filter(r, !r.answered).map(r, r.target.name).join(', ') }}
+        ${{ at_the_end.faults == '' ? 'Every member is running.' : at_the_end.faults }}

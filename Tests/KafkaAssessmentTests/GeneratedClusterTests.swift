@@ -100,6 +100,21 @@ import Testing
         #expect(starts > 1_000 && restarts > 5)
     }
 
+    @Test func `every start that can lose records names that risk`() {
+        var risks = 0
+        for (seed, truth, assessment) in Self.clusters where !truth.states.contains(.frozen) {
+            for id in (0..<Int32(truth.states.count)).filter({ assessment.startOrder.contains(TrueCluster.name($0)) }) {
+                let loses = truth.partitions.contains {
+                    $0.allowsUncleanElection && !truth.hasLeader($0) && $0.replicas.contains(id)
+                        && !$0.complete.contains(id)
+                }
+                risks += loses ? 1 : 0
+                #expect(!loses || assessment.findings[TrueCluster.name(id)]?.dataRisk != nil, "seed \(seed)")
+            }
+        }
+        #expect(risks > 10)
+    }
+
     @Test func `an intact broker is started, whatever has happened to the others`() {
         for (seed, truth, assessment) in Self.clusters where truth.hasQuorum {
             let intact = truth.states.indices.filter { [.crashed, .stopped].contains(truth.states[$0]) }

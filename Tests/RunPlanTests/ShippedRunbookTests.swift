@@ -19,6 +19,13 @@ import Testing
         #expect(!Self.names.isEmpty)
     }
 
+    @Test(arguments: ["zookeeper_quorum_loss", "cascade_failure", "kraft_quorum_loss", "restart_service"])
+    func `a recovery has few list expressions, and short lines`(name: String) throws {
+        let text = try String(contentsOf: Self.directory.appending(path: "\(name).yaml"), encoding: .utf8)
+        #expect(text.matches(of: /\.(filter|map|exists|exists_one|all|sortBy)\(/).count <= 10)
+        #expect(text.split(separator: "\n").filter { $0.count > 120 } == [])
+    }
+
     @Test(arguments: Self.names)
     func `a shipped runbook has no diagnostics, and its plan round-trips through JSON`(name: String) throws {
         let text = try String(contentsOf: Self.directory.appending(path: name), encoding: .utf8)

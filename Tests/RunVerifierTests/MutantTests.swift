@@ -29,6 +29,20 @@ import Testing
 
     static let mutants: [Mutant] = [
         Mutant(
+            name: "the wrong list of the summary is started",
+            runbook: zookeeper,
+            old: "holders: found.with_data",
+            new: "holders: found.empty",
+            breaks: "the run never loses or forks data"
+        ),
+        Mutant(
+            name: "an unattended run does not look at the quorum",
+            runbook: cascade,
+            old: "quorum_is_up || 'kraft",
+            new: "run.unattended || size(controllers) == 0 || 'kraft",
+            breaks: "never 'start_broker'"
+        ),
+        Mutant(
             name: "brokers are started without looking at the quorum",
             runbook: zookeeper,
             old: "            require: has_quorum(ensemble)\n",
@@ -129,8 +143,8 @@ import Testing
         Mutant(
             name: "nobody is asked before controllers start",
             runbook: controllers,
-            old: "!run.unattended_repairs || steps",
-            new: "run.unattended_repairs && steps",
+            old: "!run.unattended_repairs || size",
+            new: "run.unattended_repairs && size",
             breaks: "'may_i_start' before 'start_controller'"
         ),
         Mutant(

@@ -74,6 +74,7 @@ extension Verification {
                 others.append(value.text)
             }
         }
+        others += base.exploreUnattended(into: &merged, explore)
         return (base, merged, others)
     }
 
@@ -123,7 +124,7 @@ extension Verification {
         return report
     }
 
-    private func assuming(_ change: (inout Assumptions) -> Void) -> Verification {
+    func assuming(_ change: (inout Assumptions) -> Void) -> Verification {
         var assumptions = self.assumptions
         change(&assumptions)
         guard assumptions != self.assumptions else {

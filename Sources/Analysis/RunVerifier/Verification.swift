@@ -54,13 +54,14 @@ package struct Verification: Sendable {
         if let problem = plan.problem(withNodesIn: parameters, inventory) {
             throw Refusal(message: problem, help: "name one of them with '--param'")
         }
-        let actual = RunBinding(
+        var actual = RunBinding(
             run: "verified",
             plan: plan,
             parameters: parameters,
             inventory: inventory,
             requestedBy: "somebody-else"
         )
+        actual.onEvidence = assumptions.kafka.onEvidence
         self.actual = actual
         self.preview = PlanPreview(of: actual)
         self.deadlinePolicy = DeadlinePolicy(self.preview, plan, assumptions)

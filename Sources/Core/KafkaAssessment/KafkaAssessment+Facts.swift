@@ -14,10 +14,13 @@ extension KafkaAssessment {
         guard let server = self.observations.servers.first(where: { $0.name == name }) else {
             return ["problem": .string("\(name) is not a broker, a controller or a ZooKeeper member")]
         }
-        let finding = self.findings[name]
+        let isAboutMember = self.reportsMember(on: name)
+        let finding = self.finding(of: name, preferringMember: isAboutMember)
         let texts = [
             "finding": finding?.kind.rawValue, "evidence": finding?.evidence, "repair": finding?.repair?.rawValue,
             "objection": finding?.objection, "focus": self.focus?.rawValue, "problem": nil,
+            "data_risk": finding?.dataRisk,
+            "finding_role": isAboutMember ? RoleTraits.zookeeper.name : nil,
         ]
         var facts = texts.mapValues { Fact.string(String(($0 ?? "").prefix(Self.textLimit))) }
         facts["start_position"] = .int(Int64(self.startOrder.firstIndex(of: name) ?? -1))
@@ -28,9 +31,17 @@ extension KafkaAssessment {
         return facts
     }
 
+    /// A node with a broker and a ZooKeeper member reports the one that can be repaired now, and the broker first.
+    private func reportsMember(on name: NodeName) -> Bool {
+        guard let member = self.secondFindings[name], self.focus != .brokers else {
+            return false
+        }
+        return self.findings[name].map { $0.repair == nil && member.repair != nil } ?? true
+    }
+
     /// One sentence for each fault, the most basic first.
     package var sentences: [String] {
-        let own = self.observations.servers.compactMap { self.findings[$0.name] }.map { finding in
+        let own = self.observations.servers.compactMap { self[$0] }.map { finding in
             guard let repair = finding.repair else {
                 return "\(finding.evidence)."
             }

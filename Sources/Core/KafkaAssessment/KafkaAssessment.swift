@@ -21,8 +21,12 @@ package struct KafkaAssessment: Hashable, Sendable {
 
     package let observations: KafkaObservations
     package private(set) var findings: [NodeName: KafkaFinding] = [:]
+    /// The findings about the ZooKeeper members on the nodes of brokers.
+    private(set) var secondFindings: [NodeName: KafkaFinding] = [:]
     package private(set) var focus: Focus?
     /// The brokers to start: those that restore writes first, and among them the voters and the last copies.
+    ///
+    /// A start that risks data comes after all that do not.
     package private(set) var startOrder: [NodeName] = []
     /// The ids of brokers that the cluster has and the inventory lacks.
     package let unknownBrokers: [Int32]
@@ -34,19 +38,43 @@ package struct KafkaAssessment: Hashable, Sendable {
         self.unknownBrokers = ids.count == brokers.count ? observations.brokerIDs.subtracting(ids).sorted() : []
         let survey = ReplicaSurvey(observations)
         for server in observations.servers {
-            self.findings[server.name] = ServerAssessment(server: server, cluster: observations, survey: survey).finding
+            self[server] = ServerAssessment(server: server, cluster: observations, survey: survey).finding
+        }
+        if !observations.mayStartVoters {
+            for server in observations.servers where server.isVoter && self[server]?.repair == .start {
+                self[server]?.repair = nil
+            }
         }
         self.focus = self.focus(of: brokers, survey)
         for server in observations.servers where self.mustWait(server, survey) {
-            self.findings[server.name]?.repair = nil
+            self[server]?.repair = nil
         }
         let findings = self.findings
-        func rank(_ server: KafkaObservations.Server) -> Int {
-            findings[server.name]?.restoresWrites != true
+        func rank(_ server: KafkaObservations.Server) -> (Int, Int, NodeName) {
+            let urgency =
+                findings[server.name]?.restoresWrites != true
                 ? 4 : (server.isVoter ? 0 : 2) + (survey[server.id].hasLastCopy ? 0 : 1)
+            return (findings[server.name]?.dataRisk == nil ? 0 : 1, urgency, server.name)
         }
         self.startOrder = brokers.filter { findings[$0.name]?.repair == .start }
-            .sorted { (rank($0), $0.name) < (rank($1), $1.name) }.map(\.name)
+            .sorted { rank($0) < rank($1) }.map(\.name)
+    }
+
+    private(set) subscript(server: KafkaObservations.Server) -> KafkaFinding? {
+        get { (server.isSecondOnNode ? self.secondFindings : self.findings)[server.name] }
+        set {
+            if server.isSecondOnNode {
+                self.secondFindings[server.name] = newValue
+            } else {
+                self.findings[server.name] = newValue
+            }
+        }
+    }
+
+    /// Returns the finding of a node, which may be both a broker and a ZooKeeper member.
+    package func finding(of name: NodeName, preferringMember: Bool) -> KafkaFinding? {
+        let isMember = preferringMember && self.observations.servers.contains { $0.isSecondOnNode && $0.name == name }
+        return (isMember ? self.secondFindings : self.findings)[name]
     }
 
     private func focus(of brokers: [KafkaObservations.Server], _ survey: ReplicaSurvey) -> Focus? {
@@ -73,11 +101,23 @@ package struct KafkaAssessment: Hashable, Sendable {
         var hasOtherFault: Bool {
             self.observations.servers.contains { $0.isBroker && !$0.isUp && $0.name != server.name }
         }
-        switch self.findings[server.name]?.repair {
+        switch self[server]?.repair {
         case .start: return server.isBroker && self.focus == .quorum
         case .restart: return self.observations.hasQuorum == false || server.isBroker && hasOtherFault
         case .format: return self.focus != .nodes || self.observations.partitions == nil || hasOtherFault
         case .freeSpace, nil: return false
         }
+    }
+}
+
+extension KafkaObservations {
+    /// While a voter of a lost quorum cannot be read, others are started only if a majority of all has data.
+    ///
+    /// Kafka does not start on an unformatted directory, so a directory that is not configured counts as data.
+    fileprivate var mayStartVoters: Bool {
+        let voters = self.servers.filter(\.isVoter)
+        let readable = voters.filter { $0.port != .silent && $0.storage != .unknown }
+        return self.hasQuorum == true || readable.count == voters.count
+            || readable.count { $0.storage != .empty } * 2 > voters.count
     }
 }

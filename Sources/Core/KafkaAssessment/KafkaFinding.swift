@@ -23,6 +23,7 @@ package struct KafkaFinding: Hashable, Sendable {
 
         /// Whether the server works, although some of its replicas do not.
         package var isServing: Bool { [.sickLeader, .offlineDirectory, .lagging].contains(self) }
+        package var isRunning: Bool { self.isServing || [.starting, .hung, .unregistered].contains(self) }
     }
 
     package enum Repair: String, Sendable {
@@ -37,8 +38,10 @@ package struct KafkaFinding: Hashable, Sendable {
     package let evidence: String
     /// `nil` if nothing that is done to this server helps now.
     package var repair: Repair?
-    /// The reason that the repair needs an approval, or `nil` if its evidence is complete.
+    /// The reasons that the repair needs an approval, the gravest first, or `nil` if its evidence is complete.
     package var objection: String?
+    /// The way in which its start can lose records. Equal risks have equal texts, also on different servers.
+    package var dataRisk: String?
     /// Whether clients are refused, and this server's return would help them.
     package var restoresWrites = false
 

@@ -26,6 +26,8 @@ package struct KafkaObservations: Hashable, Sendable {
         package var id: Int32?
         package let isBroker: Bool
         package let isVoter: Bool
+        /// Whether it is a ZooKeeper member whose node is also a broker, which is a server of the same name.
+        package var isSecondOnNode = false
         package var port = Port.open
         /// Whether the cluster counts it as a live broker, or else as a member of its quorum.
         package var isListed: Bool?
@@ -85,6 +87,10 @@ package struct KafkaObservations: Hashable, Sendable {
         package var inSync: [Int32]
         /// The replicas that are in a failed log directory, or on a broker that is not listed.
         package var offline: [Int32]
+        /// The replicas that a reassignment is adding; Kafka lists them before they have any records.
+        package var adding: [Int32] = []
+        /// The eligible leader replicas, which have left the ISR but have every committed record.
+        package var eligible: [Int32] = []
 
         package init(
             _ topic: String,
@@ -99,6 +105,18 @@ package struct KafkaObservations: Hashable, Sendable {
         }
 
         var name: String { "\(self.topic)-\(self.index)" }
+
+        /// The replicas that can lead without losing a record.
+        package var complete: [Int32] { self.inSync + self.eligible }
+
+        /// Whether fewer replicas are in sync than it has without those that are being added.
+        package var isUnderReplicated: Bool { self.inSync.count < self.replicas.count - self.adding.count }
+
+        /// The replicas that should be in sync with its leader, and are not.
+        package var lagging: [Int32] {
+            self.leader >= 0 && self.isUnderReplicated
+                ? self.replicas.filter { !self.inSync.contains($0) && !self.adding.contains($0) } : []
+        }
     }
 
     package struct TopicSettings: Hashable, Sendable {

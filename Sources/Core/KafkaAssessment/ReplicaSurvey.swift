@@ -12,14 +12,16 @@ struct ReplicaSurvey {
         var lagsUnder: Set<Int32> = []
         /// The leaders under which one of its replicas is in sync.
         var follows: Set<Int32> = []
-        /// The live followers of its partitions, where there are several and none of them is in sync.
+        /// The lagging live followers of its partitions, where there are several and no follower is in sync.
         var dropped: Set<Int32> = []
         /// One of its partitions that has no live leader.
         var leaderless: String?
-        /// Whether it is in sync in such a partition.
+        /// Whether it is in sync or eligible in such a partition.
         var hasLastCopy = false
-        /// A partition that it could come to lead although it is out of sync.
+        /// A partition that it could come to lead although it may lack records.
         var staleIn: String?
+        /// Those of such partitions that have no live replica with all records.
+        var endangered: [String] = []
     }
 
     private var brokers: [Int32: Broker] = [:]
@@ -28,12 +30,16 @@ struct ReplicaSurvey {
     /// A partition without a live leader that may allow an unclean election.
     private(set) var exposed: String?
 
+    /// The partitions that the start of any broker endangers.
+    var endangered: [String] { self.brokers.values.flatMap(\.endangered) }
+
     init(_ observations: KafkaObservations) {
         // The metadata lists a dead broker until its session ends.
         let failed = Set(observations.servers.filter { $0.isBroker && !$0.isUp }.compactMap(\.id))
         for partition in observations.partitions ?? [] {
             let live = partition.replicas.filter { !failed.contains($0) && !partition.offline.contains($0) }
             let inSync = partition.inSync.filter(live.contains)
+            let lagging = partition.lagging.filter(live.contains)
             let hasLeader = live.contains(partition.leader)
             let settings = observations.topics?[partition.topic]
             let refuses = inSync.count < max(1, min(settings?.minInSync ?? 1, partition.replicas.count))
@@ -45,16 +51,19 @@ struct ReplicaSurvey {
                 broker.refusing += refuses ? 1 : 0
                 broker.offlineReplicas += partition.offline.contains(id) ? 1 : 0
                 if !hasLeader {
-                    let isInSync = partition.inSync.contains(id)
+                    let isComplete = partition.complete.contains(id)
                     broker.leaderless = broker.leaderless ?? partition.name
-                    broker.hasLastCopy = broker.hasLastCopy || isInSync
-                    broker.staleIn = broker.staleIn ?? (isExposed && !isInSync ? partition.name : nil)
+                    broker.hasLastCopy = broker.hasLastCopy || isComplete
+                    broker.staleIn = broker.staleIn ?? (isExposed && !isComplete ? partition.name : nil)
+                    if isExposed, !isComplete, !partition.complete.contains(where: live.contains) {
+                        broker.endangered.append(partition.name)
+                    }
                 } else if id == partition.leader {
                     broker.refusingAsLeader += refuses ? 1 : 0
-                    broker.dropped.formUnion(inSync == [id] && live.count > 2 ? live.filter { $0 != id } : [])
+                    broker.dropped.formUnion(inSync == [id] && lagging.count > 1 ? lagging : [])
                 } else if inSync.contains(id) {
                     broker.follows.insert(partition.leader)
-                } else if live.contains(id) {
+                } else if lagging.contains(id) {
                     broker.lagsUnder.insert(partition.leader)
                 }
                 self.brokers[id] = broker

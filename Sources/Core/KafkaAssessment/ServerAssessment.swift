@@ -13,8 +13,8 @@ struct ServerAssessment {
     let cluster: KafkaObservations
     let survey: ReplicaSurvey
 
-    private var name: NodeName { self.server.name }
-    private var replicas: ReplicaSurvey.Broker { self.survey[self.server.id] }
+    private var name: String { self.server.isSecondOnNode ? "ZooKeeper on \(self.server.name)" : self.server.name.text }
+    private var replicas: ReplicaSurvey.Broker { self.survey[self.server.isBroker ? self.server.id : nil] }
     private var wasAskedToStop: Bool { !ProblemPhrase.noStopRequest.occurs(in: self.server.cause) }
 
     var finding: KafkaFinding? {
@@ -61,7 +61,13 @@ struct ServerAssessment {
                 )
             default: KafkaFinding(.down, "\(name) is down\(cause)", repair: .start)
             }
-        finding.objection = self.objectionToStart
+        let stale = StaleReplicas(server: server, cluster: self.cluster, survey: self.survey)
+        finding.dataRisk = stale.risk
+        let unchecked =
+            server.storage == .own ? nil : "the data of \(name) cannot be checked without the label 'log_dirs'"
+        let reasons = [finding.dataRisk ?? stale.doubt, self.cluster.objection, self.doubtAboutCrash ?? unchecked]
+            .compactMap { $0 }
+        finding.objection = reasons.isEmpty ? nil : reasons.joined(separator: "; ")
         return finding
     }
 
@@ -105,39 +111,14 @@ struct ServerAssessment {
 
     // MARK: Evidence
 
-    private var objectionToStart: String? {
+    private var doubtAboutCrash: String? {
         switch self.server.service {
-        case .crashed: break
+        case .crashed: nil
         case .stopped where self.wasAskedToStop:
-            return "\(self.name) was stopped on request, so an operator may be working on it"
-        case .stopped: return "\(self.name) is not running, but was not seen to crash"
-        case .startLimit: return "\(self.name) has crashed so often that its service manager has given up"
-        default: return "the service manager of \(self.name) does not say whether it crashed or was stopped"
-        }
-        guard self.server.storage == .own else {
-            return "the data of \(self.name) cannot be checked without the label 'log_dirs'"
-        }
-        return self.cluster.objection
-            ?? self.staleLeaderRisk.map { "the start of \(self.name) could make a stale replica lead: \($0)" }
-    }
-
-    /// The reason that its start could make a replica lead that lacks acknowledged records.
-    private var staleLeaderRisk: String? {
-        let hasQuorum = self.cluster.hasQuorum == true
-        guard self.server.isBroker || !hasQuorum else {
-            return nil
-        }
-        guard self.cluster.partitions != nil, self.cluster.servers.allSatisfy({ !$0.isBroker || $0.id != nil }) else {
-            guard let topics = self.cluster.topics else {
-                return "the settings of the topics have not been seen"
-            }
-            return topics.filter(\.value.allowsUncleanElection).keys.min().map {
-                "the topic \($0) allows unclean elections"
-            }
-        }
-        // A quorum that returns elects leaders for all partitions, before a started broker has registered.
-        return (hasQuorum ? self.replicas.staleIn : self.survey.exposed).map {
-            "\($0) has no leader, and may allow unclean elections"
+            "\(self.name) was stopped on request, so an operator may be working on it"
+        case .stopped: "\(self.name) is not running, but was not seen to crash"
+        case .startLimit: "\(self.name) has crashed so often that its service manager has given up"
+        default: "the service manager of \(self.name) does not say whether it crashed or was stopped"
         }
     }
 
@@ -146,7 +127,7 @@ struct ServerAssessment {
             return "this process of \(self.name) was not seen serving, so it may be recovering its logs"
         }
         let voters = self.cluster.servers.filter(\.isVoter)
-        let others = voters.count { $0.name != self.name && $0.isUp && $0.isListed == true }
+        let others = voters.count { $0.name != self.server.name && $0.isUp && $0.isListed == true }
         guard self.cluster.hasQuorum == true, !self.server.isVoter || others * 2 > voters.count else {
             return "the quorum is not known to hold without \(self.name)"
         }

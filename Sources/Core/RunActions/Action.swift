@@ -84,6 +84,8 @@ package struct Action: Hashable, Sendable {
     package var deletedPaths: [String] = []
     /// The nodes that an operator lets the run change although they have left the inventory.
     package var acceptedDepartures: Set<NodeName> = []
+    /// `nil` unless it starts or restarts something, and in runs that an earlier version has started.
+    package var consent: Consent?
     /// Whether its step has a `verify`.
     package var hasVerify = false
     /// The nodes that a local command or a request is known to be about.
@@ -128,6 +130,18 @@ extension Action {
     /// Its target, the nodes that it is about, and those that it drains or returns.
     package var namedNodes: Set<NodeName> {
         Set([self.target.map { [$0] } ?? [], self.subjects, self.traffic.drained, self.traffic.returned].joined())
+    }
+
+    /// The part that people have had in the run so far.
+    package struct Consent: Hashable, Sendable {
+        /// Whether the run began on evidence, and no one has approved or continued it since.
+        package let isMissing: Bool
+        /// The questions to which a person has said yes.
+        package let questions: [String]
+
+        package init(isMissing: Bool, questions: [String]) {
+            (self.isMissing, self.questions) = (isMissing, questions)
+        }
     }
 
     /// The values of a step's `drains` and `returns` for one action.

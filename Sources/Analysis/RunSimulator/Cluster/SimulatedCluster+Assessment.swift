@@ -8,7 +8,7 @@ import RunVocabulary
 
 /// Answers the Kafka probe's query `assessment` with the function that assesses real clusters.
 extension SimulatedCluster {
-    func assessmentFacts(of node: NodeName) -> [String: Fact] {
+    var assessment: KafkaAssessment {
         let servers = self.inventory.nodes.filter(\.isKafkaServer).compactMap(self.observedServer)
         var observations = KafkaObservations(servers: servers, hasQuorum: self.missingQuorum == nil)
         if servers.contains(where: { $0.isBroker && $0.isUp && !$0.isUnresponsive }) {
@@ -19,8 +19,12 @@ extension SimulatedCluster {
             allowsUncleanElection: false
         )
         observations.topics = [BrokerGroup.topic: settings]
+        return KafkaAssessment(observations)
+    }
+
+    func assessmentFacts(of node: NodeName) -> [String: Fact] {
         let script = self.answer(of: node, to: .kafka([.assessment]))?.facts ?? [:]
-        return KafkaAssessment(observations).facts(of: node)
+        return self.assessment.facts(of: node)
             .merging(script.filter { KafkaProbeSpec.assessment.fields.contains($0.key) }) { $1 }
     }
 

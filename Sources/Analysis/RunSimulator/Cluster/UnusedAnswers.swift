@@ -12,8 +12,15 @@ extension Scenario.Answer {
     /// Returns the answers that no probe of the plan can request, each with the probes that the plan does send.
     static func unexpectedOnes(among answers: [Self], to plan: Plan) -> [(answer: Self, asked: [String])] {
         let probes = plan.states.flatMap(\.state.action.probes)
+        // The engine assesses a Kafka cluster before it starts one of its servers.
+        let startsServer =
+            plan.states.contains { $0.state.action.acting?.effect == .starts }
+            && plan.allSelections.contains {
+                [RoleTraits.kafkaBroker, .kraftController, .zookeeper].map(\.name).contains($0.role)
+            }
+        let sent = probes + (startsServer ? [.kafka(ask: [.assessment])] : [])
         return answers.compactMap { answer in
-            probes.contains(where: answer.question.mayFit) ? nil : (answer, Self.texts(of: probes))
+            sent.contains(where: answer.question.mayFit) ? nil : (answer, Self.texts(of: probes))
         }
     }
 

@@ -13,11 +13,15 @@ extension Simulation {
         // Without a simulated daemon there is no entry gate, so a mass-failure runbook is simulated as if it had been
         // approved.
         let isAgreed = binding.plan.isForMassFailure && (self.watch == nil || binding.plan.hasEntryGate)
-        return Admission(
+        var admission = Admission(
             binding,
             isUnattended: self.scenario.start == .onTrigger && !isAgreed,
             panicThreshold: (self.scenario.watch ?? Scenario.Watch()).panicThreshold
         )
+        if binding.onEvidence != nil {
+            admission.holdRules = HoldRules(binding, isTriggered: true)
+        }
+        return admission
     }
 
     /// Announces an action, and returns its ticket with the reason why it is refused, if it is.
@@ -54,6 +58,12 @@ extension Simulation {
         var observations = Admission.Observations()
         for (role, voters) in checks.voters {
             observations.voters[role] = role.voterQuestion.map { self.reports($0, of: voters) }
+        }
+        if let node = checks.assessed {
+            observations.assessment = self.clusterState.assessment
+            for question in ProbeRequest.Question.kafka([.assessment]).assessedProbes {
+                self.clusterState.markAnswerUsed(of: node, to: question)
+            }
         }
         observations.ports = self.reports(Admission.Checks.portProbe, of: checks.ports)
         observations.monitored = checks.monitored.map {

@@ -7,7 +7,8 @@ import RunVocabulary
 
 /// Answers the Kafka probe's query `assessment` with the function that assesses real clusters.
 ///
-/// The model cannot distinguish a crash from a stop, so every start has an objection.
+/// The model does not record why a node is down. In an attended run that is unknown, so every start has an objection.
+/// In an unattended one every third node counts as stopped and the others as crashed, so that one search has both.
 extension ClusterModel {
     /// `node` is the probed node as the probe sees it.
     func assessmentFacts(of index: Int, _ node: NodeState, _ clusterState: AbstractCluster) -> [String: Fact] {
@@ -50,7 +51,9 @@ extension ClusterModel {
         server.isListed = server.isBroker ? state.isListed : nil
         if !state.isCut {
             server.isRunning = state.phase != .down
-            server.service = state.phase == .down ? nil : .running
+            let failure: ServiceState? = self.kafka.onEvidence.map { _ in index % 3 == 2 ? .stopped : .crashed }
+            server.service = state.phase == .down ? failure : .running
+            server.storage = failure == nil ? .unconfigured : .own
         }
         return server
     }

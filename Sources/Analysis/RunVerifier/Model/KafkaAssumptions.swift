@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunActions
+import RunPlan
 package import RunSimulator
 
 /// The Kafka cluster that verification assumes.
@@ -44,6 +45,8 @@ package struct KafkaAssumptions: Hashable, Sendable {
     package var mode: Mode?
     package var minInSyncReplicas = 1
     package var fullDisk: FullDisk?
+    /// Set in the search of a run that began without an approval.
+    var onEvidence: RunBinding.EvidenceStart?
     /// Only tests set this.
     package var plantedDefects: Set<ProbeDefect> = []
 

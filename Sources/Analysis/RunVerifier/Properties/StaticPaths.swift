@@ -200,11 +200,6 @@ struct StaticPaths {
             "parameters": .record(CELRecord("parameters", fields: parameters)),
             "settings": .record(CELRecord("settings", fields: settings)),
         ]
-        if self.known != nil, self.binding != nil {
-            // The verified run has been requested or approved by an operator.
-            let fields = ["unattended", "unattended_repairs"].map { CELRecord.Field($0, .bool(false)) }
-            scope["run"] = .record(CELRecord("run", fields: fields))
-        }
         for selection in selections {
             let nodes = self.nodes(of: selection)
             scope[selection.name] = nodes.map { .list($0) }

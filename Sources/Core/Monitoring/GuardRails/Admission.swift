@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import KafkaAssessment
 package import RunActions
 import RunCore
 package import RunPlan
@@ -23,6 +24,8 @@ package struct Admission: Sendable {
         package var ports: [NodeName] = []
         /// The brokers for which to count the partitions that need them.
         package var brokers: [NodeName] = []
+        /// The server whose Kafka cluster to assess.
+        package var assessed: NodeName?
 
         package static let portProbe = ProbeRequest.Question.tcp(port: "broker")
 
@@ -44,6 +47,7 @@ package struct Admission: Sendable {
         package var ports: [ProbeReport] = []
         /// The number of partitions that would refuse writes without each broker; no entry if that is unknown.
         package var partitionsKept: [NodeName: Int] = [:]
+        package var assessment: KafkaAssessment?
 
         package init() {}
     }
@@ -130,6 +134,7 @@ package struct Admission: Sendable {
 
     package func checks(for act: Action) -> Checks {
         var checks = Checks()
+        checks.assessed = self.assessedNode(of: act)?.name
         guard act.effectClass.takesDown else {
             return checks
         }
@@ -193,7 +198,8 @@ package struct Admission: Sendable {
     /// Returns the report with which the run fails at an obstacle, or pauses for it.
     package func report(of obstacle: Rules.Obstacle, records: inout NodeClaims) -> CommandReport {
         guard let wait = obstacle.wait else {
-            return .refused(because: obstacle.reason)
+            return obstacle.isQuestion
+                ? CommandReport(deferredBy: .changed, reason: obstacle.reason) : .refused(because: obstacle.reason)
         }
         let isMutual = wait.holder.map { records.wait(self.holdRules.binding.run, for: $0) } == true
         let remark = isMutual ? ", which in turn waits for this run, so one of them must be cancelled" : ""

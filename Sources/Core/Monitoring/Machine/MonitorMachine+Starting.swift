@@ -175,14 +175,16 @@ extension MonitorMachine {
             let suspects =
                 failing.isEmpty ? self.nodes.all(.withFinding).intersection(runbook.scope).sorted() : failing
             let cause = self.nodes.cause(among: suspects).map { "\($0). " } ?? ""
+            let facts = "\(self.troubles(of: runbook))\(cause)Trigger: \(summary)."
+            let need = "Approval is needed because \(why)."
             // The number of nodes that will be down at approval time is not known yet.
             plan = (plan.isForMassFailure ? plan.oneAtATime : plan).asking(
                 self.settings.entryApprovers,
                 for: self.settings.approvalTimeout,
                 notifying: self.settings.channels,
                 because:
-                    "Start '\(plan.title)'? \(self.troubles(of: runbook))\(cause)Trigger: \(summary). Approval is needed "
-                    + "because \(why)."
+                    "Start '\(plan.title)'? "
+                    + (ProblemPhrase.dataRisk.begins(why) ? "\(need) \(facts)" : "\(facts) \(need)")
             )
         }
         self.problems.expectRun(for: [key])

@@ -40,6 +40,8 @@ package enum Rules {
         Entry(Concurrency.runs,        .no,       .ifWritten(.concurrency),      .yes,   [.trigger, .vote]),
         Entry(Concurrency.jobs,        .no,       .unlessWritten(.concurrency),  .no,    [.trigger, .vote]),
         Entry(LeftOut(),               .yes,      .yes,                          .yes,   [.command]),
+        Entry(Evidence(),              .no,       .yes,                          .yes,   [.command]),
+        Entry(DataRisk(),              .yes,      .yes,                          .yes,   [.command]),
         Entry(Quorum(),                .yes,      .yes,                          .yes,   [.command]),
         Entry(Peers(),                 .no,       .alone,                        .alone, [.command]),
         Entry(Partitions.monitored,    .yes,      .yes,                          .yes,   [.command]),

@@ -66,6 +66,8 @@ struct Conditions: Hashable, Sendable {
 
     private var entries: [Entry] = []
     private var changesInProgress: [FactFreshness.Lane: Change] = [:]
+    /// The latest reasons to pause that an operator has accepted.
+    private var accepted: [String] = []
     private var lastChangeAt = Instant(milliseconds: 0)
     /// Set while the run's first change must wait for the daemon's view of the trigger.
     var doubt: TriggerDoubt?
@@ -180,7 +182,8 @@ struct Conditions: Hashable, Sendable {
     }
 
     /// Records that an operator goes on although some conditions no longer hold.
-    mutating func acceptLapses() {
+    mutating func acceptLapses(shownAs reason: String) {
+        self.accepted = self.accepted.suffix(Self.lapseLimit) + [reason]
         self.entries.removeAll { $0.lapse != nil }
         self.dropEvidence()
     }
@@ -219,6 +222,13 @@ struct Conditions: Hashable, Sendable {
     }
 
     // MARK: Checking
+
+    func consent(_ context: RunContext) -> Action.Consent {
+        Action.Consent(
+            isMissing: self.entries.contains { $0.subject == .evidence },
+            questions: context.grants.map(\.value.gate.message) + self.accepted
+        )
+    }
 
     /// Returns the entries that a change must check: those that apply to it, and are older than `fresh`.
     ///

@@ -16,7 +16,7 @@ enum RunProgress {
     case approved(after: Milliseconds)
     case manualStepEnded
     case paused(PauseCause)
-    case lifted(PauseCause)
+    case lifted(PauseCause, reason: String)
     /// An attempt is about to be sent, or a retry adopts it from the earlier run.
     case sending(Action, StepMachine)
     /// No attempt has reached the target.

@@ -28,7 +28,7 @@ extension Obligations {
         case .approved: self.conditions.dropEvidence()
         case .manualStepEnded: self.conditions.dropGuards()
         case .paused: break
-        case .lifted(let cause): self.lift(cause, &context)
+        case .lifted(let cause, let reason): self.lift(cause, reason, &context)
         case .sending(let act, let step):
             if let change = Change(on: act.target, by: step, context) {
                 self.checks[change.lane] = nil
@@ -75,9 +75,9 @@ extension Obligations {
         }
     }
 
-    private mutating func lift(_ cause: PauseCause, _ context: inout RunContext) {
+    private mutating func lift(_ cause: PauseCause, _ reason: String, _ context: inout RunContext) {
         if cause == .changed {
-            self.conditions.acceptLapses()
+            self.conditions.acceptLapses(shownAs: reason)
         } else if cause == .unconfirmed, case .open(let nodes, _) = self.question {
             self.returns.confirm(nodes, &context)
             self.question = .none

@@ -92,7 +92,8 @@ struct Obligations: ObligationRules {
     }
 
     func question(before act: inout Action, of step: StepMachine, _ context: inout RunContext) -> Pause? {
-        Change(on: act.target, by: step, context).flatMap { self.conditions.question(before: $0, context) }
+        act.consent = [.starts, .restarts].contains(act.effectClass) ? self.conditions.consent(context) : nil
+        return Change(on: act.target, by: step, context).flatMap { self.conditions.question(before: $0, context) }
     }
 
     /// Whether a change can cost capacity, which a start or a return cannot.

@@ -102,7 +102,7 @@ struct PauseMachine: Hashable, Sendable {
             if pause.isAboutOneCommand {
                 self.answer = kind
             }
-            context.track(.lifted(pause.cause))
+            context.track(.lifted(pause.cause, reason: pause.reason))
         }
         self.pauses.removeAll { kind.lifts($0.cause) }
         self.note(.repeated, &context)

@@ -62,7 +62,7 @@ struct ListBound {
     private func bound(_ node: CELNode) -> Extent? {
         switch node.kind {
         case .global(let name): self.names[name]
-        case .select(let selection): self.parameter(selection) ?? self.results(selection)
+        case .select(let selection): self.parameter(selection) ?? self.results(selection) ?? self.summarized(selection)
         case .list(let elements):
             Extent(most: elements.count, nodes: self.union(elements.map(self.nodes)), inner: self.longest(of: elements))
         case .binary(.add, let left, let right): self.join(left, right) { $0 + $1 }
@@ -148,6 +148,14 @@ struct ListBound {
             return nil
         }
         return self.names[Selection.name(ofParameter: selection.field)]
+    }
+
+    /// Returns the extent of a list in a ``ProbeSummary``, which has each probed node at most once.
+    private func summarized(_ selection: CELSelection) -> Extent? {
+        guard case .call(let call) = selection.operand.kind, ProbeSummary.named(call.name) != nil else {
+            return nil
+        }
+        return call.arguments.first.flatMap(self.bound).map { Extent(most: self.nodeCount($0), nodes: $0.nodes) }
     }
 
     /// Returns the extent of `steps.NAME.results`.

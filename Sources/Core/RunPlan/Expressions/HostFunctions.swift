@@ -5,26 +5,32 @@ package import CELExpressions
 
 /// The functions that Selfheal adds to CEL.
 package enum HostFunctions {
-    package static let declarations: [CELFunctionDeclaration] = [
-        .function("quorum", [.list(.record(ResultTypes.node))], .int),
-        .function("has_quorum", [.list(.record(ResultTypes.node))], .bool),
-        .function("best", [.list(.parameter("R"))], .parameter("R")),
-        .function("problems", [.list(.parameter("R"))], .list(.string)),
-        .function("has_symptom", [.record(ResultTypes.node), .string], .bool),
-        .function("symptom", [.record(ResultTypes.node), .string], .string),
-    ]
+    package static let declarations: [CELFunctionDeclaration] =
+        [
+            .function("quorum", [.list(.record(ResultTypes.node))], .int),
+            .function("has_quorum", [.list(.record(ResultTypes.node))], .bool),
+            .function("best", [.list(.parameter("R"))], .parameter("R")),
+            .function("problems", [.list(.parameter("R"))], .list(.string)),
+            .function("has_symptom", [.record(ResultTypes.node), .string], .bool),
+            .function("symptom", [.record(ResultTypes.node), .string], .string),
+            .function("start_kind", [.record(ResultTypes.node)], .string),
+            .function("start_objection", [.list(.record(ResultTypes.node))], .string),
+        ] + ProbeSummary.all.map(\.declaration)
 
     /// The fields of nodes and results that each function reads implicitly, by function name.
     package static let fieldsRead: [String: Set<String>] = [
         "quorum": ["voter"], "has_quorum": ["voter", "serving"], "best": ["epoch", "zxid"],
-        "problems": ["problem", "name"],
-    ]
+        "problems": ["problem", "name"], "start_kind": ["roles"], "start_objection": ["roles"],
+    ].merging(ProbeSummary.all.map { ($0.name, $0.inputs) }) { $1 }
 
     /// The functions that read the probed state of the nodes that they are given.
-    package static let observing: Set<String> = ["has_quorum", "problems", "has_symptom", "symptom"]
+    package static let observing: Set<String> = Self.readingSymptoms.union(["has_quorum", "problems"])
 
     /// The functions that only triggers may call, because only the daemon's monitors report symptoms.
-    package static let readingSymptoms: Set<String> = ["has_symptom", "symptom"]
+    package static let readingSymptoms: Set<String> = ["has_symptom", "symptom", "start_kind", "start_objection"]
+
+    /// The symptoms that `start_kind` reads.
+    static let startSymptoms = [Symptom.repair, "focus"]
 
     package static let table = CELHostFunctions { name, arguments throws(CELEvaluationError) in
         switch name {
@@ -38,8 +44,40 @@ package enum HostFunctions {
             case .string(let text): .bool(!text.isEmpty)
             case let unknown: unknown
             }
-        default: nil
+        case "start_kind": Self.startKind(of: arguments.first ?? .null)
+        case "start_objection": Self.startObjection(arguments)
+        default: try ProbeSummary.named(name)?.value(of: arguments.first)
         }
+    }
+
+    static func isBroker(_ node: CELValue) -> Bool {
+        guard case .list(let roles)? = Self.field("roles", of: node) else {
+            return false
+        }
+        return roles.contains(.string(RoleTraits.kafkaBroker.name))
+    }
+
+    private static func startKind(of node: CELValue) -> CELValue {
+        let symptoms = Self.startSymptoms.map { Self.symptom([node, .string($0)]) }
+        return symptoms.first { $0.uncertainty != nil }
+            ?? .string(
+                StartKind(repair: symptoms[0].text, focus: symptoms[1].text, isBroker: Self.isBroker(node)).rawValue
+            )
+    }
+
+    private static func startObjection(_ arguments: [CELValue]) -> CELValue {
+        guard case .list(let nodes)? = arguments.first else {
+            return .unknown(arguments.first?.uncertainty ?? CELUnknown("'start_objection' needs a list of nodes"))
+        }
+        var starts: [(kind: StartKind, objection: String)] = []
+        for node in nodes {
+            let (kind, objection) = (Self.startKind(of: node), Self.symptom([node, .string("objection")]))
+            guard let known = StartKind(rawValue: kind.text), objection.uncertainty == nil else {
+                return kind.uncertainty == nil ? objection : kind
+            }
+            starts.append((known, objection.text))
+        }
+        return .string(StartKind.objection(to: starts))
     }
 
     /// Returns the text of a node's symptom, which is empty if the symptom is absent or no monitor of the node has it.

@@ -62,7 +62,7 @@ extension Node {
 extension Expression {
     /// The first call of a function that reads symptoms.
     package var symptomCall: CELCallSite? {
-        guard self.text.contains("symptom") else {
+        guard HostFunctions.readingSymptoms.contains(where: self.text.contains) else {
             return nil
         }
         return self.cel.calls.first { HostFunctions.readingSymptoms.contains($0.name) }
@@ -73,6 +73,9 @@ extension PlanTrigger {
     package var readsSymptoms: Bool { self.expressions.contains { $0.symptomCall != nil } }
 
     package func reads(symptom name: String) -> Bool {
-        self.expressions.contains { $0.text.contains("'\(name)'") || $0.text.contains("\"\(name)\"") }
+        self.expressions.contains {
+            $0.text.contains("'\(name)'") || $0.text.contains("\"\(name)\"")
+                || HostFunctions.startSymptoms.contains(name) && $0.text.contains("start_kind(")
+        }
     }
 }

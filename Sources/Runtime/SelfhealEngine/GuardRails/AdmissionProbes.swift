@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KafkaAssessment
 package import LiveProbes
 import MonitorProbes
 package import Monitoring
@@ -17,11 +18,15 @@ package struct AdmissionProbes: Sendable {
     var timeout = Milliseconds.seconds(3)
     /// The number of partitions that would refuse writes without a broker, or `nil` if that is unknown.
     let partitionsKept: @Sendable (Node) async -> Int?
+    var assessment: @Sendable (Node) async -> KafkaAssessment? = { _ in nil }
 
     package func run(_ checks: Admission.Checks) async -> Admission.Observations {
         var observations = Admission.Observations()
         guard !checks.isEmpty else {
             return observations
+        }
+        if let node = checks.assessed.flatMap({ self.inventory[$0] }) {
+            observations.assessment = await self.assessment(node)
         }
         async let monitored = self.runner.observe(checks.monitored, in: self.inventory)
         async let ports = self.ask(Admission.Checks.portProbe, of: checks.ports)
@@ -60,9 +65,13 @@ package struct AdmissionProbes: Sendable {
 }
 
 extension AdmissionProbes {
+    private static let assessmentTimeout = Milliseconds.seconds(12)
+
     package init(_ runner: LiveProbeRunner, in inventory: Inventory, timeout: Milliseconds) {
         self.init(runner: runner, inventory: inventory, timeout: timeout) {
             await runner.partitionsKept(by: $0, in: inventory.cluster(of: $0))
+        } assessment: {
+            await runner.assessment(beside: $0, in: inventory.cluster(of: $0), Self.assessmentTimeout)
         }
     }
 }

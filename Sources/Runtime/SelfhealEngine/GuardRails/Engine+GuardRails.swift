@@ -35,7 +35,7 @@ extension Engine {
         return AdmissionGuard(
             admission,
             records: self.holds.records,
-            probes: AdmissionProbes(self.probeRunner, in: binding.inventory, timeout: watch.timeout),
+            probes: AdmissionProbes(self.probeRunner(for: binding), in: binding.inventory, timeout: watch.timeout),
             limits: { self.configuration.watch.touch },
             freeze: { try await self.freezes.current().blocking(clusters.homes(changedBy: $0, in: binding.inventory)) },
             connectivityProblem: { [monitor = self.monitor(clusters.scope)] in await monitor?.connectivityProblem() },

@@ -20,7 +20,7 @@ struct KafkaObserver: Sendable {
 
     let runner: LiveProbeRunner
     let inventory: Inventory
-    /// The brokers, controllers and ZooKeeper members.
+    /// The brokers, controllers and ZooKeeper members, as ``Node/servers`` gives them.
     let nodes: [Node]
     let timeout: Milliseconds
 
@@ -58,6 +58,7 @@ struct KafkaObserver: Sendable {
             isBroker: node.has(.kafkaBroker),
             isVoter: isVoter
         )
+        server.isSecondOnNode = node.isMemberOnly && self.inventory[node.name]?.has(.kafkaBroker) == true
         if !node.isMemberOnly, !node.isControllerWithoutPort {
             let facts = await self.runner.askTCP(node.kafkaPortName(asking: [.metadata]), of: node, Self.portTimeout)
             server.port = Self.port(facts["open"])
@@ -94,7 +95,7 @@ struct KafkaObserver: Sendable {
         observations.objection = await objection
         let now = ContinuousClock.now
         self.runner.kafkaMemory.update(self.key) { seen in
-            for server in servers where server.isUp && server.isListed == true {
+            for server in servers where server.isBroker && server.isUp && server.isListed == true {
                 seen.servingAt[server.name] = now
             }
         }
@@ -147,6 +148,18 @@ struct KafkaObserver: Sendable {
 }
 
 extension Node {
+    /// The node itself, or if it is both a broker and a ZooKeeper member, one node for each.
+    var servers: [Node] {
+        guard self.has(.kafkaBroker), self.has(.zookeeper), !self.has(.kraftController) else {
+            return [self]
+        }
+        return [RoleTraits.kafkaBroker, .zookeeper].map { role in
+            var node = self
+            (node.roles, node.isVoter) = ([role.name], self.isVoter && role == .zookeeper)
+            return node
+        }
+    }
+
     /// Whether it is a ZooKeeper member and runs no Kafka server.
     var isMemberOnly: Bool { !self.has(.kafkaBroker) && !self.has(.kraftController) }
 }

@@ -14,7 +14,7 @@ extension LiveProbeRunner {
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> KafkaAssessment {
-        let nodes = Self.servers(beside: node, in: inventory)
+        let nodes = Self.servers(beside: node, in: inventory).flatMap(\.servers)
         let observer = KafkaObserver(runner: self, inventory: inventory, nodes: nodes, timeout: timeout)
         let (rounds, lifetime): (SharedQueries<KafkaRound>, Duration?) =
             switch self.sharing {

@@ -64,7 +64,7 @@ extension ProbeDescriptor {
             ProbeField("finding", .string, "The kind of this node's fault, such as crashed or hung; otherwise empty."),
             ProbeField("evidence", .string, "The finding as a sentence."),
             ProbeField("repair", .string, "start, restart, free_space or format; empty if none helps now."),
-            ProbeField("objection", .string, "The reason that the repair needs an approval; otherwise empty."),
+            ProbeField("objection", .string, "The reasons that the repair needs an approval, the gravest first."),
             ProbeField(
                 "focus",
                 .string,
@@ -73,6 +73,8 @@ extension ProbeDescriptor {
             ProbeField("start_position", .int, "The position among the brokers to start, from 0; otherwise -1."),
             ProbeField("restores_writes", .bool, "Whether clients are refused, and this broker's return would help."),
             ProbeField("unknown_brokers", .list(.string), "The brokers that the cluster has and the inventory lacks."),
+            ProbeField("data_risk", .string, "The way in which this node's start can lose records; otherwise empty."),
+            ProbeField("finding_role", .string, "zookeeper if the finding is about the member on a broker's node."),
             .latency, .problem,
         ],
         health: ProbeHealthRule("the server is serving") { $0["serving"] }

@@ -1,0 +1,81 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+extension ProbeSummary {
+    static let kafka = ProbeSummary(
+        "kafka_summary",
+        of: .kafka,
+        "Summarizes the query assessment.",
+        inputs: [
+            "answered", "finding", "finding_role", "evidence", "repair", "objection", "data_risk", "focus",
+            "start_position", "restores_writes",
+        ],
+        subject: AssessedResults.init,
+        fields: [
+            .nodes("responding", "The nodes that answer.") { $0.all.filter(\.isRunning) },
+            .nodes("down", "The brokers that are not serving.", \.down),
+            .flag("all_run", "Whether every broker serves or is starting.") {
+                $0.down.allSatisfy { $0.text("finding") == "starting" }
+            },
+            .flag("lacks_quorum", "Whether the quorum is lost, and no broker's start restores it.") {
+                $0.all.contains { $0.text("focus") == "quorum" }
+            },
+            .nodes("to_start", "The brokers that a start can help, in the order of their starts.", \.toStart),
+            .nodes("urgent", "The first of those, which restore writes and are started together.", \.urgent),
+            .nodes("need_approval", "The nodes whose start has an objection.", \.objected),
+            .nodes("repairable_alone", "The nodes whose start or restart needs no other node's.") {
+                $0.all.filter { $0.text("repair") == "restart" || $0.startKind == .alone }
+            },
+            .text("objections", "The reasons that the starts need an approval, the gravest first.") {
+                StartKind.reasons(in: $0.objected.compactMap { $0.text("objection") }).sentences
+            },
+            .text("data_risks", "The risks of the starts to acknowledged records, as sentences.") {
+                StartKind.reasons(in: $0.objected.compactMap { $0.text("data_risk") }).sentences
+            },
+            .text("faults", "A sentence about each node that is not serving.") {
+                $0.all.filter(\.hasFailed).map(\.fault).sentences
+            },
+        ]
+    )
+}
+
+private struct AssessedResults: Sendable {
+    let all: [SummarizedResult]
+
+    var down: [SummarizedResult] {
+        self.all.filter { $0.hasFailed && ($0.isAboutBroker || $0.isBroker && !$0.isRunning) }
+    }
+    var objected: [SummarizedResult] { self.all.filter { $0.text("repair") == "start" && $0.text("objection") != "" } }
+
+    var toStart: [SummarizedResult] {
+        self.all.filter { $0.startPosition >= 0 }.sorted { $0.startPosition < $1.startPosition }
+    }
+
+    /// A stale replica is not started together with a safe one, because it could win the race to lead.
+    var urgent: [SummarizedResult] {
+        let order = self.toStart
+        return Array(order.prefix { $0.flag("restores_writes") == true && $0.risksData == order[0].risksData })
+    }
+}
+
+extension SummarizedResult {
+    fileprivate var startPosition: Int64 { self.number("start_position") ?? -1 }
+    fileprivate var risksData: Bool { self.text("data_risk")?.isEmpty == false }
+    fileprivate var isBroker: Bool { HostFunctions.isBroker(self.node) }
+    fileprivate var isAboutBroker: Bool { self.isBroker && self.text("finding_role") != RoleTraits.zookeeper.name }
+    fileprivate var hasFailed: Bool {
+        !["", "sick_leader", "offline_directory", "lagging"].contains(self.text("finding"))
+    }
+
+    fileprivate var startKind: StartKind {
+        StartKind(repair: self.text("repair") ?? "", focus: self.text("focus") ?? "", isBroker: self.isBroker)
+    }
+
+    fileprivate var fault: String {
+        guard let evidence = self.text("evidence") else {
+            return "\(self.name) was not assessed: \(self.text("problem") ?? "")"
+        }
+        return evidence
+            + (self.isAboutBroker && self.text("finding") == "empty_disk" ? ". Use runbook replace_broker_disk" : "")
+    }
+}

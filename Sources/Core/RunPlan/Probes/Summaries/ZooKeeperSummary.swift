@@ -1,0 +1,124 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+extension ProbeSummary {
+    static let zookeeper = ProbeSummary(
+        "zookeeper_summary",
+        of: .zookeeper,
+        "Summarizes the queries srvr, disk_epoch and cluster_id of an ensemble. If a member has several results, "
+            + "the last one counts, and its data is known only if they agree.",
+        inputs: ["answered", "serving", "mode", "data", "epoch", "zxid", "cluster_id", "node_count"],
+        subject: EnsembleResults.init,
+        fields: [
+            .flag("has_quorum", "Whether voters serve, and are a majority with the silent ones.", \.hasQuorum),
+            .flag("quorum_is_behind", "Whether a member outside the quorum has a later epoch.", \.isQuorumBehind),
+            .flag(
+                "majority_has_data",
+                "Whether a majority of all voters is reachable and has data.",
+                \.majorityHasData
+            ),
+            .flag("can_rebuild", "Whether every disk is intact or empty, and a minority has data.", \.canRebuild),
+            .nodes("with_data", "The voters that have data, the newest first.", \.holders),
+            .nodes("empty", "The voters that have lost their data, by name.", \.empty),
+            .flag("empty_are_down", "Whether all of those are down.") { $0.empty.allSatisfy(\.isDown) },
+            .nodes("to_start", "The members that are down and have data, the newest first.") {
+                $0.newestFirst.filter(\.isDown)
+            },
+            .nodes("reachable", "The members that answer, or refuse connections.") {
+                $0.members.filter { !$0.isSilent }
+            },
+            .nodes("unreadable", "The members that are not serving, and whose data is unknown.") {
+                $0.members.filter { !$0.isServing && $0.text("data") == nil }
+            },
+            .nodes("readable", "The members whose data is known.") { $0.members.filter { $0.text("data") != nil } },
+            .flag(
+                "is_consistent",
+                "Whether one member leads, and every member is down or serves the same znode count and cluster id.",
+                \.isConsistent
+            ),
+            .text("cluster_id", "The leader's Kafka cluster id; otherwise empty.") {
+                $0.leaders.first?.text("cluster_id") ?? ""
+            },
+            .text("report", "A sentence about each member.") { $0.members.map(EnsembleResults.state).sentences },
+            .text("faults", "A sentence about each member that is not serving.") {
+                $0.members.filter { !$0.isServing }.map(EnsembleResults.state).sentences
+            },
+        ]
+    )
+}
+
+/// The last result of each member of an ensemble.
+private struct EnsembleResults: Sendable {
+    private(set) var members: [SummarizedResult] = []
+
+    init(_ results: [SummarizedResult]) {
+        for var result in results {
+            guard let index = self.members.firstIndex(where: { $0.name == result.name }) else {
+                self.members.append(result)
+                continue
+            }
+            result.disputed = self.members[index].text("data") == result.text("data") ? [] : ["data"]
+            self.members[index] = result
+        }
+    }
+
+    private var voters: [SummarizedResult] { self.members.filter(\.isVoter) }
+    private var quorum: Int { Inventory.quorum(voters: self.voters.count) }
+    var leaders: [SummarizedResult] { self.members.filter { $0.text("mode") == "leader" } }
+    var holders: [SummarizedResult] { self.newestFirst.filter(\.isVoter) }
+    var empty: [SummarizedResult] { self.voters.filter { $0.text("data") == "lost" }.sorted { $0.name < $1.name } }
+
+    /// A silent member does not count, because an empty one could vote in its place.
+    var majorityHasData: Bool { self.holders.count { !$0.isSilent } >= self.quorum }
+
+    /// The members with data; ties go to the lowest name.
+    var newestFirst: [SummarizedResult] {
+        func rank(_ member: SummarizedResult) -> (Int64, Int64, String) {
+            (~(member.number("epoch") ?? 0), ~(member.number("zxid") ?? 0), member.name)
+        }
+        return self.members.filter { $0.text("data") == "intact" }.sorted { rank($0) < rank($1) }
+    }
+
+    /// A member serves only within a quorum, whose other members we may be unable to reach.
+    var hasQuorum: Bool {
+        self.voters.contains(where: \.isServing) && self.voters.count { $0.flag("serving") != false } >= self.quorum
+    }
+
+    var isQuorumBehind: Bool {
+        guard let epoch = self.members.filter(\.isServing).compactMap({ $0.number("epoch") }).min() else {
+            return false
+        }
+        return self.newestFirst.contains { !$0.isServing && $0.number("epoch") ?? 0 > epoch }
+    }
+
+    /// The newest copy can be chosen only if every copy has a known position.
+    var canRebuild: Bool {
+        !self.holders.isEmpty && !self.majorityHasData
+            && self.members.allSatisfy { !$0.isSilent && ["intact", "lost"].contains($0.text("data")) }
+            && self.holders.allSatisfy { $0.number("epoch") != nil && $0.number("zxid") != nil }
+    }
+
+    var isConsistent: Bool {
+        guard self.leaders.count == 1, self.voters.count(where: \.isServing) >= self.quorum,
+            let id = self.leaders[0].text("cluster_id"), let count = self.leaders[0].number("node_count")
+        else {
+            return false
+        }
+        return self.members.allSatisfy {
+            $0.isDown || $0.isServing && $0.text("cluster_id") == id && $0.number("node_count") == count
+        }
+    }
+
+    static func state(of member: SummarizedResult) -> String {
+        var details = [member.text("mode") ?? ""]
+        if member.text("data") == "intact" {
+            details += ["epoch", "zxid"].compactMap { name in member.number(name).map { "\(name) \($0)" } }
+        } else if let data = member.text("data") {
+            details.append("data \(data)")
+        }
+        if let id = member.text("cluster_id"), let count = member.number("node_count") {
+            details += ["cluster id '\(id)'", "\(count) znodes"]
+        }
+        return member.state(details)
+    }
+}

@@ -1,0 +1,124 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KafkaAssessment
+import Monitoring
+import RunActions
+import RunCore
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+import Testing
+import WatchSettings
+
+/// The rules `evidence` and `risk to data`, for a runbook that has no checks of its own.
+@Suite struct AssessedStartTests {
+    private struct Run {
+        let now = Instant(milliseconds: 0)
+        var machine: RunMachine
+        var events: [RunEvent] = []
+        var sent = 0
+        var cluster: KafkaAssessment
+
+        init(on cluster: KafkaAssessment, isAlone: Bool = false, approving question: String? = nil) throws {
+            var plan = try PlanFixture.plan(
+                """
+                runbook: start
+                targets: { broker: { nodes: [b0] } }
+                steps: [{ id: start, run: { targets: broker, command: [up], effect: starts }, timeout: 20s }]
+                """
+            )
+            plan = question.map { plan.asking([.role("sre")], for: .minutes(5), notifying: [], because: $0) } ?? plan
+            let node = Node(name: "b0", host: "b0", roles: ["kafka_broker"])
+            let inventory = Inventory(clusterName: "c", clusterID: "", nodes: [node], services: [])
+            var binding = RunBinding(run: "r", plan: plan, parameters: [:], inventory: inventory, requestedBy: "bo")
+            binding.onEvidence = isAlone ? .unattendedRepairs : nil
+            (self.machine, self.cluster) = (RunMachine(binding: binding), cluster)
+            try self.handle(.started(at: self.now))
+        }
+
+        mutating func handle(_ event: RunEvent) throws {
+            self.events.append(event)
+            for effect in try self.machine.handle(event) {
+                switch effect {
+                case .openGate(let gate):
+                    let vote = Vote(person: "ada", roles: ["sre"], decision: .approve, digest: gate.digest, comment: "")
+                    try self.handle(.voted(gate.step, vote, at: self.now))
+                case .act(let act):
+                    try self.handle(.began(act.effect, at: self.now))
+                    try self.handle(.ended(act.effect, self.send(act), at: self.now))
+                default: break
+                }
+            }
+        }
+
+        private mutating func send(_ act: Action) -> CommandReport {
+            let binding = self.machine.binding
+            var admission = Admission(binding, isUnattended: binding.onEvidence != nil, panicThreshold: 50)
+            var (records, seen) = (NodeClaims(), Admission.Observations())
+            seen.assessment = admission.checks(for: act).assessed == nil ? nil : self.cluster
+            var ticket = records.announce(act, in: binding.inventory, at: self.now)
+            let evidence = Admission.Evidence(now: self.now, limits: BlastRadiusLimits(), observations: seen)
+            if let obstacle = admission.admit(&ticket, given: evidence, records: &records) {
+                return admission.report(of: obstacle, records: &records)
+            }
+            self.sent += 1
+            return CommandReport(.exited(status: 0))
+        }
+
+        /// Continues the run in a new engine.
+        mutating func resume() throws {
+            self.machine = RunMachine(binding: self.machine.binding)
+            for event in self.events {
+                _ = try self.machine.handle(event)
+            }
+            try self.handle(.resumed(at: self.now))
+            try self.handle(.continued(Continuation(.resume, by: "ada"), at: self.now))
+        }
+    }
+
+    /// b0 is down, and the host of b1 is lost with the last copy of these topics.
+    private static func cluster(_ state: ServiceState, staleIn topics: [String] = []) -> KafkaAssessment {
+        var servers = (0..<3).map {
+            KafkaObservations.Server(NodeName("b\($0)"), id: Int32($0), isBroker: true, isVoter: false)
+        }
+        (servers[0].port, servers[0].service, servers[0].storage, servers[1].port) = (.refused, state, .own, .silent)
+        var observations = KafkaObservations(servers: servers, hasQuorum: true)
+        observations.partitions = topics.map { .init($0, 0, leader: -1, replicas: [0, 1], inSync: [1]) }
+        observations.topics = Dictionary(
+            uniqueKeysWithValues: topics.map { ($0, .init(minInSync: 1, allowsUncleanElection: true)) }
+        )
+        return KafkaAssessment(observations)
+    }
+
+    @Test func `without a person only a crashed broker is started`() throws {
+        #expect(try Run(on: Self.cluster(.crashed), isAlone: true).sent == 1)
+        for cluster in [Self.cluster(.stopped), Self.cluster(.crashed, staleIn: ["pay"])] {
+            let run = try Run(on: cluster, isAlone: true)
+            #expect(run.sent == 0 && run.machine.outcome == .failed)
+        }
+    }
+
+    @Test func `an approval or a manual start replaces the evidence`() throws {
+        #expect(try Run(on: Self.cluster(.stopped), isAlone: true, approving: "Start it?").sent == 1)
+        #expect(try Run(on: Self.cluster(.stopped)).sent == 1)
+    }
+
+    @Test func `an approval covers only the risk that it showed`() throws {
+        let cluster = Self.cluster(.stopped, staleIn: ["pay"])
+        let shown = try #require(cluster.findings["b0"]?.objection)
+        #expect(try Run(on: cluster, approving: shown).sent == 1)
+        #expect(try Run(on: cluster, approving: "b0 was stopped on request").sent == 0)
+        #expect(try Run(on: Self.cluster(.stopped, staleIn: ["pay", "users"]), approving: shown).sent == 0)
+    }
+
+    @Test func `a manual run pauses for each new risk`() throws {
+        var run = try Run(on: Self.cluster(.crashed, staleIn: ["pay"]))
+        #expect(run.sent == 0 && run.machine.outcome == nil)
+        run.cluster = Self.cluster(.crashed, staleIn: ["pay", "users"])
+        try run.resume()
+        #expect(run.sent == 0 && run.machine.outcome == nil)
+        try run.resume()
+        #expect(run.sent == 1)
+    }
+}
