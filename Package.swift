@@ -490,9 +490,10 @@ let package = Package(
             "AdapterTests",
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Doctor", "DoctorChecks", "HTTPRequests",
-                "HostCommands", "LabBrokers", "LiveProbes", "MonitorProbes", "ProbeKafka", "ProbeZooKeeper", "Probes",
-                "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage", "RunVocabulary",
-                "SQLiteStorage", "SSHClient", "SelfhealEngine", "ServerFixtures", "SystemIO", "TestSupport",
+                "HostCommands", "KafkaAssessment", "LabBrokers", "LiveProbes", "MonitorProbes", "ProbeKafka",
+                "ProbeZooKeeper", "Probes", "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage",
+                "RunVocabulary", "SQLiteStorage", "SSHClient", "SelfhealEngine", "ServerFixtures", "SystemIO",
+                "TestSupport",
             ]
         ),
         tests(
@@ -601,7 +602,10 @@ let package = Package(
         tests("LabClusterTests", ["LabCluster", "ProbeZooKeeper"]),
         tests(
             "ProbeKafkaTests",
-            ["Failover", "LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "ServerFixtures", "TestSupport"]
+            [
+                "Failover", "KafkaAssessment", "LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "ServerFixtures",
+                "TestSupport",
+            ]
         ),
         tests("ProbeZooKeeperTests", ["ProbeZooKeeper", "Probes", "RunVocabulary", "ServerFixtures", "TestSupport"]),
         tests("ProbesTests", ["Probes", "RunVocabulary", "ServerFixtures", "SystemIO", "TestSupport"]),
@@ -725,7 +729,10 @@ let package = Package(
             ["RunTracing", "RunVocabulary", "SelfhealDaemon", "ServerFixtures", "TestSupport", "selfheal"]
         ),
         tests("TestSupportTests", ["TestSupport"]),
-        tests("TidyTests", ["RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML", "TestSupport"]),
+        tests(
+            "TidyTests",
+            ["CELExpressions", "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML", "TestSupport"]
+        ),
     ],
     swiftLanguageModes: [.v6]
 )

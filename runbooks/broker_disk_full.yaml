@@ -34,17 +34,15 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  # The probes' scripts exit with 0 for yes, with 1 for no, and otherwise could not tell.
-  is_yes: r.answered && r.exit_status == 0
-  is_no: r.answered && r.exit_status == 1
-  applies_retention: r.serving && r.offline_replicas == 0
-  log_dirs: "'log_dirs' in target.labels ? target.labels.log_dirs : parameters.data_folder"
+  # The reserve files of each full broker, by its name.
   reserves: >-
-    'log_dirs' in target.labels && parameters.reserve == '/var/lib/kafka/selfheal-reserve'
-    ? target.labels.log_dirs.split(',').map(d, d + '/selfheal-reserve') : [parameters.reserve]
-  usage: r.target.name + ' ' + r.stdout.trim()
+    full.transformMapEntry(i, b, {b.name:
+    'log_dirs' in b.labels && parameters.reserve == '/var/lib/kafka/selfheal-reserve'
+    ? b.labels.log_dirs.split(',').map(d, d + '/selfheal-reserve') : [parameters.reserve]})
   keep_ms: string(parameters.keep.getMilliseconds() + parameters.keep.getSeconds() * 1000)
-  estimate: "r.target.name + ': ' + (r.exit_status > 1 ? r.stdout + r.stderr : r.stdout).trim()"
+  estimates: >-
+    (steps.estimate_again.succeeded ? steps.estimate_again.results : steps.which_topic.results)
+    .map(r, r.target.name + ': ' + (r.exit_status > 1 ? r.stdout + r.stderr : r.stdout).trim())
   is_tiered: steps.which_topic.results[0].stdout.startsWith('tiered storage')
   largest: "steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout)"
 
@@ -97,16 +95,16 @@ steps:
                 echo "$most % used ($fullest)"
                 [ "$most" -lt "$2" ]
               - has-room                       # exit 0: all disks are below the limit; 1: at least one is not; other: unknown
-              - ${{ log_dirs }}
+              - &log_dirs "${{ 'log_dirs' in target.labels ? target.labels.log_dirs : parameters.data_folder }}"
               - ${{ string(parameters.full_at) }}
         timeout: 20s
         if_failed: fail
       - title: Does every disk have free space?
-        if: steps.look.results.all(r, is_yes)
+        if: steps.look.results.all(r, r.answered && r.exit_status == 0)
         then:
           - finish: { outcome: not_needed, message: every data disk has free space }
       - title: Every disk was measured     # an unreachable broker may be the full one
-        ensure: steps.look.results.exists(r, is_no) && steps.look.results.all(r, r.exit_status < 2)
+        ensure: steps.look.results.exists(r, r.answered && r.exit_status == 1) && steps.look.results.all(r, r.exit_status < 2)
         else: >-
           No action taken on ${{ cluster.name }}: some disks could not be measured. Check the parameter data_folder and the
           label log_dirs. ${{ steps.look.results.filter(r, r.exit_status > 1).map(r, r.target.name + ': ' + r.stderr.trim()) }}
@@ -135,7 +133,7 @@ steps:
                   timeout 20 du -xam --max-depth=1 --exclude="${folder%/}" -- "$top" 2>/dev/null
                 done | sort -rn | uniq | head -n 6
               - what-takes-room
-              - ${{ log_dirs }}
+              - *log_dirs
         timeout: 2m
       - id: tell_what_is_full
         title: Report what uses the space
@@ -144,7 +142,7 @@ steps:
           channels: [oncall]
           severity: critical
           message: >-
-            Data disks of ${{ cluster.name }} are full: ${{ steps.look.results.map(r, usage) }}. Largest directories:
+            Data disks of ${{ cluster.name }} are full: ${{ steps.look.results.map(r, r.target.name + ' ' + r.stdout.trim()) }}. Largest directories:
             ${{ largest }}
 
   - title: Free space without losing records
@@ -170,7 +168,7 @@ steps:
                     echo "the reserve file $file does not exist"
                   fi
                 done
-              env: { RESERVE: "${{ reserves.join(',') }}" }
+              env: { RESERVE: "${{ reserves[target.name].join(',') }}" }
               effect: changes
               repeat: safe                     # deleting a file twice is harmless
             timeout: 1m
@@ -180,14 +178,14 @@ steps:
         probe:
           targets: full
           ssh: &has_room
-            command: [sh, -c, *room, has-room, "${{ log_dirs }}", "${{ string(parameters.room_at) }}"]
+            command: [sh, -c, *room, has-room, *log_dirs, "${{ string(parameters.room_at) }}"]
         timeout: 20s
 
   - title: Is a disk still full?
-    if: "!steps.look_for_room.results.all(r, is_yes)"
+    if: "!steps.look_for_room.results.all(r, r.answered && r.exit_status == 0)"
     then:
       - title: The disk was measured
-        ensure: steps.look_for_room.results.exists(r, is_no)
+        ensure: steps.look_for_room.results.exists(r, r.answered && r.exit_status == 1)
       - title: Select the brokers that are still full
         set: { still_short: "steps.look_for_room.results.filter(r, r.exit_status != 0).map(r, r.target)" }
       - id: do_they_run
@@ -195,7 +193,7 @@ steps:
         probe: { targets: still_short, kafka: { ask: [replication] } }
         timeout: 10s
       - title: They are running with their log directories online
-        ensure: steps.do_they_run.results.all(r, applies_retention)
+        ensure: steps.do_they_run.results.all(r, r.serving && r.offline_replicas == 0)
         else: &retention_cannot_help >-
           The disks of ${{ still_short }} in ${{ cluster.name }} are still full. No records were deleted, because a full
           broker is down or has an offline log directory. Kafka applies no retention there, so only the other brokers
@@ -260,17 +258,17 @@ steps:
                   }'
               - topic-is-there                 # exit 0: it frees enough on every full disk; 1: it does not; other: unknown
               - ${{ parameters.topic }}
-              - ${{ log_dirs }}
+              - *log_dirs
               - ${{ string(parameters.room_at) }}
               - ${{ keep_ms }}
         timeout: 5m
       - title: The topic is on every full disk, and frees enough
-        ensure: steps.which_topic.results.all(r, is_yes)
+        ensure: steps.which_topic.results.all(r, r.answered && r.exit_status == 0)
         else: &no_room
           escalate: >-
             The disks of ${{ full }} in ${{ cluster.name }} are still full, and the runbook cannot free more space. The
             brokers were not restarted, because a restart fails on a full disk. Free space manually. ${{ run.reason }}
-            ${{ steps.which_topic.results.map(r, estimate).join(' ') }} Largest directories: ${{ largest }}
+            ${{ estimates.join(' ') }} Largest directories: ${{ largest }}
       - title: Keep the estimate that the approver sees
         set: { proposal: "steps.which_topic.results[0].stdout" }
       - id: may_records_go
@@ -278,10 +276,10 @@ steps:
         approve:
           message: |
             Disks of ${{ cluster.name }} are full, and no reserve file is left:
-            ${{ steps.look_for_room.results.map(r, usage) }}
+            ${{ steps.look_for_room.results.map(r, r.target.name + ' ' + r.stdout.trim()) }}
             Delete ${{ is_tiered ? 'the local copies of' : 'all' }} records of topic '${{ parameters.topic }}' that are older than ${{ parameters.keep }}?
             ${{ is_tiered ? 'They stay in remote storage.' : 'Consumers that have not read them lose them.' }} The topic's retention is restored afterwards.
-            ${{ steps.which_topic.results.map(r, estimate).join('\n') }}
+            ${{ estimates.join('\n') }}
             Largest directories: ${{ largest }}
           from: [role:kafka_owner]
           timeout: 30m
@@ -294,7 +292,7 @@ steps:
         probe: { targets: still_short, ssh: *has_room }
         timeout: 20s
       - title: Must records still be deleted?
-        if: "!steps.who_serves.results.all(r, is_yes)"
+        if: "!steps.who_serves.results.all(r, r.answered && r.exit_status == 0)"
         then:
           - id: estimate_again
             title: Estimate the space again
@@ -302,16 +300,16 @@ steps:
             probe: *estimate
             timeout: 5m
           - title: The deletion still frees enough
-            ensure: steps.estimate_again.results.all(r, is_yes)
+            ensure: steps.estimate_again.results.all(r, r.answered && r.exit_status == 0)
             else: >-
               The disks of ${{ still_short }} in ${{ cluster.name }} are still full. No records were deleted, because the
-              estimate changed during the approval: ${{ steps.estimate_again.results.map(r, estimate) }}
+              estimate changed during the approval: ${{ estimates }}
           - id: do_they_still_run
             title: Check the full brokers again
             probe: { targets: still_short, kafka: { ask: [replication] } }
             timeout: 10s
           - title: The full brokers are still running
-            ensure: steps.do_they_still_run.results.all(r, applies_retention)
+            ensure: steps.do_they_still_run.results.all(r, r.serving && r.offline_replicas == 0)
             else: *retention_cannot_help
           - id: let_records_go
             title: Lower the topic's retention
@@ -455,7 +453,7 @@ steps:
       message: >-
         ${{ full }} of ${{ cluster.name }} have free disk space again after ${{ run.elapsed }}. The disks will fill up
         again unless you add space, shorten the retention or write fewer records. Recreate the reserve files:
-        ${{ full.map(target, reserves).flatten().distinct() }}
+        ${{ full.map(b, reserves[b.name]).flatten().distinct() }}
 
 # Always restore the retention. Otherwise the topic would keep losing records.
 finally:

@@ -26,8 +26,6 @@ targets:
   consumers: { role: consumer }            # these run the service 'consumer'; the label 'group' names their group
 
 define:
-  is_yes: r.answered && r.exit_status == 0
-  is_no: r.answered && r.exit_status == 1
   hosts: consumers.filter(c, !('group' in c.labels) || c.labels.group == parameters.group)
   acceptable_lag: >-
     parameters.remaining_percent == 0 ? parameters.most
@@ -106,11 +104,11 @@ steps:
           - ${{ string(parameters.most) }}
     timeout: 1m
   - title: Is the lag within the limit?
-    if: steps.lag.results.all(r, is_yes)
+    if: steps.lag.results.all(r, r.answered && r.exit_status == 0)
     then:
       - finish: { outcome: not_needed, message: the group is not lagging }
   - title: The lag was measured
-    ensure: steps.lag.results.all(r, is_no)
+    ensure: steps.lag.results.all(r, r.answered && r.exit_status == 1)
     else:
       severity: warning
       escalate: >-
@@ -139,7 +137,7 @@ steps:
     timeout: 1m
 
   - title: Is the group empty?
-    if: steps.who_is_in_it.results.all(r, is_no)
+    if: steps.who_is_in_it.results.all(r, r.answered && r.exit_status == 1)
     then:
       - id: do_they_run
         title: Check whether the consumer service is running
@@ -181,7 +179,7 @@ steps:
         next: catches_up
 
   - title: Is the group unstable?
-    if: "!steps.who_is_in_it.results.all(r, is_yes)"
+    if: "!steps.who_is_in_it.results.all(r, r.answered && r.exit_status == 0)"
     then:
       - title: The group is rebalancing    # which usually takes less than a minute
         ensure: steps.who_is_in_it.results.all(r, r.answered && r.exit_status == 4)
@@ -228,7 +226,7 @@ steps:
           - "1"
     timeout: 1m
   - title: Is the lag shrinking?
-    if: steps.lag_again.results.all(r, is_yes)
+    if: steps.lag_again.results.all(r, r.answered && r.exit_status == 0)
     then:
       - id: tell_it_catches_up
         title: Report the progress
@@ -239,7 +237,7 @@ steps:
             catching up on its own, and the run keeps monitoring it.
     else:
       - title: The lag was measured again
-        ensure: steps.lag_again.results.all(r, is_no)
+        ensure: steps.lag_again.results.all(r, r.answered && r.exit_status == 1)
         else: *unclear
       - id: does_it_read
         title: Check whether the group commits offsets
@@ -267,14 +265,14 @@ steps:
               - ${{ parameters.group }}
         timeout: 2m
       - title: The group is not just slow
-        ensure: "!steps.does_it_read.results.all(r, is_yes)"
+        ensure: "!steps.does_it_read.results.all(r, r.answered && r.exit_status == 0)"
         else:
           severity: warning
           escalate: >-
             Group ${{ parameters.group }} is consuming but not catching up: its lag went from ${{ first_lag }} to
             ${{ second_lag }} records. It needs more members (at most one per partition), faster members, or fewer records.
       - title: The group is stuck
-        ensure: steps.does_it_read.results.all(r, is_no)
+        ensure: steps.does_it_read.results.all(r, r.answered && r.exit_status == 1)
         else: *unclear
       - *has_hosts
       # Only the group's owner knows whether records can safely be processed again.

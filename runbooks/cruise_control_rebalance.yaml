@@ -23,8 +23,8 @@ targets:
 
 define:
   proposal: "(steps.propose.result.status == 202 ? steps.await_proposal.result.json : steps.propose.result.json).summary"
-  is_ours: t.RequestURL.contains('selfheal-' + run.id)
-  statuses: steps.follow.results[0].json.userTasks.filter(t, is_ours).map(t, t.Status)
+  task_mark: "'selfheal-' + run.id"
+  statuses: steps.follow.results[0].json.userTasks.filter(t, t.RequestURL.contains(task_mark)).map(t, t.Status)
 
 deadline: 2d
 locks: [cluster]
@@ -98,7 +98,7 @@ steps:
     wait:
       http: &tasks { url: "${{ settings.cruise_control_api }}/user_tasks?json=true&endpoints=REBALANCE" }
       # This is also true if the task is not listed. Cruise Control forgets its tasks when it restarts.
-      until: result.json.userTasks.all(t, !is_ours || t.Status in ['Completed', 'CompletedWithError'])
+      until: result.json.userTasks.all(t, !t.RequestURL.contains(task_mark) || t.Status in ['Completed', 'CompletedWithError'])
       consecutive: 2                       # a task can be Completed for a moment before its execution begins
     timeout: parameters.timeout
   - title: Did the task fail?
@@ -127,7 +127,7 @@ finally:
         timeout: 30s
       - id: stop_task
         title: Stop the task
-        when: steps.read_task.results[0].json.userTasks.exists(t, is_ours && t.Status == 'InExecution')
+        when: steps.read_task.results[0].json.userTasks.exists(t, t.RequestURL.contains(task_mark) && t.Status == 'InExecution')
         request:
           method: POST
           url: "${{ settings.cruise_control_api }}/stop_proposal_execution?json=true&reason=selfheal-${{ run.id }}"

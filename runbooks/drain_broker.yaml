@@ -21,7 +21,6 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  is_settled: r.serving && r.under_replicated == 0 && r.offline == 0 && r.reassigning == 0 && !r.throttled
   planned: steps.plan.results[0]
 
 autonomy: observe                          # a planned change, never triggered automatically
@@ -45,7 +44,7 @@ steps:
     probe: { targets: brokers, kafka: { ask: [replication, throttles] } }
     timeout: 10s
   - title: All partitions are fully replicated, and no move or throttle is active
-    ensure: steps.check.results.all(r, is_settled)
+    ensure: steps.check.results.all(r, r.serving && r.under_replicated == 0 && r.offline == 0 && r.reassigning == 0 && !r.throttled)
   - id: plan
     title: Plan the moves
     probe: { targets: broker, expect_targets: 1, kafka: { ask: [replication, drain] } }
@@ -74,7 +73,9 @@ steps:
     probe: { targets: broker, kafka: { ask: [replication, throttles, drain] } }
     timeout: 1m
   - title: The cluster and the plan are unchanged
-    ensure: steps.plan_again.results.all(r, is_settled && r.drain_plan == planned.drain_plan)
+    ensure: >-
+      steps.plan_again.results.all(r, r.serving && r.under_replicated == 0 && r.offline == 0 && r.reassigning == 0 && !r.throttled
+      && r.drain_plan == planned.drain_plan)
   # selfheal: allow RB0428 because the moves outlive a run that ends early, and must stay throttled
   - id: move
     title: Start the moves

@@ -19,7 +19,8 @@ targets:
 define:
   usage: steps.measure.results[0].stdout.trim()
   minutes: (parameters.older_than + duration('59.999s')).getMinutes()   # rounded up
-  error: "r.problem != '' ? r.problem : r.stderr.trim()"
+  measure_error: "steps.measure.results.map(r, r.problem != '' ? r.problem : r.stderr.trim())[0]"
+  listing_error: "steps.list_files.results.map(r, r.problem != '' ? r.problem : r.stderr.trim())[0]"
 
 autonomy: observe                          # only an operator or a calling runbook can say which files may go
 deadline: 2h
@@ -64,7 +65,7 @@ steps:
       - finish: { outcome: not_needed, message: "${{ usage }}" }
     if_unknown: &not_measured
       severity: warning
-      escalate: "No file was deleted on ${{ parameters.node }}: ${{ steps.measure.results.map(r, error)[0] }}"
+      escalate: "No file was deleted on ${{ parameters.node }}: ${{ measure_error }}"
   - title: The parameters are valid
     ensure: steps.measure.results.all(r, r.exit_status == 1)
     else: *not_measured
@@ -92,7 +93,7 @@ steps:
     else: &no_files
       escalate: >-
         ${{ parameters.directory }} on ${{ parameters.node }} is ${{ usage }}, but no file was found that matches
-        ${{ parameters.pattern }} and is older than ${{ parameters.older_than }}. ${{ steps.list_files.results.map(r, error)[0] }}
+        ${{ parameters.pattern }} and is older than ${{ parameters.older_than }}. ${{ listing_error }}
     if_unknown: *no_files
   - id: may_i
     title: Delete the files?

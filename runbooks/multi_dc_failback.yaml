@@ -87,7 +87,6 @@ define:
   copied: steps.catch_up.results[0]
   drained: steps.drain.results[0]
   untested: "size(test_clients) > 0 ? [] : ['No node has the role test_client, so no client confirms the fence.']"
-  has_all_offsets: result.measured && size(result.groups_without_checkpoint) == 0
   is_retry: found.handed_over              # the other cluster may be open, so the only way is forward
   # The groups have their offsets by then, so producers need not wait for a gradual move.
   stages: >-
@@ -172,7 +171,10 @@ steps:
         call: { runbook: failover_mirror, with: { action: "'start'", datacenter: to } }
       - id: catch_up
         title: Wait until every group has a checkpoint, and less than 10 seconds of writes are left to copy
-        wait: { failover: *pair, until: result.caught_up && has_all_offsets, every: 5s }
+        wait:
+          failover: *pair
+          until: result.caught_up && result.measured && size(result.groups_without_checkpoint) == 0
+          every: 5s
         timeout: parameters.copy_time
 
   - title: Pause the producers
@@ -200,7 +202,10 @@ steps:
           on_timeout: refused
           channels: [oncall]
       - title: Check that the copy has kept up during the approval
-        wait: { failover: *pair, until: result.caught_up && has_all_offsets && size(result.obstacles) == 0, every: 3s }
+        wait:
+          failover: *pair
+          until: result.caught_up && result.measured && size(result.groups_without_checkpoint) == 0 && size(result.obstacles) == 0
+          every: 3s
         timeout: 2m
       - id: fence_secondary
         title: Block the active cluster's clients
@@ -209,7 +214,11 @@ steps:
           with: { action: "'fence'", datacenter: active, brokers: active_listeners, site_folder: parameters.site_folder }
       - id: drain
         title: Wait for the last record
-        wait: { failover: *pair, until: has_all_offsets && result.missing_records == 0, every: 1s, consecutive: 2 }
+        wait:
+          failover: *pair
+          until: result.measured && size(result.groups_without_checkpoint) == 0 && result.missing_records == 0
+          every: 1s
+          consecutive: 2
         timeout: parameters.drain_time
         if_timed_out:
           - title: Only records are missing, and their number is known

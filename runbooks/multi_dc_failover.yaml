@@ -115,7 +115,7 @@ steps:
         title: Compare the primary with its copy
         probe: { failover: &pair { source: "${{ parameters.primary }}", target: "${{ parameters.secondary }}" } }
         timeout: 1m
-      - set: { blocked: "''.split('')", unready: "''.split('')", doubts: "''.split('')" }
+      - set: { blocked: "[]", unready: "[]", doubts: "[]" }
       - title: Has Selfheal lost the primary?
         if: is_outage && !is_retry
         then:

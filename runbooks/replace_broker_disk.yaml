@@ -29,14 +29,14 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  is_chosen: b.name == parameters.node
-  others: brokers.filter(b, !is_chosen)
-  log_dirs: "'log_dirs' in target.labels ? target.labels.log_dirs : parameters.data_folder"
-  directories: "log_dirs + ('metadata_dir' in target.labels ? ',' + target.labels.metadata_dir : '')"
-  server_config: "'server_config' in target.labels ? target.labels.server_config : settings.server_config"
+  others: brokers.filter(b, b.name != parameters.node)
+  labels: broker[0].labels
+  log_dirs: "'log_dirs' in labels ? labels.log_dirs : parameters.data_folder"
+  directories: "log_dirs + ('metadata_dir' in labels ? ',' + labels.metadata_dir : '')"
+  server_config: "'server_config' in labels ? labels.server_config : settings.server_config"
   before: steps.assess.results[0]
   # A dynamic quorum gives the vote to a directory, so a node with a new one is only an observer.
-  is_dynamic_voter: controllers.exists(b, is_chosen) && before.dynamic_quorum
+  is_dynamic_voter: controllers.exists(b, b.name == parameters.node) && before.dynamic_quorum
 
 triggers:
   - title: A broker is down with an empty disk
@@ -65,7 +65,7 @@ report_to: [oncall]
 if_failed: escalate
 steps:
   - title: Find the broker
-    set: { broker: "brokers.filter(b, is_chosen)" }
+    set: { broker: "brokers.filter(b, b.name == parameters.node)" }
   - id: check
     title: Check the broker
     probe: { targets: broker, expect_targets: 1, kafka: { ask: [metadata] } }
@@ -161,7 +161,7 @@ steps:
         DIRECTORIES: ${{ directories }}
       effect: wipes
       repeat: safe
-    require: "!controllers.exists(b, is_chosen) || size(controllers.filter(b, !is_chosen && b.serving)) >= quorum(controllers)"
+    require: "!controllers.exists(b, b.name == parameters.node) || size(controllers.filter(b, b.name != parameters.node && b.serving)) >= quorum(controllers)"
     timeout: 2m
   - id: start_broker
     title: Start the broker

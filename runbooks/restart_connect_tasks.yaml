@@ -19,12 +19,14 @@ targets:
   brokers: { role: kafka_broker }
 
 define:
-  # A connector and its tasks, from the listing of all connectors.
-  parts: "[listing[c].status.connector] + listing[c].status.tasks"
-  has_failed: parts.exists(p, p.state == 'FAILED')
+  # The latest listing, with each connector and its tasks as one list.
+  parts: >-
+    (steps.list_again.succeeded ? steps.list_again.result.json : steps.list.result.json)
+    .transformMap(name, c, [c.status.connector] + c.status.tasks)
+  failures: parts.transformMap(name, all, all.filter(p, p.state == 'FAILED'))
   errors: >-
-    listing.filter(c, has_failed).map(c, c + ': ' + parts.filter(p, p.state == 'FAILED')
-    .map(p, has(p.trace) ? p.trace.split('\n').filter(l, l != '' && !l.startsWith('\t')).join(' ') : 'no trace')[0])
+    failures.transformList(name, found, size(found) > 0, name + ': '
+    + found[0].?trace.orValue('no trace').split('\n').filter(l, l != '' && !l.startsWith('\t')).join(' '))
 
 triggers:
   # A task that needs a broker that is down would fail again.
@@ -57,7 +59,9 @@ steps:
     request: &list { url: "${{ api }}/connectors?expand=status" }
     max_output: 4MiB
   - title: Select the connectors with a failure
-    set: { failed: "cel.bind(listing, steps.list.result.json, listing.filter(c, has_failed).map(c, string(c)))" }
+    set:
+      failed: failures.transformList(name, found, size(found) > 0, string(name))
+      first_errors: errors
   - title: Is everything running?
     if: size(failed) == 0
     then:
@@ -81,12 +85,12 @@ steps:
     request: *list
     max_output: 4MiB
   - title: They are running
-    ensure: cel.bind(listing, steps.list_again.result.json, failed.all(c, parts.all(p, p.state == 'RUNNING')))
+    ensure: cel.bind(now, parts, failed.all(c, now[c].all(p, p.state == 'RUNNING')))
     else: >-
       The connectors ${{ failed }} of ${{ cluster.name }} were restarted, but are not all running. Fix the cause first:
-      ${{ cel.bind(listing, steps.list_again.result.json, errors) }}
+      ${{ errors }}
   - finish:
       outcome: succeeded
       message: >-
         The connectors ${{ failed }} of ${{ cluster.name }} are running again. They had failed with:
-        ${{ cel.bind(listing, steps.list.result.json, errors) }}
+        ${{ first_errors }}

@@ -16,9 +16,8 @@ targets:
   members: { role: etcd }
 
 define:
-  endpoint: "(target.host.contains(':') ? '[' + target.host + ']' : target.host) + ':' + string(target.ports.main)"
-  is_leader: r.exit_status == 10
-  leader_last: steps.look.results.sortBy(r, is_leader).map(r, r.target)
+  leader_status: "10"                      # the exit status of the step look on the leader
+  leader_last: steps.look.results.sortBy(r, r.exit_status == leader_status).map(r, r.target)
 
 autonomy: observe                          # a planned change, never triggered automatically
 deadline: 4h
@@ -54,15 +53,15 @@ steps:
             [ "$(field Leader)" != "$(field MemberID)" ] || exit 10
           - etcd-role
           - ${{ settings.etcdctl }}
-          - ${{ endpoint }}
+          - &endpoint "${{ target.host.contains(':') ? '[' + target.host + ']' : target.host }}:${{ target.ports.main }}"
     timeout: 30s
   - title: The cluster has a leader and only healthy members   # restarting a member of a degraded one can lose the quorum
-    ensure: steps.look.results.all(r, r.exit_status == 0 || is_leader) && steps.look.results.exists_one(r, is_leader)
+    ensure: steps.look.results.all(r, r.exit_status in [0, leader_status]) && steps.look.results.exists_one(r, r.exit_status == leader_status)
     else: &not_whole
       severity: warning
       escalate: >-
         No etcd member was restarted: the cluster must have one leader and only healthy members. Found:
-        ${{ steps.look.results.map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : is_leader ? 'leader' :
+        ${{ steps.look.results.map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.exit_status == leader_status ? 'leader' :
         r.exit_status == 0 ? 'follower' : r.stderr.trim().split('\n').filter(line, !line.startsWith('{')).join('; '))) }}
     if_unknown: *not_whole
   - id: announce_start
@@ -83,7 +82,7 @@ steps:
         title: Wait until all members are healthy again
         wait:
           targets: member
-          ssh: { command: ["${{ settings.etcdctl }}", --endpoints, "${{ endpoint }}", endpoint, health, --cluster] }
+          ssh: { command: ["${{ settings.etcdctl }}", --endpoints, *endpoint, endpoint, health, --cluster] }
           until: result.exit_status == 0 && members.all(n, n.serving)
           every: 1s
         timeout: 5m

@@ -49,7 +49,6 @@ targets:
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
   found: steps.look.results
-  is_in_sync: r.serving && r.offline == 0 && r.under_replicated == 0
   controller_last: found.sortBy(r, r.target.name).sortBy(r, r.controller).map(r, r.target)
 
 autonomy: observe                          # a planned change, never triggered automatically
@@ -86,7 +85,7 @@ steps:
         timeout: 10s
         if_failed: fail
       - title: All partitions are fully replicated
-        ensure: found.all(r, is_in_sync)
+        ensure: found.all(r, r.serving && r.offline == 0 && r.under_replicated == 0)
         else: &not_whole
           severity: warning
           escalate: >-
@@ -135,7 +134,7 @@ steps:
         wait:
           targets: brokers
           kafka: { ask: [metadata, replication] }
-          until: results.all(r, is_in_sync && r.reassigning == 0)
+          until: results.all(r, r.serving && r.offline == 0 && r.under_replicated == 0 && r.reassigning == 0)
           every: 10s
           consecutive: 3
         timeout: 30m
@@ -152,7 +151,7 @@ steps:
         wait:
           targets: brokers
           kafka: { ask: [metadata, replication] }
-          until: results.all(r, is_in_sync)
+          until: results.all(r, r.serving && r.offline == 0 && r.under_replicated == 0)
           every: 10s
           consecutive: 3
         timeout: 30m

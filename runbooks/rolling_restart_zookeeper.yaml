@@ -18,7 +18,6 @@ targets:
 
 define:
   leader_last: steps.look.results.sortBy(r, r.target.name).sortBy(r, r.mode == 'leader').map(r, r.target)
-  is_whole: results.all(r, r.serving && r.cluster_id == cluster.id) && results.exists_one(r, r.mode == 'leader')
 
 autonomy: observe                          # a planned change, never triggered automatically
 deadline: 4h
@@ -71,7 +70,12 @@ steps:
         verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
       - id: it_is_back
         title: Wait until all members are serving again
-        wait: { targets: ensemble, zookeeper: { ask: [srvr, cluster_id] }, until: is_whole, every: 2s, consecutive: 3 }
+        wait:
+          targets: ensemble
+          zookeeper: { ask: [srvr, cluster_id] }
+          until: results.all(r, r.serving && r.cluster_id == cluster.id) && results.exists_one(r, r.mode == 'leader')
+          every: 2s
+          consecutive: 3
         timeout: 5m
       - { id: after_recovery, call: { hook: after_recovery, with: { node: member } } }
       - title: Let the clients return
@@ -82,7 +86,9 @@ steps:
     wait:
       targets: ensemble
       zookeeper: { ask: [srvr, cluster_id] }
-      until: is_whole && results.all(r, r.node_count == results[0].node_count)
+      until: >-
+        results.all(r, r.serving && r.cluster_id == cluster.id) && results.exists_one(r, r.mode == 'leader')
+        && results.all(r, r.node_count == results[0].node_count)
       every: 2s
       consecutive: 3
     timeout: 5m

@@ -22,7 +22,6 @@ define:
   name: parameters.namespace + '/' + parameters.statefulset
   current: int(steps.read.result.json.spec.replicas)
   first: int(steps.read.result.json.spec.?ordinals.start.orValue(0))
-  pod: b.labels.?kubernetes_pod.orValue('')
   pods: lists.range(current).filter(i, i >= parameters.replicas).map(i, name + '-' + string(first + i))
 
 autonomy: observe                          # a planned change, never triggered automatically
@@ -55,7 +54,7 @@ steps:
     timeout: 10s
     if_failed: *unreadable
   - title: The StatefulSet runs this cluster's brokers
-    ensure: brokers.exists(b, pod == name + '-' + string(first))
+    ensure: brokers.exists(b, b.labels.?kubernetes_pod.orValue('') == name + '-' + string(first))
     else:
       severity: warning
       escalate: "${{ parameters.statefulset }} was not scaled: its first pod is not a broker of ${{ cluster.name }}."
@@ -68,9 +67,9 @@ steps:
     if: parameters.replicas < current
     then:
       - title: Select the brokers that would be removed
-        set: { leaving: "brokers.filter(b, pod in pods && b.roles == ['kafka_broker'])" }
+        set: { leaving: "brokers.filter(b, b.labels.?kubernetes_pod.orValue('') in pods && b.roles == ['kafka_broker'])" }
       - title: Each pod that would be removed is only a broker
-        ensure: pods.all(p, leaving.exists(b, pod == p))
+        ensure: pods.all(p, leaving.exists(b, b.labels.?kubernetes_pod.orValue('') == p))
         else:
           severity: warning
           escalate: >-

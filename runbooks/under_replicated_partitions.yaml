@@ -34,10 +34,10 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  is_in_sync: r.serving && r.under_replicated == 0 && r.offline == 0
   found: steps.which_are_missed.results
   not_serving: found.filter(r, !r.serving)
-  names_broker: r.stdout.trim().split('\n').exists(l, l == string(b.id))
+  named_ids: steps.complaints.results[0].stdout.trim().split('\n')
+  named_ids_now: steps.complaints_again.results[0].stdout.trim().split('\n')
 
 triggers:
   - title: Exactly one broker is down
@@ -94,7 +94,7 @@ steps:
           ${{ size(ensemble) > 0 ? 'ZooKeeper has no quorum' : 'the controllers have no leader' }}. Restore the quorum first
           with runbook ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
       - title: Are all partitions fully replicated?
-        if: steps.look.results.all(r, is_in_sync)
+        if: steps.look.results.all(r, r.serving && r.under_replicated == 0 && r.offline == 0)
         then:
           - finish: { outcome: not_needed, message: all partitions are fully replicated }
       - title: At most one broker is not serving
@@ -108,7 +108,7 @@ steps:
         wait:
           targets: brokers
           kafka: { ask: [metadata, replication] }
-          until: results.all(r, is_in_sync)
+          until: results.all(r, r.serving && r.under_replicated == 0 && r.offline == 0)
           every: 10s
           consecutive: 3
         timeout: parameters.patience
@@ -239,7 +239,7 @@ steps:
         ensure: steps.complaints.results.all(r, r.answered && r.exit_status == 0)
         else: "No action taken on ${{ cluster.name }}: the broker that is out of sync was not found. ${{ steps.complaints.results[0].stderr.trim() }}"
       - title: Select the suspect
-        set: { suspect: "brokers.filter(b, steps.complaints.results.exists(r, names_broker))" }
+        set: { suspect: "brokers.filter(b, string(b.id) in named_ids)" }
       - id: may_i_restart
         title: Restart the broker that is out of sync?
         approve:
@@ -257,7 +257,7 @@ steps:
         timeout: 10s
       - *has_quorum
       - title: Has the cluster recovered?
-        if: steps.still_so.results.all(r, is_in_sync)
+        if: steps.still_so.results.all(r, r.serving && r.under_replicated == 0 && r.offline == 0)
         then:
           - finish: *recovered
       - title: All brokers are still serving
@@ -269,7 +269,7 @@ steps:
         probe: *missed_by_all
         timeout: 1m
       - title: The same broker is still out of sync
-        ensure: steps.complaints_again.results.all(r, r.answered && r.exit_status == 0 && suspect.all(b, names_broker))
+        ensure: steps.complaints_again.results.all(r, r.answered && r.exit_status == 0 && suspect.all(b, string(b.id) in named_ids_now))
       - id: restart_broker
         title: Restart the broker
         run: { targets: suspect, expect_targets: 1, service: kafka, do: restart }
@@ -291,7 +291,7 @@ steps:
     wait:
       targets: brokers
       kafka: { ask: [metadata, replication] }
-      until: results.all(r, is_in_sync)
+      until: results.all(r, r.serving && r.under_replicated == 0 && r.offline == 0)
       every: 10s
       consecutive: 12                      # for two minutes
     timeout: parameters.catch_up

@@ -41,12 +41,11 @@ define:
   members: steps.probe_members.results
   intact: members.filter(r, r.data == 'intact')
   # A refused connection is an answer, too: the host is up.
-  answers: r.problem in ['', 'connection refused']
   answering: >-
-    (steps.probe_retired.results.filter(r, answers).map(r, r.target)
+    (steps.probe_retired.results.filter(r, r.problem in ['', 'connection refused']).map(r, r.target)
     + steps.log_in_to_retired.results.filter(r, r.problem == '').map(r, r.target)).distinct()
   answering_now: >-
-    (steps.probe_retired_again.results.filter(r, answers).map(r, r.target)
+    (steps.probe_retired_again.results.filter(r, r.problem in ['', 'connection refused']).map(r, r.target)
     + steps.log_in_to_retired_again.results.filter(r, r.problem == '').map(r, r.target)).distinct()
 
 autonomy: observe                          # only an operator can know that a host is gone

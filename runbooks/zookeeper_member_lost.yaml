@@ -25,10 +25,10 @@ define:
   others: ensemble.filter(n, n.name != parameters.member)
   members: steps.look.results
   members_now: steps.look_again.results
-  is_member: r.target.name == parameters.member
-  state: >-
+  states: >-
+    (steps.it_has_everything.outcome == '' ? members : steps.it_has_everything.results).map(r,
     r.problem != '' ? [r.target.name, r.problem] : !r.serving ? [r.target.name, 'not serving']
-    : [r.target.name, r.mode, r.cluster_id, string(r.node_count) + ' znodes']
+    : [r.target.name, r.mode, r.cluster_id, string(r.node_count) + ' znodes'])
 
 autonomy: approve
 deadline: 3h
@@ -66,20 +66,20 @@ steps:
           severity: warning
           message: "No action taken: ${{ parameters.member }} is not a member of the ensemble."
   - title: Is the member serving?
-    if: members.exists(r, is_member && r.serving)
+    if: members.exists(r, r.target.name == parameters.member && r.serving)
     then:
       - finish: { outcome: not_needed, message: the member is serving }
   - title: The other members serve this cluster's data
-    ensure: members.filter(r, !is_member).all(r, r.serving && r.cluster_id == cluster.id)
+    ensure: members.filter(r, r.target.name != parameters.member).all(r, r.serving && r.cluster_id == cluster.id)
     else: >-
       No action taken on ${{ parameters.member }}: some other members may not be serving this cluster's data. Run
-      zookeeper_quorum_loss first. Expected cluster id '${{ cluster.id }}'; found: ${{ members.map(r, state) }}
+      zookeeper_quorum_loss first. Expected cluster id '${{ cluster.id }}'; found: ${{ states }}
 
   - title: Does its directory still hold data?
-    if: "!members.exists(r, is_member && r.data == 'lost')"
+    if: "!members.exists(r, r.target.name == parameters.member && r.data == 'lost')"
     then:
       - title: The serving members have the newest data
-        ensure: "!members.exists(r, is_member && members.filter(s, s.serving).all(s, s.epoch < r.epoch))"
+        ensure: "!members.exists(r, r.target.name == parameters.member && members.filter(s, s.serving).all(s, s.epoch < r.epoch))"
         else: >-
           No action taken: ${{ parameters.member }} has a later epoch than the serving members. The quorum may have
           formed without the data, and this may be the last copy. Stop the serving members and inspect every disk before
@@ -101,7 +101,7 @@ steps:
         probe: *read_disks
         timeout: 1m
       - title: Has the member recovered on its own?
-        if: members_now.exists(r, is_member && r.serving)
+        if: members_now.exists(r, r.target.name == parameters.member && r.serving)
         then:
           - finish:
               outcome: not_needed
@@ -110,8 +110,8 @@ steps:
       - id: still_so
         title: The members did not change during the approval
         ensure: >-
-          members_now.filter(r, !is_member).all(r, r.serving && r.cluster_id == cluster.id)
-          && members_now.exists(r, is_member && members_now.exists(s, s.serving && s.epoch >= r.epoch))
+          members_now.filter(r, r.target.name != parameters.member).all(r, r.serving && r.cluster_id == cluster.id)
+          && members_now.exists(r, r.target.name == parameters.member && members_now.exists(s, s.serving && s.epoch >= r.epoch))
       - id: stop_member
         title: Stop the member
         run: { targets: lost, service: zookeeper, do: stop }
@@ -160,7 +160,7 @@ steps:
     if_failed:
       escalate: >-
         ${{ parameters.member }} failed validation. Expected: one leader, all members serving cluster id
-        '${{ cluster.id }}', and equal znode counts. Found: ${{ steps.it_has_everything.results.map(r, state) }}
+        '${{ cluster.id }}', and equal znode counts. Found: ${{ states }}
   - finish:
       outcome: succeeded
       message: >-
