@@ -90,7 +90,8 @@ struct ContainerStatus {
             return ServiceReading(stoppedOnRequest: true, self.exit)
         }
         // Podman omits the event of some stops, so only Docker's `die` shows that there was none.
-        let wasKilled = self.exitCode == 137 && events.contains("kill") || self.state["OOMKilled"] == .bool(true)
+        let wasKilled =
+            self.exitCode == ServiceReading.killStatus && events.contains("kill") || self.state["OOMKilled"] == .bool(true)
         if self.exitCode == 0 || self.wasStoppedByUser == true && !wasKilled {
             return ServiceReading(stoppedOnRequest: self.wasStoppedByUser == true, self.exit)
         }
@@ -100,6 +101,6 @@ struct ContainerStatus {
                 "has exited (\(self.exit)), and no event shows whether it was stopped"
             )
         }
-        return ServiceReading(.crashed, "crashed (\(self.exit))")
+        return ServiceReading(crashedWith: self.exit, status: self.exitCode)
     }
 }

@@ -59,7 +59,7 @@ package struct ServiceReader: Sendable {
                 case .container(let engine, let name): try await self.reading(ofContainer: name, engine)
                 case nil: nil
                 }
-            return if let known { known } else { try await self.status() }
+            return if let known { await self.consideringShutdown(known) } else { try await self.status() }
         } catch {
             var reading = ServiceReading(isRunning: nil, "cannot be read: \(error.problem)")
             reading.isAnswered = false
@@ -183,13 +183,18 @@ package struct ServiceReader: Sendable {
         guard let command = self.logsCommand else {
             return nil
         }
+        let text = try await self.readLog(command, through: "tail -c \(Self.outputBytes)").output
+        // A line that `tail` has cut could begin with the rest of a secret, which no mask recognizes.
+        return text.utf8.count > Self.outputBytes / 2 ? String(text.drop { !$0.isNewline }) : text
+    }
+
+    /// Runs a command that prints the log, and a shell pipeline that shortens it on the host.
+    func readLog(_ command: [String], through filter: String) async throws(NoReply) -> Reply {
         // Asking first avoids a refusal, which sudo reports to the administrator.
         let usesSudo = self.service.privilege(for: .start, on: self.node) == .sudo
         let sudo = usesSudo ? #"! sudo -n -l "$@" >/dev/null 2>&1 || set -- sudo -n "$@"; "# : ""
-        let tail = ["sh", "-c", #"\#(sudo)"$@" 2>&1 | tail -c \#(Self.outputBytes)"#, "logs"] + command
-        let text = try await self.run(tail, on: self.readingLogin(for: .start)).output
-        // A line that `tail` has cut could begin with the rest of a secret, which no mask recognizes.
-        return text.utf8.count > Self.outputBytes / 2 ? String(text.drop { !$0.isNewline }) : text
+        let words = ["sh", "-c", #"\#(sudo)"$@" 2>&1 | \#(filter)"#, "logs"] + command
+        return try await self.run(words, on: self.readingLogin(for: .start))
     }
 
     // MARK: Commands

@@ -12,6 +12,8 @@ package struct ServiceReading: Sendable {
     static let stableAge = Milliseconds.minutes(1)
     /// The exit statuses of a process that ends on SIGINT or SIGTERM, which are requests to stop.
     static let stopStatuses: [Int64] = [130, 143]
+    /// The exit status of a process that ends on SIGKILL.
+    static let killStatus: Int64 = 137
 
     package var state: ServiceState?
     /// `nil` if nothing could be read.
@@ -26,6 +28,8 @@ package struct ServiceReading: Sendable {
     package var unit: SystemdUnit?
     /// Whether the host ran a command.
     var isAnswered = true
+    /// Whether its manager reports a crash by SIGKILL, which also ends a requested shutdown that hangs.
+    private(set) var isCrashByKill = false
 
     init(_ state: ServiceState, _ summary: String) {
         self.state = state
@@ -51,6 +55,12 @@ package struct ServiceReading: Sendable {
             .stopped,
             isRequested ? "is stopped\(detail)" : "is not running\(detail), and \(ProblemPhrase.noStopRequest)"
         )
+    }
+
+    /// Creates the reading of a service whose manager saw an error and no stop request.
+    init(crashedWith exit: String, status: Int64) {
+        self.init(.crashed, "crashed (\(exit))")
+        self.isCrashByKill = status == Self.killStatus
     }
 
     /// Creates the reading of a service that its manager will restart, after a process that lived for `life`.

@@ -96,7 +96,7 @@ package struct SystemdUnit: Sendable {
         if ["always", "on-failure"].contains(self["Restart"]), self["RestartPreventExitStatus"].isEmpty {
             return ServiceReading(.startLimit, "crashed (\(self.exit)), and is at systemd's start limit")
         }
-        return ServiceReading(.crashed, "crashed (\(self.exit))")
+        return ServiceReading(crashedWith: self.exit, status: self.status)
     }
 
     /// Whether a request to stop has left a trace.
@@ -161,7 +161,7 @@ extension SystemdUnit {
     /// Whether its file has changed since systemd read it.
     package var isOutdated: Bool { self["NeedDaemonReload"] == "yes" }
     /// Whether it is stopped, and that took a kill.
-    package var wasKilled: Bool { self.wasAskedToStop && self.status == 137 }
+    package var wasKilled: Bool { self.wasAskedToStop && self.status == ServiceReading.killStatus }
 
     /// Whether its stop has lasted until the time at which systemd kills; a restart leaves no other trace of that.
     package var hasStopTimedOut: Bool {
