@@ -1,7 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KafkaAssessment
 import LabBrokers
+import ProbeKafka
 import Probes
 import RunActions
 import RunPlan
@@ -21,7 +23,7 @@ import Testing
         self.runner = LiveProbeRunner(prober: try SocketProber(), client: try SSHClient())
     }
 
-    private func facts(_ id: Int, _ ask: [KafkaProbeSpec], of inventory: Inventory) async -> [String: Fact] {
+    private func facts(_ id: Int, _ ask: [RunPlan.KafkaProbeSpec], of inventory: Inventory) async -> [String: Fact] {
         let order = ProbeRequest(question: .kafka(ask), targets: [NodeName("n\(id)")], timeout: .seconds(120))
         return await self.runner.probe(order, in: inventory)[0].facts
     }
@@ -96,6 +98,10 @@ import Testing
             "min2-0: the last in-sync copy is on broker 3 (not alive) and broker 4 (not alive)",
         ]
         #expect(await self.facts(1, [.election], of: kafka.inventory)["last_copies"] == .strings(copies))
+        let node = try #require(kafka.inventory[NodeName("n1")])
+        let probe = try self.runner.probe(of: node, asking: [.metadata], in: kafka.inventory, .seconds(120))
+        let partitions = await probe?.clusterState(using: self.runner.prober)?.partitions(evenIfWhole: false)
+        #expect(partitions?.first { $0.topic == "min2" }?.complete.sorted() == [3, 4])
     }
 
     @Test func `the lag includes classic, consumer, streams and share groups`() async throws {

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KafkaAssessment
 import LabBrokers
 import Probes
 import ServerFixtures
@@ -35,6 +36,28 @@ import Testing
             #expect(own.underReplicated == 2 && own.offline == 1)
             #expect(await probe.ask([.replication], using: try SocketProber()) == own)
         }
+    }
+
+    @Test func `the moves are read once for the assessment and the counts, and only if a replica lags`() async throws {
+        var scene = ScriptedCluster(alive: [1, 2, 3], controller: 2)
+        scene.topics = ["orders": [.init(leader: 1, replicas: [1, 2, 3])]]
+        scene.minInSync = ["orders": 1]
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
+        defer { stage.stop() }
+        let (endpoint, prober) = (KafkaEndpoint(address: "127.0.0.1", port: stage.port(3)), try SocketProber())
+        var probe = KafkaProbe(endpoint: endpoint, brokerID: 3, timeout: .seconds(120), now: 1_790_000_000_000)
+        #expect(await probe.clusterState(using: prober)?.partitions(evenIfWhole: false) == [])
+        #expect(!stage.asked(of: 2).contains("46v0"))
+
+        stage.change {
+            $0.topics["orders"] = [.init(leader: 1, replicas: [1, 2, 3], inSync: [1])]
+            $0.topics["orders"]?[0].adding = [3]
+        }
+        probe.views = SharedViews(SharedViews.Queries(), cluster: "c", lifetime: .seconds(600))
+        #expect(await probe.clusterState(using: prober)?.partitions(evenIfWhole: false)?.first?.lagging == [2])
+        let report = await probe.ask([.replication], using: prober)
+        #expect(report.reassigning == 1 && report.underReplicated == 1 && report.laggingReplicas == 0)
+        #expect(stage.asked(of: 2).count { $0 == "46v0" } == 1)
     }
 
     @Test func `callers share one query, until its result is of no use to one of them`() async {

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KafkaAssessment
+
 /// One broker's view of the cluster.
 ///
 /// A broker that is cut off from its controller keeps reporting stale metadata, so two views are compared before either
@@ -14,6 +16,10 @@ struct ClusterView: Hashable, Sendable {
     var racks: [Int32: String]
     /// The digest of the whole view, if this is a part of it.
     var wholeDigest: UInt64?
+    /// The replicas that are being added, for each partition that is being moved; `nil` if that was not read.
+    var adding: [TopicPartition: [Int32]]?
+    /// The eligible leader replicas of the partitions with an empty ISR, as far as they were read.
+    var eligible: [TopicPartition: [Int32]] = [:]
 
     init(_ reply: MetadataRequest.Reply) {
         self.brokers = reply.brokers.sorted { $0.id < $1.id }
@@ -65,6 +71,26 @@ struct ClusterView: Hashable, Sendable {
             .sorted { $0.name < $1.name }
     }
 
+    /// Joins a partition's metadata with its move and its eligible leader replicas.
+    func state(of partition: MetadataRequest.Partition, in topic: String) -> KafkaObservations.Partition {
+        let name = TopicPartition(topic: topic, partition: partition.index)
+        var state = KafkaObservations.Partition(
+            topic,
+            partition.index,
+            leader: partition.isOffline ? -1 : partition.leader,
+            replicas: partition.replicaIDs,
+            inSync: partition.inSyncIDs,
+            offline: partition.offlineReplicas
+        )
+        (state.adding, state.eligible) = (self.adding?[name] ?? [], self.eligible[name] ?? [])
+        return state
+    }
+
+    /// The states of the partitions that meet a condition.
+    func states(where isWanted: (MetadataRequest.Partition) -> Bool) -> [KafkaObservations.Partition] {
+        self.topics.flatMap { topic in topic.partitions.filter(isWanted).map { self.state(of: $0, in: topic.name) } }
+    }
+
     /// Describes how two views differ in their brokers and controller, or returns `nil` if they agree.
     func difference(from other: ClusterView, comparesControllers: Bool) -> String? {
         if let own = self.clusterID, let their = other.clusterID, own != their {
@@ -100,7 +126,6 @@ extension MetadataRequest.Partition {
     ///
     /// Error 9 (a missing replica) does not make it offline.
     var isOffline: Bool { self.error == .leaderNotAvailable || (self.leader < 0 && self.error == .none) }
-
-    /// Whether replicas are out of sync, not counting those that are being added.
-    func isUnderReplicated(adding: Int32) -> Bool { self.inSync < self.replicas &- adding }
+    /// Whether it lacks its leader or a replica.
+    var isDegraded: Bool { self.isUnderReplicated || self.isOffline || !self.offlineReplicas.isEmpty }
 }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KafkaAssessment
 import Probes
 
 /// The state of the partitions.
@@ -45,7 +46,8 @@ extension KafkaProbe {
         let offersMoves = (asksReplication || needsMoves) && connection.offers(.listPartitionReassignments)
         let hasZooKeeperQuorum = quorum == nil && (offersMoves || !wanted.isEmpty) ? await self.zooKeeperQuorum() : nil
         async let settings = self.minimums(of: wanted, crossCheck, quorum, hasZooKeeperQuorum)
-        async let asked = offersMoves ? self.moves(crossCheck, quorum, hasZooKeeperQuorum) : nil
+        async let asked =
+            offersMoves ? self.moves(crossCheck, quorum, hasZooKeeperQuorum, by: crossCheck.deadline) : nil
         if let problem = await self.missingTopicRights(over: &connection) {
             report.note(problem)
             return
@@ -67,8 +69,10 @@ extension KafkaProbe {
         }
         let adding = try? moves?.get()
         if asksReplication {
-            report.count(topics, adding: adding)
-            report.list(crossCheck.view, adding: adding)
+            var view = crossCheck.view
+            view.adding = adding
+            report.count(view)
+            report.list(view)
         }
         if questions.contains(.drain), let adding, let own = report.id {
             let plan = DrainPlan(draining: own, in: crossCheck.view, moving: Set(adding.keys))
@@ -128,11 +132,15 @@ extension KafkaProbe {
     /// The replicas that are being added, by partition; `nil` if there is no controller to ask.
     ///
     /// In ZooKeeper mode only the controller knows; a KRaft broker forwards the request to the leader.
-    private func moves(
+    func moves(
         _ crossCheck: MetadataCrossCheck,
         _ quorum: QuorumState?,
-        _ hasZooKeeperQuorum: Bool?
+        _ hasZooKeeperQuorum: Bool?,
+        by deadline: ContinuousClock.Instant
     ) async -> Result<[TopicPartition: [Int32]], KafkaProblem>? {
+        if let adding = crossCheck.view.adding {
+            return .success(adding)
+        }
         var request = SlowRequest(api: .listPartitionReassignments, viewDigest: crossCheck.view.digest)
         var endpoint = self.endpoint
         switch quorum {
@@ -150,7 +158,7 @@ extension KafkaProbe {
                 endpoint = other
             }
         }
-        return await self.send(request, to: endpoint, by: crossCheck.deadline, using: crossCheck.prober) {
+        return await self.send(request, to: endpoint, by: deadline, using: crossCheck.prober) {
             connection throws(KafkaProblem) in
             let reply = try await connection.ask(ListReassignmentsRequest())
             guard reply.error == .none else {
@@ -234,7 +242,8 @@ extension KafkaProbe {
 }
 
 extension KafkaReport {
-    fileprivate mutating func list(_ view: ClusterView, adding: [TopicPartition: [Int32]]?) {
+    fileprivate mutating func list(_ view: ClusterView) {
+        let adding = view.adding
         let single = view.topics.filter { $0.partitions.contains { $0.replicas == 1 } }
         self.singleReplicaTopics = Array(single.map(\.name).sorted().prefix(Self.listLimit))
         self.offlinePartitions = view.partitions(where: \.isOffline).sorted().prefix(Self.listLimit).map(\.text)
@@ -248,24 +257,15 @@ extension KafkaReport {
         self.displacedLeaders = displaced.isEmpty ? 0 : adding.map { displaced.subtracting($0.keys).count }
     }
 
-    fileprivate mutating func count(_ topics: [MetadataRequest.Topic], adding: [TopicPartition: [Int32]]?) {
-        var (offline, underReplicated, offlineReplicas, lagging) = (0, 0, 0, 0)
-        for topic in topics {
-            for partition in topic.partitions {
-                let added = adding?[TopicPartition(topic: topic.name, partition: partition.index)]
-                offline += partition.isOffline ? 1 : 0
-                underReplicated += partition.isUnderReplicated(adding: Int32(clamping: added?.count ?? 0)) ? 1 : 0
-                let isLagging = partition.isMemberReplica && !partition.isMemberInSync && !partition.isOffline
-                lagging += isLagging && added == nil ? 1 : 0
-                offlineReplicas += partition.offlineReplicas.count { $0 == self.id }
-            }
-        }
-        self.offline = offline
-        self.underReplicated = underReplicated
-        self.reassigning = adding?.count
-        self.laggingReplicas = self.id == nil ? nil : lagging
+    fileprivate mutating func count(_ view: ClusterView) {
+        let degraded = view.states(where: \.isDegraded)
+        let offlineReplicas = self.id.map { id in degraded.count { $0.offline.contains(id) } }
+        self.offline = view.topics.reduce(0) { $0 + $1.partitions.count(where: \.isOffline) }
+        self.underReplicated = degraded.count(where: \.isUnderReplicated)
+        self.reassigning = view.adding?.count
+        self.laggingReplicas = self.id.map { id in degraded.count { $0.lagging.contains(id) } }
         self.hostedReplicas =
-            self.id == nil ? nil : topics.reduce(0) { $0 + $1.partitions.count(where: \.isMemberReplica) }
+            self.id == nil ? nil : view.topics.reduce(0) { $0 + $1.partitions.count(where: \.isMemberReplica) }
         // Kafka lists every replica of a dead broker as offline; only on a live broker does it mean a failed log directory.
         self.offlineReplicas = self.serving == true ? offlineReplicas : nil
     }

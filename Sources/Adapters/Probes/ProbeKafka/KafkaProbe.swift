@@ -178,7 +178,8 @@ package struct KafkaProbe: Sendable {
         if questions.contains(.membership) { self.takeMembership(quorum, into: &report) }
         if asksTopics, crossCheck.doubt == nil {
             if shares {
-                crossCheck.adopt(await self.allPartitions(matching: crossCheck.view, by: deadline, using: prober))
+                let all = await self.allPartitions(matching: crossCheck.view, quorum, by: deadline, using: prober)
+                crossCheck.adopt(all)
             }
             await self.takeReplication(questions, crossCheck, quorum, over: &connection, into: &report)
         }

@@ -63,6 +63,7 @@ struct MetadataCrossCheck {
         case .success(let all):
             let part = all.part(of: self.own)
             (self.view.topics, self.view.wholeDigest) = (part.topics, part.wholeDigest)
+            (self.view.adding, self.view.eligible) = (part.adding, part.eligible)
         case .failure(let doubt): self.replicationDistrust = doubt.text
         }
     }

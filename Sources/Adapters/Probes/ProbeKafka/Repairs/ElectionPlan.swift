@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KafkaAssessment
 import RunVocabulary
 
 /// The offline partitions that an unclean election can bring back, and the records that it would lose.
@@ -33,17 +34,17 @@ struct ElectionPlan: Sendable {
     /// These brokers, including those of the partitions beyond the list's limit.
     private(set) var lastCopyBrokers: Set<Int32> = []
 
-    /// Plans for a view that has the ids of the replicas; `eligible` stands in for an empty ISR, as it does in Kafka.
-    init(_ view: ClusterView, eligible: [TopicPartition: [Int32]] = [:]) {
+    /// Plans for a view that has the ids of the replicas.
+    init(_ view: ClusterView) {
         let alive = view.ids
-        for (name, var partition) in view.sortedPartitions(where: \.isOffline) {
-            if partition.inSyncIDs.isEmpty { partition.inSyncIDs = eligible[name] ?? [] }
-            let live = partition.replicaIDs.filter { alive.contains($0) && !partition.offlineReplicas.contains($0) }
+        for (name, listed) in view.sortedPartitions(where: \.isOffline) {
+            let partition = view.state(of: listed, in: name.topic)
+            let live = partition.replicas.filter { alive.contains($0) && !partition.offline.contains($0) }
             self.addLastCopy(of: name, partition, live: live, alive: alive)
             if live.isEmpty {
                 self.unrecoverable.append(name)
             } else if self.candidates.count < KafkaReport.listLimit {
-                let inSync = live.filter(partition.inSyncIDs.contains)
+                let inSync = live.filter(partition.complete.contains)
                 self.candidates.append(
                     Candidate(partition: name, replicas: inSync + live.filter { !inSync.contains($0) })
                 )
@@ -53,13 +54,13 @@ struct ElectionPlan: Sendable {
 
     private mutating func addLastCopy(
         of name: TopicPartition,
-        _ partition: MetadataRequest.Partition,
+        _ partition: KafkaObservations.Partition,
         live: [Int32],
         alive: Set<Int32>
     ) {
         // If no replica is known to be in sync or eligible, any unavailable one may be the last copy.
-        let isListed = !partition.inSyncIDs.isEmpty
-        let holders = (isListed ? partition.inSyncIDs : partition.replicaIDs).filter { !live.contains($0) }.sorted()
+        let isListed = !partition.complete.isEmpty
+        let holders = (isListed ? partition.complete : partition.replicas).filter { !live.contains($0) }.sorted()
         self.lastCopyBrokers.formUnion(holders)
         guard !holders.isEmpty, self.lastCopies.count < KafkaReport.listLimit else { return }
         let places = holders.map { "broker \($0) (\(alive.contains($0) ? "log directory offline" : "not alive"))" }

@@ -4,29 +4,19 @@
 /// Gathers the evidence for the losses of an unclean election.
 extension KafkaProbe {
     private static let offsetsTopic = "__consumer_offsets"
-    /// The most requests for eligible leader replicas, each for up to 2,000 partitions.
-    private static let pageLimit = 50
 
-    /// Plans an election; the eligible leader replicas are requested only for partitions with an empty ISR.
     func planElection(
         _ view: ClusterView,
         over connection: inout KafkaConnection,
         _ report: inout KafkaReport
     ) async -> ElectionPlan {
-        var open = view.partitions { $0.isOffline && $0.inSync == 0 }
-        var eligible: [TopicPartition: [Int32]] = [:]
+        var view = view
         do throws(KafkaProblem) {
-            for _ in 0..<Self.pageLimit {
-                guard let start = open.min(), connection.offers(.describeTopicPartitions) else { break }
-                let topics = Set(open.map(\.topic)).sorted()
-                let page = try await connection.ask(EligibleReplicasRequest(topics: topics, start: start))
-                eligible.merge(page.eligible.filter { open.contains($0.key) }) { $1 }
-                open = page.next.map { next in open.filter { $0 >= next } } ?? []
-            }
+            try await view.readEligibleReplicas(over: &connection)
         } catch {
             report.note(error)
         }
-        return ElectionPlan(view, eligible: eligible)
+        return ElectionPlan(view)
     }
 
     /// Describes the losses of a plan; `nil` without a plan.

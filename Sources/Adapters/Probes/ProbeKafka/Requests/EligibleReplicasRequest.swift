@@ -41,11 +41,11 @@ struct EligibleReplicasRequest: KafkaRequest {
                 _ = try reader.readErrorCode()
                 let partition = TopicPartition(topic: topic, partition: try reader.readInt32())
                 try reader.skip(8)  // leader and epoch
-                _ = try Self.ids(from: &reader)  // replicas
-                _ = try Self.ids(from: &reader)  // ISR
-                let eligible = try Self.ids(from: &reader)
-                _ = try Self.ids(from: &reader)  // last known leader
-                _ = try Self.ids(from: &reader)  // offline replicas
+                _ = try reader.readBrokerIDs()  // replicas
+                _ = try reader.readBrokerIDs()  // ISR
+                let eligible = try reader.readBrokerIDs()
+                _ = try reader.readBrokerIDs()  // last known leader
+                _ = try reader.readBrokerIDs()  // offline replicas
                 try reader.skipTags()
                 if !eligible.isEmpty { reply.eligible[partition] = eligible }
             }
@@ -59,8 +59,21 @@ struct EligibleReplicasRequest: KafkaRequest {
         try reader.skipTags()
         return reply
     }
+}
 
-    private static func ids(from reader: inout KafkaReader) throws(KafkaWireError) -> [Int32] {
-        try reader.readList(ofAtLeast: 4) { reader throws(KafkaWireError) in try reader.readInt32() }
+extension ClusterView {
+    /// The most requests for eligible leader replicas, each for up to 2,000 partitions.
+    private static let pageLimit = 50
+
+    /// Sends no request unless a partition has an empty ISR.
+    mutating func readEligibleReplicas(over connection: inout KafkaConnection) async throws(KafkaProblem) {
+        var open = self.partitions { $0.isOffline && $0.inSync == 0 }
+        for _ in 0..<Self.pageLimit {
+            guard let start = open.min(), connection.offers(.describeTopicPartitions) else { break }
+            let topics = Set(open.map(\.topic)).sorted()
+            let page = try await connection.ask(EligibleReplicasRequest(topics: topics, start: start))
+            self.eligible.merge(page.eligible.filter { open.contains($0.key) }) { $1 }
+            open = page.next.map { next in open.filter { $0 >= next } } ?? []
+        }
     }
 }

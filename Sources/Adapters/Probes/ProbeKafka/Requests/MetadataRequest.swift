@@ -44,9 +44,9 @@ struct MetadataRequest: KafkaRequest {
         var offlineReplicas: [Int32] = []
         /// Whether the broker in `member` is the first replica.
         var prefersMember = false
-        /// The replicas in order of preference, if the request `keepsReplicas`.
+        /// The replicas in order of preference, if the partition is degraded or the request `keepsReplicas`.
         var replicaIDs: [Int32] = []
-        /// The ISR, if the request `keepsReplicas`.
+        /// The ISR, if the partition is degraded or the request `keepsReplicas`.
         var inSyncIDs: [Int32] = []
     }
 
@@ -143,14 +143,12 @@ struct MetadataRequest: KafkaRequest {
         let index = try reader.readInt32()
         let leader = try reader.readInt32()
         let leaderEpoch = version >= 7 ? try reader.readInt32() : -1
+        var lists = reader
         let replicas = try self.brokers(from: &reader)
         let inSync = try self.brokers(from: &reader)
-        var offline: [Int32] = []
-        for _ in 0..<(version >= 5 ? try reader.readCount(ofAtLeast: 4) ?? 0 : 0) {
-            offline.append(try reader.readInt32())
-        }
+        let offline = version >= 5 ? try reader.readBrokerIDs() : []
         try reader.skipTags()
-        return Partition(
+        var partition = Partition(
             index: index,
             error: error,
             leader: leader,
@@ -160,28 +158,39 @@ struct MetadataRequest: KafkaRequest {
             isMemberReplica: replicas.member != nil,
             leaderEpoch: leaderEpoch,
             offlineReplicas: offline,
-            prefersMember: replicas.member == 0,
-            replicaIDs: replicas.ids,
-            inSyncIDs: inSync.ids
+            prefersMember: replicas.member == 0
         )
+        if self.keepsReplicas || partition.isDegraded {
+            partition.replicaIDs = try lists.readBrokerIDs()
+            partition.inSyncIDs = try lists.readBrokerIDs()
+        }
+        return partition
     }
 
     /// Reads a list of broker ids, and finds the position of `member` in it.
     private func brokers(
         from reader: inout KafkaReader
-    ) throws(KafkaWireError) -> (count: Int, member: Int?, ids: [Int32]) {
+    ) throws(KafkaWireError) -> (count: Int, member: Int?) {
         let count = try reader.readCount(ofAtLeast: 4) ?? 0
-        guard self.member != nil || self.keepsReplicas else {
+        guard self.member != nil else {
             try reader.skip(4 * count)
-            return (count, nil, [])
+            return (count, nil)
         }
         var member: Int?
-        var ids: [Int32] = []
         for position in 0..<count {
             let id = try reader.readInt32()
             if id == self.member { member = position }
-            if self.keepsReplicas { ids.append(id) }
         }
-        return (count, member, ids)
+        return (count, member)
+    }
+}
+
+extension KafkaReader {
+    mutating func readBrokerIDs() throws(KafkaWireError) -> [Int32] {
+        var ids: [Int32] = []
+        for _ in 0..<(try self.readCount(ofAtLeast: 4) ?? 0) {
+            ids.append(try self.readInt32())
+        }
+        return ids
     }
 }

@@ -27,9 +27,8 @@ package struct IndexedView: Sendable {
         for (number, topic) in view.topics.enumerated() {
             for (index, partition) in topic.partitions.enumerated() {
                 let position = Position(topic: Int32(number), partition: Int32(index))
-                let isWhole = !partition.isUnderReplicated && !partition.isOffline && partition.offlineReplicas.isEmpty
-                isDegraded = isDegraded || !isWhole
-                let isCommon = !isWhole || partition.replicas < KafkaProbe.usualReplicas
+                isDegraded = isDegraded || partition.isDegraded
+                let isCommon = partition.isDegraded || partition.replicas < KafkaProbe.usualReplicas
                 if isCommon {
                     common.append(position)
                 }

@@ -37,20 +37,7 @@ package struct ClusterState: Sendable {
 
     /// Returns the partitions; unless `evenIfWhole`, it leaves them out while all of them are whole.
     package func partitions(evenIfWhole: Bool) -> [KafkaObservations.Partition]? {
-        self.partitions.map { indexed in
-            (indexed.isDegraded || evenIfWhole ? indexed.view.topics : []).flatMap { topic in
-                topic.partitions.map {
-                    KafkaObservations.Partition(
-                        topic.name,
-                        $0.index,
-                        leader: $0.isOffline ? -1 : $0.leader,
-                        replicas: $0.replicaIDs,
-                        inSync: $0.inSyncIDs,
-                        offline: $0.offlineReplicas
-                    )
-                }
-            }
-        }
+        self.partitions.map { $0.isDegraded || evenIfWhole ? $0.view.states { _ in true } : [] }
     }
 }
 
@@ -58,17 +45,18 @@ extension KafkaProbe {
     /// Returns the partitions of the cluster whose brokers are those of `listing`, from the shared view if there is one.
     func allPartitions(
         matching listing: ClusterView,
+        _ quorum: QuorumState?,
         by deadline: ContinuousClock.Instant,
         using prober: SocketProber
     ) async -> Result<IndexedView, ViewDoubt> {
         guard let shared = self.views else {
-            return await self.readPartitions(by: deadline, using: prober)
+            return await self.readPartitions(quorum, by: deadline, using: prober)
         }
         let result = await shared.queries.value(for: "\(shared.cluster) \(listing.clusterID ?? "")") { result, age in
             (try? result.get()).map { age < shared.lifetime && $0.view.ids == listing.ids }
                 ?? (age < min(shared.lifetime, SharedViews.failureLifetime))
         } ask: { _ in
-            await self.readPartitions(by: deadline, using: prober)
+            await self.readPartitions(quorum, by: deadline, using: prober)
         }
         return result.flatMap {
             $0.view.ids == listing.ids ? .success($0) : .failure(ViewDoubt(text: "the live brokers have just changed"))
@@ -76,6 +64,7 @@ extension KafkaProbe {
     }
 
     private func readPartitions(
+        _ quorum: QuorumState?,
         by deadline: ContinuousClock.Instant,
         using prober: SocketProber
     ) async -> Result<IndexedView, ViewDoubt> {
@@ -84,11 +73,34 @@ extension KafkaProbe {
         do throws(KafkaProblem) {
             var connection = try await self.open(self.endpoint, by: deadline, using: prober)
             try await crossCheck.readAndConfirm(over: &connection)
+            if let doubt = crossCheck.doubt ?? crossCheck.replicationDistrust {
+                return .failure(ViewDoubt(text: doubt))
+            }
+            return .success(IndexedView(await self.explainedView(crossCheck, quorum, over: &connection)))
         } catch {
             return .failure(ViewDoubt(text: "\(error)"))
         }
-        return (crossCheck.doubt ?? crossCheck.replicationDistrust).map { .failure(ViewDoubt(text: $0)) }
-            ?? .success(IndexedView(crossCheck.view))
+    }
+
+    /// Adds the eligible leader replicas and the moves to a view, if they could explain a replica outside the ISR.
+    ///
+    /// The view is useful without them, so they get only a part of the time.
+    private func explainedView(
+        _ crossCheck: MetadataCrossCheck,
+        _ quorum: QuorumState?,
+        over connection: inout KafkaConnection
+    ) async -> ClusterView {
+        var deadline: ContinuousClock.Instant { .now + ContinuousClock.now.duration(to: crossCheck.deadline) / 3 }
+        var view = crossCheck.view
+        connection.deadline = deadline
+        try? await view.readEligibleReplicas(over: &connection)
+        let alive = view.ids
+        let mayBeMoving = view.states(where: \.isDegraded).contains { !alive.isDisjoint(with: $0.lagging) }
+        if mayBeMoving, connection.offers(.listPartitionReassignments) {
+            let hasZooKeeperQuorum = quorum == nil ? await self.zooKeeperQuorum() : nil
+            view.adding = try? await self.moves(crossCheck, quorum, hasZooKeeperQuorum, by: deadline)?.get()
+        }
+        return view
     }
 
     /// Returns the cluster's state if another broker, and in KRaft mode the quorum's leader, confirms this one's view.
@@ -102,7 +114,8 @@ extension KafkaProbe {
         }
         let (listing, isKRaft) = (crossCheck.view, connection.hasControllerQuorum)
         let maySeeAll = await self.missingTopicRights(over: &connection) == nil
-        if isKRaft, case .led(let quorum) = await self.findQuorum(of: listing.clusterID, by: deadline, using: prober) {
+        let quorum = isKRaft ? await self.findQuorum(of: listing.clusterID, by: deadline, using: prober) : nil
+        if case .led(let quorum) = quorum {
             crossCheck.checkContact(with: quorum)
         }
         guard crossCheck.doubt == nil else {
@@ -111,7 +124,7 @@ extension KafkaProbe {
         let hasReplicas = BrokerSoftware.Distribution(clusterID: listing.clusterID).replicaDoubt == nil
         let all =
             maySeeAll && hasReplicas
-            ? try? await self.allPartitions(matching: listing, by: deadline, using: prober).get() : nil
+            ? try? await self.allPartitions(matching: listing, quorum, by: deadline, using: prober).get() : nil
         let isComplete = all?.view.topics.allSatisfy { $0.error == .none } ?? false
         return ClusterState(brokers: listing.brokers, partitions: isComplete ? all : nil, isKRaft: isKRaft)
     }
