@@ -16,6 +16,9 @@ cases:
     table:
       - row: its process has died
         timeline: [{ at: 1s, kill: web1 }]
+      - row: its manager reports a crash
+        timeline: [{ at: 1s, kill: web1 }]
+        answers: [{ service: web, state: crashed, running: false }]
       - row: it answers with a server error
         answers: [{ http: /health, status: 503, from: 1s }, { http: /health, status: 200, from: 15s }]
     expect:
@@ -50,3 +53,19 @@ cases:
   - case: a node without the role is refused
     parameters: { node: db1 }
     expect: { outcome: failed, path: [look], commands: [] }
+
+  - case: a stopped service is started only after a confirmation
+    timeline: [{ at: 1s, kill: web1 }]
+    answers: [{ service: web, state: stopped, running: false }]
+    people: { ada: { roles: sre, after: 1m } }
+    table:
+      - row: confirmed
+        expect: { outcome: succeeded, path: [..., confirm_start, restart, ...], commands: [{ web1: restart web }] }
+      - row: refused
+        people: { ada: { answer: deny } }
+        expect: &not_started { outcome: escalated, reason: an operator may have stopped it, commands: [] }
+      - { row: unanswered, people: { ada: { answer: never } }, expect: *not_started }
+
+  - case: with one more dead host, the service is restarted
+    timeline: [{ at: 1s, kill: web1 }, { at: 1s, cut: web2 }]
+    expect: { outcome: succeeded, commands: [{ web1: restart web }] }

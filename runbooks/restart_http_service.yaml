@@ -5,6 +5,7 @@ severity: warning
 description: |
   Restarts the web service of one node if it refuses connections or answers with a server error. The repair counts only
   if the service is still healthy after a settling time, so that a crash loop is not reported as a success.
+  The runbook asks before it starts a service that was stopped.
 
 parameters:
   node: { type: string, description: The name of the node in the configuration }
@@ -59,6 +60,27 @@ steps:
       escalate: >-
         ${{ parameters.node }} was not restarted: its state is unknown (${{ steps.look.results[0].problem }}). The service
         may be stuck, overloaded or unreachable.
+
+  - id: read_service
+    title: Ask the service manager why it is down
+    probe: { targets: chosen, service: { name: web } }
+    timeout: 30s
+  - title: Was the service stopped?
+    if: steps.read_service.results.exists(r, r.state in ['stopped', 'stopping'])
+    then:
+      - id: confirm_start
+        title: Start a service that did not crash?
+        confirm:
+          message: |
+            An operator may be working on ${{ parameters.node }}: ${{ steps.read_service.results[0].cause }}
+            Check that the service may run. If you confirm, it is started.
+          timeout: 15m
+          channels: [oncall]
+        if_failed:
+          severity: warning
+          escalate: "${{ parameters.node }} was not started, because an operator may have stopped it: ${{ run.reason }}"
+    # selfheal: allow RB0460 because the service is known to be unhealthy, and a status command cannot distinguish a stop from a crash
+    if_unknown: continue
 
   - id: restart
     title: Restart the service
