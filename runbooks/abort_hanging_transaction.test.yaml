@@ -25,6 +25,7 @@ cases:
       - { row: after a denial, people: { ada: { answer: deny } } }
       - { row: without an answer, people: { ada: { answer: never } } }
       - { row: if a broker is unreachable, timeline: [{ at: 1s, cut: kafka2 }] }
+      - { row: if all brokers are, timeline: [{ at: 1s, cut: [kafka1, kafka2, kafka3] }] }
       - { row: if the quorum is lost, timeline: [{ at: 1m, kill: [controller1, controller2] }] }
     expect: { outcome: escalated, commands: [] }
 
@@ -34,3 +35,8 @@ cases:
       - { row: the tool hangs, commands: [{ step: abort, hangs: always }] }
       - { row: the transaction stays open, expect: { path: [..., they_are_closed, escalate] } }
     expect: { outcome: escalated }
+
+  - case: with one more dead host, the transaction is aborted through another broker
+    timeline: [{ at: 1s, cut: kafka1 }]
+    answers: [{ kafka: *none, on: kafka2, from: 2m30s }]
+    expect: { outcome: succeeded, commands: [{ kafka2: script }], reason: Also check kafka1 }

@@ -20,6 +20,7 @@ targets:
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
   cluster_is_up: brokers.all(b, b.serving && !(symptom(b, 'focus') in ['quorum', 'brokers', 'nodes']))
+  also_check: problems(steps.reach.results).map(p, ' Also check ' + p + '.').join('')
   hanging: steps.check.results.map(r, r.hanging_transactions).flatten()
   still_hanging: steps.check_again.results.map(r, r.hanging_transactions).flatten().filter(t, t in hanging)
 
@@ -45,10 +46,22 @@ assume:
 report_to: [oncall]
 if_failed: escalate
 steps:
+  - id: reach
+    title: Connect to the brokers
+    probe: { targets: brokers, tcp: { port: broker } }
+    timeout: 5s
+  - title: Select the brokers that answer
+    set: { reachable: "steps.reach.results.filter(r, r.problem == '' && r.open).map(r, r.target)" }
+  - title: A broker is reachable
+    ensure: size(reachable) > 0
+    else: No transaction of ${{ cluster.name }} was aborted, because no broker is reachable.${{ also_check }}
   - id: check
     title: Look for hanging transactions
-    probe: &transactions { targets: brokers, kafka: { ask: [transactions] } }
+    probe: &transactions { targets: reachable, kafka: { ask: [transactions] } }
     timeout: 30s
+  - title: A transaction hangs, or every broker was asked
+    ensure: size(hanging) > 0 || size(reachable) == size(brokers)
+    else: No transaction hangs on the reachable brokers of ${{ cluster.name }}.${{ also_check }}
   - title: Does every transaction have a coordinator?
     if: size(hanging) == 0
     then:
@@ -76,7 +89,7 @@ steps:
     title: Abort each transaction
     uses: [kafka-transactions]
     run:
-      targets: brokers.slice(0, 1)
+      targets: reachable.slice(0, 1)
       script: |
         while read -r topic partition offset; do
           run_tool kafka-transactions abort --topic="$topic" --partition "$partition" --start-offset "$offset" || exit
@@ -90,10 +103,10 @@ steps:
   - id: they_are_closed
     title: Wait until they are closed
     wait:
-      targets: brokers
+      targets: reachable
       kafka: { ask: [transactions] }
       until: "!result.hanging_transactions.exists(t, t in still_hanging)"
     timeout: 5m
   - finish:
       outcome: succeeded
-      message: "Aborted in ${{ cluster.name }} (topic, partition, first offset): ${{ still_hanging }}"
+      message: "Aborted in ${{ cluster.name }} (topic, partition, first offset): ${{ still_hanging }}.${{ also_check }}"

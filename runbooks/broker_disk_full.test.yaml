@@ -23,6 +23,7 @@ cases:
     expect: { outcome: not_needed, reason: every data disk has free space, commands: [], notices: [] }
 
   - case: a disk with unknown usage may be the full one
+    answers: [{ ssh: has-room, on: kafka2, from: 2s, stdout: "61 % used\n" }]
     table:
       - row: the program gives no clear result
         answers: [{ ssh: has-room, on: kafka3, from: 1s, exit_status: 2 }]
@@ -40,7 +41,7 @@ cases:
     table:
       - row: the stopped broker is started
         expect:
-          path: [look, ..., what_takes_room, tell_what_is_full, give_up_reserves, give_up_reserve, look_for_room, ..., has_it_room, ..., session_expires, start_brokers, start_broker, it_takes_connections, look_at_directories, restart_brokers, all_replicas, ...]
+          path: [look, ..., what_takes_room, tell_what_is_full, give_up_reserves, give_up_reserve, look_for_room, ..., has_it_room, ..., session_expires, ..., start_brokers, start_broker, it_takes_connections, ..., look_at_directories, restart_brokers, all_replicas, ...]
           commands: [{ kafka2: script }, { kafka2: start kafka }]
       - row: a KRaft broker is started without a pause
         cluster: { zookeeper: 0, controllers: 3 }
@@ -302,6 +303,26 @@ cases:
         timeline: [{ at: 40s, start: kafka2 }, { at: 1m1s, fail_directory: kafka2 }]
         people: { ada: { answer: never }, dana: { answer: never } }
         expect: { outcome: escalated, commands: [{ kafka2: script }] }
+
+  - case: with one more dead host, the full disk is freed
+    timeline: [{ at: 1s, cut: kafka3 }]
+    table:
+      - row: its broker is started
+        answers: [&freed { ssh: has-room, on: kafka2, from: 1m22s, stdout: "82 % used\n" }]
+        expect: { commands: [{ kafka2: script }, { kafka2: start kafka }] }
+      - row: its broker is not started while a partition is offline
+        answers: [*freed, { kafka: { offline: 1 } }]
+        expect: { commands: [{ kafka2: script }] }
+      - row: its broker is not started while the partitions are unknown
+        answers: [*freed]
+        timeline: [{ at: 1m30s, hang: kafka1 }]
+        expect: { commands: [{ kafka2: script }] }
+      - row: records are deleted after an approval
+        parameters: { topic: orders }
+        timeline: [{ at: 40s, start: kafka2 }]
+        answers: [{ ssh: has-room, on: kafka2, from: 10m, stdout: "82 % used\n" }]
+        expect: { commands: [{ kafka2: script }, { kafka1: script }, { kafka1: script }] }
+    expect: { outcome: escalated, reason: "kafka3: timed out" }
 
 cannot_be_walked:
   - { step: give_up_reserves, on: skipped, because: is_any_full leads here only if a disk is full }

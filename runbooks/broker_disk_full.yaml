@@ -34,6 +34,12 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
+  measured: steps.look.results.filter(r, r.problem == '' && r.exit_status < 2)
+  unmeasured: >-
+    steps.look.results.filter(r, r.problem != '' || r.exit_status > 1)
+    .map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.stderr.trim()))
+  also_check: unmeasured.map(p, ' Also check ' + p + '.').join('')
+  all_are_measured: size(measured_brokers) == size(brokers)
   # The reserve files of each full broker, by its name.
   reserves: >-
     full.transformMapEntry(i, b, {b.name:
@@ -100,16 +106,18 @@ steps:
         timeout: 20s
         if_failed: fail
       - title: Does every disk have free space?
-        if: steps.look.results.all(r, r.answered && r.exit_status == 0)
+        if: size(measured) == size(brokers) && measured.all(r, r.exit_status == 0)
         then:
           - finish: { outcome: not_needed, message: every data disk has free space }
-      - title: Every disk was measured     # an unreachable broker may be the full one
-        ensure: steps.look.results.exists(r, r.answered && r.exit_status == 1) && steps.look.results.all(r, r.exit_status < 2)
+      - title: A full disk was found       # an unreachable broker may be the full one
+        ensure: measured.exists(r, r.exit_status == 1)
         else: >-
           No action taken on ${{ cluster.name }}: some disks could not be measured. Check the parameter data_folder and the
-          label log_dirs. ${{ steps.look.results.filter(r, r.exit_status > 1).map(r, r.target.name + ': ' + r.stderr.trim()) }}
+          label log_dirs. ${{ unmeasured }}
       - title: Select the full brokers
-        set: { full: "steps.look.results.filter(r, r.exit_status == 1).sortBy(r, r.target.name).map(r, r.target)" }
+        set:
+          full: measured.filter(r, r.exit_status == 1).sortBy(r, r.target.name).map(r, r.target)
+          measured_brokers: measured.map(r, r.target)
       - id: what_takes_room
         title: List the largest directories
         uses: [files]
@@ -142,7 +150,7 @@ steps:
           channels: [oncall]
           severity: critical
           message: >-
-            Data disks of ${{ cluster.name }} are full: ${{ steps.look.results.map(r, r.target.name + ' ' + r.stdout.trim()) }}. Largest directories:
+            Data disks of ${{ cluster.name }} are full: ${{ measured.map(r, r.target.name + ' ' + r.stdout.trim()) }}. Largest directories:
             ${{ largest }}
 
   - title: Free space without losing records
@@ -197,7 +205,7 @@ steps:
         else: &retention_cannot_help >-
           The disks of ${{ still_short }} in ${{ cluster.name }} are still full. No records were deleted, because a full
           broker is down or has an offline log directory. Kafka applies no retention there, so only the other brokers
-          would lose records. Enlarge the disk or move files that are not Kafka's, then run this runbook again. Largest
+          would lose records. Enlarge the disk or move files that are not Kafka's, then run this runbook again.${{ also_check }} Largest
           directories: ${{ largest }}
       - id: which_topic
         title: Estimate the space that a lower retention frees
@@ -267,7 +275,7 @@ steps:
         else: &no_room
           escalate: >-
             The disks of ${{ full }} in ${{ cluster.name }} are still full, and the runbook cannot free more space. The
-            brokers were not restarted, because a restart fails on a full disk. Free space manually. ${{ run.reason }}
+            brokers were not restarted, because a restart fails on a full disk. Free space manually.${{ also_check }} ${{ run.reason }}
             ${{ estimates.join(' ') }} Largest directories: ${{ largest }}
       - title: Keep the estimate that the approver sees
         set: { proposal: "steps.which_topic.results[0].stdout" }
@@ -317,7 +325,7 @@ steps:
             require: still_short.all(b, b.serving) && quorum_is_up
             run:
               # The script writes a file, so prefer a host with free space.
-              targets: brokers.filter(b, b.serving).sortBy(b, b in full).slice(0, 1)
+              targets: measured_brokers.filter(b, b.serving).sortBy(b, b in full).slice(0, 1)
               script: |
                 set -eu
                 umask 077
@@ -370,6 +378,18 @@ steps:
             title: Wait until its ZooKeeper session has expired
             when: size(ensemble) > 0
             pause: settings.zookeeper_session_timeout + duration('3s')
+          - id: look_for_offline
+            title: Look for offline partitions, whose last copy may be on a lost host
+            when: "!all_are_measured"
+            probe: { targets: measured_brokers, kafka: { ask: [replication] } }
+            timeout: 30s
+          - title: The start cannot make a stale replica lead
+            ensure: all_are_measured || steps.look_for_offline.results.exists(r, r.serving && r.offline == 0)
+            else: &may_be_stale
+              escalate: >-
+                ${{ full }} of ${{ cluster.name }} have free disk space again, but were not started: partitions may be
+                offline, with their last copy on another broker. Use runbook cascade_failure.${{ also_check }}
+            if_unknown: *may_be_stale
           - id: start_brokers
             title: Start the brokers that are down
             for_each: { as: idle, in: "steps.has_it_room.results.filter(r, !r.open).map(r, r.target)" }
@@ -377,7 +397,7 @@ steps:
               - id: start_broker
                 title: Start the broker
                 run: { targets: idle, service: kafka, do: start }
-                require: brokers.filter(b, !full.exists(f, f == b)).all(b, b.serving) && quorum_is_up
+                require: measured_brokers.filter(b, !full.exists(f, f == b)).all(b, b.serving) && quorum_is_up
                 timeout: 2m
               - id: it_takes_connections
                 title: Wait until it accepts connections
@@ -389,6 +409,11 @@ steps:
                   every: 10s
                   consecutive: 2
                 timeout: 1h                # log recovery after an unclean shutdown can be slow
+      - title: Every disk was measured     # a restart needs all other brokers
+        ensure: all_are_measured
+        else: >-
+          ${{ full }} of ${{ cluster.name }} are running with free disk space again, but other disks could not be measured:
+          ${{ unmeasured }}. No running broker was restarted, so a log directory may still be offline. Recreate the reserve files.
       # A broker with several log directories takes the full one offline and keeps running. Only a restart brings it back.
       - id: look_at_directories
         title: Check for offline log directories

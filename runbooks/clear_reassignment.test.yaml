@@ -77,6 +77,11 @@ cases:
       - { row: another move has begun, answers: [{ kafka: { reassigning: 1, moves: [logs-0], throttled: true }, from: 1m }] }
     expect: { outcome: escalated, avoids: [remove_throttles] }
 
+  - case: with one more dead host, the move is cancelled through another broker
+    timeline: [{ at: 1s, cut: kafka1 }]
+    answers: [{ kafka: *stalled }, { kafka: { reassigning: 0 }, from: 2m30s }]
+    expect: { outcome: succeeded, commands: [{ kafka2: script }], reason: Also check kafka1 }
+
 cannot_be_walked:
   - { step: check, on: refused, because: &live the run has checked that a broker is up }
   - { step: check_progress, on: refused, because: *live }

@@ -27,6 +27,8 @@ define:
   is_moving: brokers.exists(b, has_symptom(b, 'reassigning'))
   is_stalled: brokers.exists(b, has_symptom(b, 'stalled_reassignment'))
   is_throttled: brokers.exists(b, has_symptom(b, 'throttled'))
+  reachable: steps.reach.results.filter(r, r.problem == '' && r.open).map(r, r.target)
+  also_check: problems(steps.reach.results).map(p, ' Also check ' + p + '.').join('')
   before: steps.check.results[0]
   rest: steps.moves_end.results[0]
   later: steps.check_progress.results[0]
@@ -69,8 +71,12 @@ if_failed: escalate
 steps:
   - title: A broker and the quorum are up
     ensure: quorum_is_up && brokers.exists(b, b.serving)
+  - id: reach
+    title: Connect to the brokers
+    probe: { targets: brokers, tcp: { port: broker } }
+    timeout: 5s
   - title: Select the brokers that are up
-    set: { live: "brokers.filter(b, b.serving)" }
+    set: { live: "brokers.filter(b, b in reachable && b.serving)" }
   - id: check
     title: List the partitions that are being moved
     probe: &moves { targets: "live.slice(0, 1)", kafka: { ask: [replication, moves] } }
@@ -138,7 +144,7 @@ steps:
               outcome: succeeded
               message: >-
                 Cancelled moves in ${{ cluster.name }}: ${{ stuck.join(', ') }}. The other moves continue, and the throttles
-                stay: ${{ rest.moves.join(', ') }}.
+                stay: ${{ rest.moves.join(', ') }}.${{ also_check }}
 
   - id: check_throttles
     title: Look for throttles
@@ -183,4 +189,4 @@ steps:
       outcome: succeeded
       message: >-
         No partition of ${{ cluster.name }} is being moved. Cancelled moves: ${{ before.reassigning > 0 ? stuck.join(', ') : 'none' }}.
-        Removed throttles: ${{ size(throttled) > 0 ? throttled.map(b, b.name).join(', ') : 'none' }}.
+        Removed throttles: ${{ size(throttled) > 0 ? throttled.map(b, b.name).join(', ') : 'none' }}.${{ also_check }}

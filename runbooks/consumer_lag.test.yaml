@@ -191,10 +191,10 @@ cases:
       - { ssh: [systemctl, is-active], from: 1s, exit_status: 3, stdout: inactive }
     table:
       - row: it fails
-        commands: [{ on: billing1, do: start, fails: always }]
+        commands: [{ step: start_consumer, fails: always }]
         expect: { path: [..., start_consumer, escalate] }
       - row: it hangs
-        commands: [{ on: billing1, do: start, hangs: always }]
+        commands: [{ step: start_consumer, hangs: always }]
         expect: { path: [..., start_consumer, escalate] }
       - row: a broker stops serving
         timeline: [{ at: 30s45ms, kill: kafka2 }]
@@ -202,9 +202,6 @@ cases:
         expect: { path: [..., start_consumer, escalate] }
       - row: its process is not running
         expect: { path: [..., start_consumer, it_runs, escalate] }
-      - row: the state of some consumers is unknown
-        answers: [{ ssh: [systemctl, is-active], on: billing2, from: 2s, silent: true }]
-        expect: { path: [..., start_consumers, escalate], commands: [] }
     expect: { outcome: escalated }
 
   - case: the hosts of another group are left alone
@@ -212,7 +209,28 @@ cases:
     answers: [{ ssh: group-state, from: 1s, exit_status: 1 }]
     expect: { outcome: escalated, commands: [], avoids: [start_consumers] }
 
+  - case: with one more dead host, the run does what it can, and names that host
+    table:
+      - row: the other consumer is started
+        timeline: [{ at: 1s, cut: billing1 }]
+        answers:
+          - { ssh: group-state, from: 1s, exit_status: 1 }
+          - { ssh: [systemctl, is-active], from: 1s, exit_status: 3, stdout: inactive }
+          - { ssh: [systemctl, is-active], from: 1m, stdout: active }
+        expect: { commands: [{ billing2: start consumer }], reason: billing1 }
+      - row: the other consumer is restarted
+        timeline: [{ at: 1s, cut: billing1 }]
+        answers: [{ ssh: commits-move, from: 1s, exit_status: 1 }]
+        expect: { commands: [{ billing2: restart consumer }, ...], reason: billing1 }
+      - row: a broker must be repaired first
+        timeline: [{ at: 1s, cut: kafka3 }]
+        expect: { commands: [], reason: kafka3 }
+    expect: { outcome: escalated }
+
 cannot_be_walked:
+  - { step: start_consumers, on: refused, because: &known a probe's problem is always known }
+  - { step: restart_consumers, on: refused, because: *known }
+  - { step: read_hosts, on: refused, because: the run has checked that the group has a host }
   - { step: restart_consumers, on: skipped, because: any_hosts leads here only if there is a host }
   - { step: start_consumers, on: skipped, because: down_or_shut_out leads here only if a consumer is down }
   - { step: do_they_run, on: refused, because: it is skipped if the group has no host }

@@ -27,6 +27,7 @@ targets:
 
 define:
   hosts: consumers.filter(c, !('group' in c.labels) || c.labels.group == parameters.group)
+  readable_first: steps.read_hosts.results.sortBy(r, r.problem != '').map(r, r.target)
   acceptable_lag: >-
     parameters.remaining_percent == 0 ? parameters.most
     : math.greatest(parameters.most, int(steps.lag.results[0].stdout.trim()) * parameters.remaining_percent / 100)
@@ -76,7 +77,7 @@ steps:
       severity: warning
       escalate: >-
         No action taken on group ${{ parameters.group }}: brokers of ${{ cluster.name }} are down, or partitions are
-        under-replicated. Run the runbook under_replicated_partitions first.
+        under-replicated. Run the runbook under_replicated_partitions first. ${{ problems(steps.look_at_brokers.results).join('; ') }}
   - title: Select the broker for Kafka's tools
     set: { asked: "brokers.slice(0, 1)" }
 
@@ -163,13 +164,14 @@ steps:
         title: Start the consumers that are down
         for_each:
           as: idle
-          in: steps.do_they_run.results.filter(r, !r.running).map(r, r.target)
+          in: steps.do_they_run.results.filter(r, r.problem != '' || !r.running).map(r, r.target)
+          keep_going: true                 # a host that cannot be read is refused, and named at the end
           pause: 30s                       # each consumer that joins causes a rebalance
         steps:
           - id: start_consumer
             title: Start the consumer
             run: { targets: idle, service: consumer, do: start }
-            require: brokers.all(b, b.serving)
+            require: brokers.all(b, b.serving) && steps.do_they_run.results.exists(r, r.target == idle && !r.running)
             timeout: 2m
             retry: { attempts: 3, backoff: exponential, initial: 10s, max: 1m, jitter: true }
           - id: it_runs
@@ -275,6 +277,10 @@ steps:
         ensure: steps.does_it_read.results.all(r, r.answered && r.exit_status == 1)
         else: *unclear
       - *has_hosts
+      - id: read_hosts
+        title: Check the group's hosts
+        probe: { targets: hosts, service: *consumer }
+        timeout: 10s
       # Only the group's owner knows whether records can safely be processed again.
       - id: may_i_restart
         title: Restart the consumers of the group?
@@ -290,7 +296,7 @@ steps:
           channels: [oncall]
       - id: restart_consumers
         title: Restart the consumers, one host at a time
-        for_each: { as: host, in: hosts, pause: 30s }
+        for_each: { as: host, in: readable_first, pause: 30s }
         steps:
           - id: restart_consumer
             title: Restart the consumer

@@ -63,3 +63,8 @@ cases:
       - row: it hangs
         commands: [{ step: delete_files, hangs: always }]
     expect: { outcome: failed, notices: [..., { severity: critical, says: Failed at 'Delete the files' }] }
+
+  - case: with one more dead host, the files are deleted
+    cluster: { nodes: { web2: { roles: web } } }
+    timeline: [{ at: 1s, cut: web2 }]
+    expect: { outcome: succeeded, commands: [{ web1: script }] }

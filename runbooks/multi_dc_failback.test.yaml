@@ -112,7 +112,6 @@ cases:
       - { row: a witness does not reach the primary, answers: [{ ssh: can-reach, on: witness2, from: 1s, exit_status: 1 }] }
       - { row: the primary is not fenced, answers: [{ ssh: [is-fenced, east], from: 1s, exit_status: 1 }] }
       - { row: the secondary cannot be fenced, answers: [{ ssh: can-fence, from: 1s, exit_status: 2 }] }
-      - { row: the mirror back is down, timeline: [{ at: 1s, cut: east_mirror }] }
       - { row: the mirror forward is down, timeline: [{ at: 1s, cut: west_mirror }] }
       - { row: the clients' program is missing, answers: [{ ssh: can-switch, from: 1s, exit_status: 1 }] }
       - { row: vera denies, people: { vera: { answer: deny } } }
@@ -206,6 +205,10 @@ cases:
       - { row: a group has not resumed, answers: [{ takeover: east, from: 1s, resumed: false }], expect: { reason: "have not resumed: billing" } }
       - { row: the mirror stays behind, answers: [{ failover: east, from: 1s, caught_up: false }], expect: { reason: has not caught up } }
     expect: { outcome: escalated, commands: [..., { engine: selfheal failover unlock }] }
+
+  - case: with one more dead host, a mirror that cannot be reached is named
+    timeline: [{ at: 1s, cut: east_mirror }]
+    expect: { outcome: escalated, commands: [], reason: east_mirror }
 
 cannot_be_walked:
   - { step: ask_eng_vp, on: refused, because: a mirror counts as caught up only if the consumers' lag is known }

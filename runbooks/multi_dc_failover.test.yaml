@@ -99,7 +99,6 @@ cases:
     table:
       - { row: the lock is held, answers: [{ failover: east, from: 1s, source_serving: false, obstacles: [The lock is held.] }] }
       - { row: the fence cannot be installed, answers: [{ ssh: can-fence, from: 1s, exit_status: 2 }] }
-      - { row: the mirror cannot be stopped, timeline: [{ at: 1s, cut: west_mirror }] }
       - { row: the clusters cannot be compared, answers: [{ failover: east, from: 1s, silent: true }] }
       - { row: the loss cannot be measured, answers: [{ failover: east, from: 2m, silent: true }] }
     expect: { outcome: escalated, avoids: [ask_cto], commands: [] }
@@ -214,6 +213,10 @@ cases:
         expect: { reason: "have not resumed: billing" }
       - { row: the mirror runs again, answers: [{ takeover: west, from: 1s, resumed: true, mirror_running: true }] }
     expect: { outcome: escalated, avoids: [unfence_primary] }
+
+  - case: with one more dead host, a mirror that cannot be stopped is named
+    timeline: [{ at: 1s, cut: west_mirror }]
+    expect: { outcome: escalated, commands: [], reason: west_mirror }
 
 cannot_be_walked:
   - { step: ask_cto, on: refused, because: &known the probe has either all results or an obstacle }

@@ -102,3 +102,8 @@ cases:
       - { row: the restart fails, commands: [{ step: restart_brokers, fails: always }] }
       - { row: the restart hangs, commands: [{ step: restart_brokers, hangs: always }] }
     expect: { outcome: escalated, avoids: [accept_loss], reason: the last in-sync copy is on broker 3 }
+
+  - case: with one more dead host, the broker with the last copy is started
+    timeline: [{ at: 1s, kill: kafka3 }, { at: 1s, cut: kafka1 }]
+    answers: [{ kafka: *last_copy, from: 1s }, { kafka: { offline: 0 }, from: 3m }]
+    expect: { outcome: succeeded, commands: [{ kafka3: start kafka }], reason: Also check kafka1 }

@@ -29,6 +29,7 @@ define:
     !steps.read_disks.succeeded ? ''
     : steps.read_disks.results.map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.details)).join('; ')
   after: steps.assess_again.results[0]
+  also_check: problems(steps.check.results.filter(r, !(r.target in intact))).map(p, ' Also check ' + p + '.').join('')
 
 triggers:
   # A broker that is down with its data, or whose disk is full, has a runbook that loses nothing.
@@ -157,7 +158,7 @@ steps:
           outcome: succeeded
           message: >-
             Every partition of ${{ cluster.name }} has a leader again, and this run held no unclean election. Check the disks
-            and logs of ${{ returned }} for the cause.
+            and logs of ${{ returned }} for the cause.${{ also_check }}
       - finish: &online { outcome: not_needed, message: every partition has a leader }
   - title: No last copy is on another broker now
     ensure: before.last_copy_brokers.all(name, name in located)
@@ -221,4 +222,4 @@ steps:
       severity: warning
       message: >-
         Every partition of ${{ cluster.name }} has a leader again, and records were lost. Tell the owners of these topics,
-        whose consumers may need their offsets reset: ${{ before.election_losses }}
+        whose consumers may need their offsets reset: ${{ before.election_losses }}.${{ also_check }}

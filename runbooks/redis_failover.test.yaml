@@ -76,9 +76,6 @@ cases:
       - row: Sentinel manages the servers
         answers: [{ redis: main, on: redis2, role: replica, link_up: false, has_sentinel: true, from: 1s }]
         expect: { notices: [Sentinel manages these servers] }
-      - row: a replica is unreachable
-        timeline: [{ at: 2s, cut: redis2 }]
-        expect: { reason: every other server must be a replica }
       - row: the replicas follow different primaries
         answers: [{ redis: main, on: redis2, role: replica, link_up: false, primary_address: "other:6379", from: 1s }]
         expect: { path: [..., links_are_down, ...], reason: No replica was promoted }
@@ -134,6 +131,10 @@ cases:
       - row: a replica does not connect
         answers: [{ redis: main, on: redis2, role: replica, link_up: false, from: 110s }]
     expect: { outcome: failed, notices: [..., { severity: critical, says: A replica may have been promoted }] }
+
+  - case: with one more dead host, no replica is promoted, because that host may have the most data
+    timeline: [{ at: 1s, cut: redis2 }]
+    expect: { outcome: escalated, commands: [], reason: redis2 }
 
 cannot_be_walked:
   - { step: can_be_fenced, on: "false", because: a primary that answers has already ended the run }

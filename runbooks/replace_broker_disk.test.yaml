@@ -75,6 +75,10 @@ cases:
       - { row: it does not catch up, answers: [{ kafka: { lagging_replicas: 3 }, on: kafka3 }] }
     expect: { outcome: escalated }
 
+  - case: with one more dead host, the empty broker is not started, because that host may have a last copy
+    timeline: [{ at: 1s, cut: kafka1 }]
+    expect: { outcome: escalated, commands: [], reason: kafka1 }
+
 cannot_be_walked:
   - { step: assess, on: refused, because: &others the run has checked that there is another broker }
   - { step: assess_again, on: refused, because: *others }

@@ -41,5 +41,10 @@ cases:
       - { row: the second listing times out, answers: [{ http: *list, from: 20s, silent: true }] }
     expect: { outcome: escalated }
 
+  - case: with one more dead host, the task is restarted through another worker
+    timeline: [{ at: 1s, cut: connect1 }]
+    answers: [{ http: *list, from: 20s, body: *running }]
+    expect: { outcome: succeeded, reason: Also check connect1 }
+
 cannot_be_walked:
   - { step: restart_each, on: skipped, because: the run has ended if nothing has failed }

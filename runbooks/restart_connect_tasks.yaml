@@ -27,6 +27,7 @@ define:
   errors: >-
     failures.transformList(name, found, size(found) > 0, name + ': '
     + found[0].?trace.orValue('no trace').split('\n').filter(l, l != '' && !l.startsWith('\t')).join(' '))
+  also_check: problems(workers).map(p, ' Also check ' + p + '.').join('')
 
 triggers:
   # A task that needs a broker that is down would fail again.
@@ -53,7 +54,7 @@ steps:
     ensure: workers.exists(w, w.serving)
   - title: Select the worker to ask
     set:
-      api: workers.filter(w, w.serving).map(w, settings.connect_scheme + '://' + w.host + ':' + string(w.ports.main))[0]
+      api: workers.sortBy(w, w.problem != '' || !w.serving).map(w, settings.connect_scheme + '://' + w.host + ':' + string(w.ports.main))[0]
   - id: list
     title: Read the state of the connectors
     request: &list { url: "${{ api }}/connectors?expand=status" }
@@ -92,5 +93,5 @@ steps:
   - finish:
       outcome: succeeded
       message: >-
-        The connectors ${{ failed }} of ${{ cluster.name }} are running again. They had failed with:
+        The connectors ${{ failed }} of ${{ cluster.name }} are running again.${{ also_check }} They had failed with:
         ${{ first_errors }}

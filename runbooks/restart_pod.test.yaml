@@ -103,6 +103,10 @@ cases:
     parameters: { only_if_down: true, patience: 4h }
     expect: { outcome: failed, commands: [], notices: [{ severity: critical, says: Failed at 'Give Kubernetes }] }
 
+  - case: with one more dead host, a broker that is down is restarted
+    timeline: [{ at: 1s, kill: kafka2 }, { at: 1s, cut: kafka1 }]
+    expect: { outcome: succeeded, commands: [{ kafka2: restart kafka }], reason: Also check kafka1 }
+
 cannot_be_walked:
   - step: every_partition_is_fully_replicated
     on: unknown

@@ -35,6 +35,7 @@ define:
   problem: >-
     size(member) > 0 ? steps.check_member.results[0].problem
     : size(controller) > 0 ? steps.check_controller.results[0].problem : steps.check_partitions.results[0].problem
+  also_check: problems((ensemble + controllers + brokers).distinct()).map(p, ' Also check ' + p + '.').join('')
 
 triggers:
   - title: A member, controller or broker is down
@@ -151,5 +152,5 @@ steps:
   - finish:
       outcome: succeeded
       message: >-
-        The pod of ${{ parameters.node }} in ${{ cluster.name }} was restarted, and the node is serving.
+        The pod of ${{ parameters.node }} in ${{ cluster.name }} was restarted, and the node is serving.${{ also_check }}
         ${{ problem == '' ? '' : 'Before the restart: ' + problem }}

@@ -31,3 +31,7 @@ cases:
       - { row: the tool hangs, commands: [{ step: elect, hangs: always }] }
       - { row: the leaders do not change, expect: { path: [..., leaders_are_back, escalate] } }
     expect: { outcome: escalated }
+
+  - case: with one more dead host, no election is held
+    timeline: [{ at: 1s, cut: kafka3 }]
+    expect: { outcome: escalated, commands: [], reason: kafka3 }

@@ -59,8 +59,6 @@ cases:
         answers: [{ ssh: has-no-clients, from: 1s, exit_status: 1 }]
       - row: the state of its fence is unknown
         answers: [{ ssh: [is-fenced, us-east-1], from: 1s, silent: true }]
-      - row: one of its brokers is unreachable
-        timeline: [{ at: 1s, cut: kafka2 }]
     expect:
       outcome: escalated
       path: [..., is_it_ready, not_ready, stop_not_ready]
@@ -307,6 +305,10 @@ cases:
         answers: [{ ssh: [caught-up, us-west-2], from: 1s, exit_status: 1 }]
         expect: { path: [..., secondary_follows, stuck_between, stop_half_way] }
     expect: { outcome: escalated }
+
+  - case: with one more dead host, the clients stay
+    timeline: [{ at: 1s, cut: kafka2 }]
+    expect: { outcome: escalated, commands: [], notices: [kafka2] }
 
 cannot_be_walked:
   - { step: look_once_more, on: refused, because: look_at_both has already probed the same brokers }

@@ -88,8 +88,6 @@ cases:
     table:
       - row: partitions are under-replicated
         answers: [{ kafka: { under_replicated: 4, offline: 0, lag_seconds: 12 }, on: [kafka3, kafka4] }]
-      - row: one of its brokers is unreachable
-        timeline: [{ at: 3m, cut: kafka4 }]
     expect:
       outcome: escalated
       path: [..., assess_loss, assess_secondary, is_the_secondary_fit, unfit, stop_unfit, ..., tell_as_before, over]
@@ -350,6 +348,10 @@ cases:
         timeline: [{ at: 10m10s, kill: kafka4 }]
         expect: { path: [..., stop_mirroring, promote_secondary, hand_over, give_up, ..., tell_as_before, over] }
     expect: { outcome: escalated }
+
+  - case: with one more dead host, the secondary does not take over
+    timeline: [{ at: 1s, cut: kafka4 }]
+    expect: { outcome: escalated, path: [..., unfit, ...], notices: [..., kafka4, ...] }
 
 cannot_be_walked:
   - { step: how_far_did_it_come, on: [otherwise, if_unknown], because: the outcome of a step is always known }

@@ -85,6 +85,9 @@ cases:
       - row: by now several are down
         timeline: [{ at: 2m, kill: kafka3 }]
         expect: { path: [..., which_are_missed, ...], reason: Use runbook cascade_failure to start those that }
+      - row: by now another one is unreachable
+        timeline: [{ at: 2m, cut: kafka3 }]
+        expect: { path: [..., which_are_missed, ...], reason: kafka3 }
       - row: it can no longer be reached
         timeline: [{ at: 2m, cut: kafka2 }]
         expect: { path: [..., which_are_missed, ...], reason: because a check gave no clear result }
@@ -202,6 +205,10 @@ cases:
       - { row: it is empty, answers: [{ kafka_storage: log_dirs, has_data: false }], expect: { reason: replace_broker_disk } }
       - { row: it cannot be checked, answers: [{ kafka_storage: log_dirs, silent: true }], expect: { reason: may not have } }
     expect: { outcome: escalated, commands: [] }
+
+  - case: with one more dead host, the start is left to cascade_failure, which looks for stale replicas
+    timeline: [{ at: 1s, kill: kafka2 }, { at: 1s, cut: kafka3 }]
+    expect: { outcome: escalated, commands: [], reason: kafka3 }
 
 cannot_be_walked:
   - { step: complaints, on: refused, because: "without brokers, the step look is refused first" }

@@ -102,6 +102,10 @@ steps:
         else: &a_cascade >-
           No action taken on ${{ cluster.name }}: several brokers are not serving. Use runbook cascade_failure to start
           those that are down. If a broker is running but the cluster does not list it as alive, check its log.
+        if_unknown: &maybe_a_cascade
+          escalate: >-
+            No action taken on ${{ cluster.name }}: several brokers may be down. Use runbook cascade_failure to start
+            those that can be reached. ${{ run.reason }}
       # Most causes pass on their own: a GC pause, a leader change or a planned restart.
       - id: wait_it_out
         title: Wait for the cluster to recover on its own
@@ -126,6 +130,7 @@ steps:
       - title: Still at most one broker is not serving
         ensure: size(not_serving) <= 1
         else: *a_cascade
+        if_unknown: *maybe_a_cascade
 
   # Start the broker that is down, and leave the brokers that report it alone.
   - title: Is a broker down?

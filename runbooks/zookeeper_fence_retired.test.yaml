@@ -72,6 +72,10 @@ cases:
       outcome: escalated
       notices: [{ severity: critical, says: Retired members may still serve clients }]
 
+  - case: with one more dead host, the returned members are fenced
+    timeline: [{ at: 1s, cut: zk5 }]
+    expect: { outcome: succeeded, commands: [..., { zk3: stop zookeeper }], reason: Also check zk5 }
+
 cannot_be_walked:
   - step: the_new_ensemble_has_its_quorum
     on: unknown

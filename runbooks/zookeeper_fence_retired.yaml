@@ -29,6 +29,7 @@ define:
     'Fenced ' + returned.map(n, n.name).join(', ') + ' of ' + cluster.name + ': ZooKeeper is stopped and myid is renamed'
     + ' to myid.retired. The data is unchanged. Remove these hosts from zookeeper.connect, and restart any broker that'
     + ' connected to them.'
+  also_check: problems(steps.probe_members.results).map(p, ' Also check ' + p + '.').join('')
 
 triggers:
   - title: A retired member answers
@@ -136,7 +137,7 @@ steps:
     else: >-
       ${{ fenced }} Another retired host answers, but Selfheal cannot log in to fence it. Power it off or disconnect it.
       ${{ problems(unfenced) }}
-  - finish: { outcome: succeeded, severity: warning, message: "${{ fenced }}" }
+  - finish: { outcome: succeeded, severity: warning, message: "${{ fenced }}${{ also_check }}" }
 
 on_failure:
   - finish: { outcome: failed, message: *stopped }

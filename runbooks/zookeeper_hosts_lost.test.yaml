@@ -158,6 +158,11 @@ cases:
         expect: { path: [..., validate, ...], reason: "[zk4, not serving]" }
     expect: { outcome: escalated }
 
+  - case: with one more dead host, the membership stays, because that host may have the newest data
+    cluster: *replacements
+    timeline: [{ at: 1s, cut: zk5 }]
+    expect: { outcome: escalated, commands: [], reason: zk5 }
+
 cannot_be_walked:
   - step: a_voter_has_intact_data_and_the_other_members
     on: unknown

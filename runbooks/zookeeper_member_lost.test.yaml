@@ -140,5 +140,10 @@ cases:
     cluster: { zookeeper: 0, brokers: 1 }
     expect: { outcome: failed, path: [..., look] }
 
+  - case: with one more dead host, no empty member is started
+    cluster: { zookeeper: { zk4: {}, zk5: {} } }
+    timeline: [{ at: 1s, wipe: zk3 }, { at: 1s, cut: zk2 }]
+    expect: { outcome: escalated, commands: [], reason: zk2 }
+
 cannot_be_walked:
   - { step: stop_member, on: refused, because: still_so has just confirmed that the others are serving }
