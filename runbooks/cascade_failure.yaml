@@ -80,7 +80,7 @@ autonomy: approve
 mass_failure: true
 fresh: 5s
 deadline: 4h
-locks: [cluster]
+locks: [{ name: cluster, sharing: borrows }]
 
 properties:
   - never: { step: start_broker, unless: "size(ensemble) == 0 || has_quorum(ensemble)" }

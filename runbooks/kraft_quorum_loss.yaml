@@ -57,7 +57,7 @@ triggers:
 autonomy: approve
 mass_failure: true
 deadline: 2h
-locks: [cluster]
+locks: [{ name: cluster, sharing: borrows }]
 
 properties:
   - before: { first: [is_it_lost, may_i_start, copy_logs], then: start_controller }

@@ -105,7 +105,7 @@ triggers:
     limit: 6 per 24h
 autonomy: approve
 deadline: 2h
-locks: [cluster]
+locks: [{ name: cluster, sharing: yields }]
 
 properties:
   - before: { first: ask_about_broker, then: restart_broker }

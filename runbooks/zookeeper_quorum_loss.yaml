@@ -56,7 +56,7 @@ triggers:
 autonomy: approve
 mass_failure: true
 deadline: 87m
-locks: [cluster]
+locks: [{ name: cluster, sharing: borrows }]
 
 properties:
   - never: { step: start_brokers, unless: has_quorum(ensemble) }

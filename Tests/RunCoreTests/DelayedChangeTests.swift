@@ -28,7 +28,7 @@ import Testing
         return run
     }
 
-    @Test(arguments: [(PauseCause.freeze, Continuation.Kind.unfreeze), (.hold, .release)])
+    @Test(arguments: [(PauseCause.freeze, Continuation.Kind.unfreeze), (.hold, .release), (.lock, .lock)])
     func `a guard is checked again after a pause, until an operator accepts the change`(
         cause: PauseCause,
         end: Continuation.Kind
@@ -191,5 +191,22 @@ import Testing
         try run.unpause()
         try run.work()
         #expect(run.acts.map(\.acceptedDepartures) == [[], ["web1"], ["web1"]])
+    }
+
+    @Test func `a wait for a lock does not outdate the evidence`() throws {
+        var run = try Self.started(Self.ensure + Self.stop) { $0.onEvidence = .unattendedRepairs }
+        #expect(!run.machine.isOnlyWaiting)
+        try Self.deferNext(in: &run, by: .lock)
+        #expect(run.machine.isOnlyWaiting)
+        try run.unpause(.lock)
+        #expect(try run.look() == ["act stop web on web1 #2"])
+    }
+
+    @Test(arguments: [Self.install, Self.stop])
+    func `a run at a gate can yield a lock, unless it keeps a node stopped`(step: String) throws {
+        var run = try Self.started(Self.ensure + step + Self.gate)
+        try run.send(.ended(try run.begin().effect, CommandReport(.exited(status: 0)), at: run.now))
+        #expect(run.machine.openGates.count == 1)
+        #expect(run.machine.isOnlyWaiting == (step == Self.install))
     }
 }

@@ -17,10 +17,17 @@ package enum PauseCause: String, Hashable, Sendable {
     case hold = "hold"
     /// A triggered run waits until the blast-radius limit of all runs allows its next command.
     case limit = "limit"
+    /// Another run has taken a lock that the run had yielded.
+    case lock = "lock"
     /// A guard or a stop from before a delay no longer holds.
     case changed = "changed"
     /// The probes leave open whether a node is back.
     case unconfirmed = "unconfirmed"
     /// A triggered run that has changed nothing has lost its reason during a delay, and cancels itself.
     case obsolete = "obsolete"
+
+    /// Whether the pause is a routine wait, which needs no operator.
+    package var isRoutine: Bool {
+        self == .limit || self == .lock
+    }
 }

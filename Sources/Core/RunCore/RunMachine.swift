@@ -450,12 +450,17 @@ extension RunMachine {
         (self.context.obligations?.value.rules as? Obligations)?.rounds.request == request
     }
 
-    /// The commands that holds have deferred.
-    package var heldActions: [Action] {
+    /// Whether the steps are over, and the run waits only for its nodes to be back.
+    var awaitsReturns: Bool {
+        if case .running(let runbook) = self.stage { runbook.awaitsReturns } else { false }
+    }
+
+    /// Returns the commands that the engine has deferred for this cause.
+    package func actions(deferredBy cause: PauseCause) -> [Action] {
         var acts: [Action] = []
         self.visit { step in
             if case .commanding(let command) = step.phase {
-                acts += command.heldActions
+                acts += command.lanes.compactMap { $0.action(deferredBy: cause) }
             }
         }
         return acts

@@ -32,6 +32,8 @@ package struct RunDriver: Sendable {
         package var observer: any RunObserver
         package var clock: any WallClock
         package var secrets: RunSecrets
+        /// Called with the machine after each flush, before the effects start.
+        package var onFlush: (@Sendable (RunMachine) async throws -> Void)?
 
         package init(
             log: any RunLog,
@@ -300,6 +302,7 @@ package struct RunDriver: Sendable {
             update: change
         )
         position.next += Int64(steps.count)
+        try await self.dependencies.onFlush?(position.machine)
         for step in steps {
             self.dependencies.observer.happened(step.event, in: self.binding.run)
             for effect in step.effects {

@@ -390,12 +390,14 @@ package final class Engine: Sendable {
         let run = binding.run
         let clusters = RunClusters(of: binding)
         let probes = self.probeRunner(for: binding)
+        let yielding = YieldingLocks(of: binding, manager: self.locks, observer: observer as? any YieldObserver)
         let (pipeline, receipts) = try await self.pipeline(
             for: binding,
             clusters,
             isFresh: isFresh,
             memory: memory,
-            probes: probes
+            probes: probes,
+            yielding: yielding
         )
         let notices = self.notices(of: binding, source: observer as? any RunNoticeSource)
         #if DEBUG
@@ -407,16 +409,19 @@ package final class Engine: Sendable {
         if !isFresh {
             self.keepSilences()
         }
-        let dependencies = RunDriver.Dependencies(
+        var dependencies = RunDriver.Dependencies(
             log: log,
             commands: pipeline,
             requests: pipeline.requests,
             probes: probes,
             messenger: self.outbox,
-            observer: PauseObserver(base: observer, engine: self),
+            observer: PauseObserver(base: observer, engine: self, yielding: yielding),
             clock: self.clock,
             secrets: secrets
         )
+        if let yielding {
+            dependencies.onFlush = { try await yielding.yield(ifWaiting: $0) }
+        }
         let trace = self.traceExport.exporter.map { RunTrace(of: binding, exporter: $0) }
         let driver = RunDriver(binding: binding, dependencies: self.instrumented(dependencies, of: run, trace))
         // From here on operator input must go through the driver, because a vote written directly would conflict with

@@ -34,7 +34,7 @@ import Testing
         try run.observed(serving("web1", "web2", "web3"))
         #expect(run.acts.last?.premises == nil)
         try Self.deferNext(in: &run, by: cause)
-        #expect(run.machine.heldActions.count == (cause == .hold ? 1 : 0))
+        #expect(run.machine.actions(deferredBy: .hold).count == (cause == .hold ? 1 : 0))
         try run.unpause(end)
         #expect(try Self.lapse(in: run, given: serving("web1", "web2", "web3")) == nil)
         #expect(

@@ -153,7 +153,8 @@ extension History {
     mutating func continueReleasedRuns() {
         for run in self.runs where run.machine.pause?.pauses.contains(where: { $0.cause == .hold }) == true {
             let rules = run.admission.holdRules
-            if run.machine.heldActions.allSatisfy({ rules.isReleased($0, in: self.holds, at: self.now) }) {
+            if run.machine.actions(deferredBy: .hold).allSatisfy({ rules.isReleased($0, in: self.holds, at: self.now) })
+            {
                 self.schedule(work: .run(run.id) { .continued(Continuation(.release, by: "selfheal"), at: $0) })
             }
         }

@@ -28,6 +28,8 @@ package enum MonitorEvent: Hashable, Sendable {
     case startFailed(runbook: String, subject: String?, reason: String, at: Instant)
     /// The run started or stopped waiting for approval.
     case runWaits(RunID, Bool, at: Instant)
+    /// These are now the locks that the run has yielded.
+    case runYields(RunID, locks: [String], at: Instant)
     /// The run waits for an operator to resolve a command in doubt, described by the message.
     case runInDoubt(RunID, String, at: Instant)
     /// The run ended.
@@ -65,7 +67,7 @@ package enum MonitorEvent: Hashable, Sendable {
         switch self {
         case .began(let at), .clockReached(let at), .healthChecked(_, _, let at), .alerted(_, let at),
             .repeated(_, let at), .resolved(_, let at), .runBegan(_, _, _, let at), .startFailed(_, _, _, let at),
-            .runWaits(_, _, let at),
+            .runWaits(_, _, let at), .runYields(_, _, let at),
             .runInDoubt(_, _, let at),
             .runEnded(_, _, _, _, let at), .runSettled(_, let at), .clockWasSet(_, let at),
             .holdsChanged(_, let at), .inspected(_, _, let at), .runChanged(_, _, let at), .raised(_, _, _, _, let at),
@@ -132,6 +134,8 @@ package struct Launch: Hashable, Sendable {
     package var subject: String?
     /// The incident of its problem, under which its notifications are sent.
     package var incident: String?
+    /// The nodes that it leaves to the runs whose lock it borrows.
+    package var leftOut: [NodeName] = []
     /// The subject and the harm that it is started for, in a few words.
     package var headline: String?
     /// Set if it needs no approval because of its trigger's evidence.
@@ -305,6 +309,8 @@ package struct KnownRun: Hashable, Sendable {
     package var alert: Alert?
     /// The locks that it holds until it ends.
     package var locks: [String] = []
+    /// Those of its locks that it has yielded.
+    var yielded: [String] = []
     /// Whether the run still waits for approval to start.
     ///
     /// It holds no locks until then.
@@ -336,6 +342,11 @@ package struct KnownRun: Hashable, Sendable {
 
     var origin: Rules.Origin {
         if self.person != nil { .manual } else if self.isScheduled { .schedule } else { .repair }
+    }
+
+    /// Whether it has yielded a lock, and the lock's `sharing` lets another run take it.
+    func yields(_ lock: PlanLock) -> Bool {
+        lock.sharing != nil && self.yielded.contains(lock.name)
     }
 
     /// Whether it is known to have changed anything.

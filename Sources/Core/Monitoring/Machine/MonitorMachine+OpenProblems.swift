@@ -134,6 +134,7 @@ extension MonitorMachine {
         let isLockedOut = active.values.contains { other in
             (other.began, other.run) < (known.began, run) && !other.isAsked
                 && other.locks.contains(where: known.locks.contains)
+                && self.start(of: known)?.borrows(from: other) != true
         }
         return isLockedOut
             ? (.delayed, "run \(run) waits for a lock\(remark)")

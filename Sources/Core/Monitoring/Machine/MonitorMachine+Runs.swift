@@ -60,7 +60,17 @@ extension MonitorMachine {
         with parameters: [String: Fact]
     ) {
         var start = RunStart(.manual)
-        start.others = (runbook, self.unended(of: runbook), self.starting.keys.contains { $0.runbook == runbook })
+        var others = self.unended(of: runbook)
+        // The lock alone decides whether such runs may overlap.
+        if let plan = self.runbooks.first(where: { $0.name == runbook })?.plan, plan.yieldsLocks,
+            let subject = plan.concern(ofConditionWith: { parameters[$0]?.text })
+        {
+            others = others.filter { other in
+                let own = other.person == nil ? other.subject : plan.concern { other.parameters[$0]?.text }
+                return own == nil || own == subject
+            }
+        }
+        start.others = (runbook, others, self.starting.keys.contains { $0.runbook == runbook })
         if !isAnyway, let refusal = start.obstacle?.reason {
             self.effects.append(.decline(run, refusal))
             return

@@ -193,7 +193,7 @@ extension MonitorMachine {
             digest: Work.digest(runbook.name, parameters),
             condition: condition,
             parameters: parameters,
-            locks: runbook.lockNames(given: parameters, in: self.inventory),
+            locks: runbook.locks(given: parameters, in: self.inventory).map(\.name),
             isAsked: why != nil,
             alert: waiting?.accepted
         )
@@ -209,6 +209,7 @@ extension MonitorMachine {
         )
         launch.headline = self.problems.headline(of: key, self.sightings)
         launch.onEvidence = onEvidence
+        launch.leftOut = self.start(of: runbook, TriggeredStart.Cause(.repair, given: parameters)).leftOut
         if case .condition(let firing) = asker {
             launch.triggerFacts = runbook.conditions.facts(of: firing.place)
         }

@@ -349,6 +349,7 @@ package struct MonitorMachine: Hashable, Sendable {
                 known.isDoubtNotified = known.isDoubtNotified && isWaiting
             }
             self.offerSlot()
+        case .runYields(let run, let locks, _): self.update(run) { $0.yielded = locks }
         case .runInDoubt(let run, let message, _): self.notifyOfDoubt(run, message)
         case .runEnded(let run, let outcome, let remarks, let hasLeftDoubt, _):
             self.update(run) { ($0.remarks, $0.hasLeftDoubt) = (remarks, hasLeftDoubt) }

@@ -110,7 +110,7 @@ package struct RunMessages: Sendable {
         let run = self.binding.run
         let state: String
         switch report.occasion {
-        case .began where report.pauses.last?.cause == .limit && report.stopped.isEmpty: return
+        case .began where report.pauses.last?.cause.isRoutine == true && report.stopped.isEmpty: return
         case .began where ![.request, .restore, .step, .obsolete].contains(report.pauses.last?.cause):
             state = "is paused"
         case .reminder: state = "has been paused for \(moment.elapsed(since: report.since).rounded)"

@@ -6,10 +6,10 @@ import RunPlan
 import RunVocabulary
 
 extension WatchedRunbook {
-    /// Returns the names of the locks that a run would take; the values from an alert may still be texts.
-    func lockNames(given: [String: Fact], in inventory: Inventory) -> [String] {
+    /// Returns the locks that a run would take, under their final names; the values from an alert may still be texts.
+    func locks(given: [String: Fact], in inventory: Inventory) -> [PlanLock] {
         guard self.plan.hasComputedLocks else {
-            return self.plan.locks.map(\.name)
+            return self.plan.locks
         }
         var values = self.parameters.merging(given) { $1 }
         for parameter in self.plan.parameters {
@@ -23,6 +23,6 @@ extension WatchedRunbook {
             parameters: values,
             inventory: inventory,
             requestedBy: "selfheal"
-        ).locks.map(\.name)
+        ).locks
     }
 }

@@ -17,7 +17,7 @@ import RunVocabulary
 /// Failures are counted over the whole step. Once the step is halted, no further target is started, including queued
 /// targets of the current batch. Commands in flight run to their end.
 struct CommandMachine: Hashable, Sendable {
-    private var lanes: [TargetCommandMachine]
+    private(set) var lanes: [TargetCommandMachine]
     /// The lanes of the current batch.
     private var active: Range<Int> = 0..<0
     private var batchesBegun = 0
@@ -114,10 +114,6 @@ struct CommandMachine: Hashable, Sendable {
     /// The commands that began and have not ended.
     var inFlight: [Action] {
         self.lanes.compactMap(\.inFlight)
-    }
-
-    var heldActions: [Action] {
-        self.lanes.compactMap(\.heldAction)
     }
 
     private func batch(of step: StepMachine) -> Batch {

@@ -45,7 +45,7 @@ extension TargetCommandMachine {
         if hasDeparture, context.endedPause?.value.answer == .resume {
             context.acceptedDepartures.formUnion(self.lastAct?.value.namedNodes ?? [])
         }
-        if context.endedPause?.value.isAbandoned == true, self.heldAction != nil || hasDeparture,
+        if context.endedPause?.value.isAbandoned == true, self.action(deferredBy: .hold) != nil || hasDeparture,
             case .notSent(let reason)? = self.report?.value.ending
         {
             // A cancel does not stop a cleanup or `finally`, which would pause again.
@@ -63,7 +63,7 @@ extension TargetCommandMachine {
             self.released = digest
             context.work?.value.supersede(step.key, on: self.target)
             self.check(step, &context)
-        case .unfreeze, .release, .limit, .trigger, nil:
+        case .unfreeze, .release, .limit, .lock, .trigger, nil:
             self.attempt == 0 ? self.begin(step, &context) : self.check(step, &context)
         }
     }

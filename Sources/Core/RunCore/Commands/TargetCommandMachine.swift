@@ -162,9 +162,9 @@ struct TargetCommandMachine: Hashable, Sendable {
         if case .acting(let act, hasBegun: true) = self.phase { act.value } else { nil }
     }
 
-    /// The command that a hold has deferred, while the lane waits to send it again.
-    var heldAction: Action? {
-        if case .paused = self.phase, self.report?.value.deferredBy == .hold { self.lastAct?.value } else { nil }
+    /// Returns the command that was deferred for this cause, while the lane waits to send it again.
+    func action(deferredBy cause: PauseCause) -> Action? {
+        if case .paused = self.phase, self.report?.value.deferredBy == cause { self.lastAct?.value } else { nil }
     }
 
     var wakeAt: Instant? {

@@ -77,7 +77,7 @@ private struct LockNames {
             name = text
         }
         if self.names.insert(name).inserted {
-            self.locks.append(PlanLock(name: name, wait: lock.wait))
+            self.locks.append(PlanLock(name: name, wait: lock.wait, sharing: lock.sharing))
         }
     }
 

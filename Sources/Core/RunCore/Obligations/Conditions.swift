@@ -189,8 +189,10 @@ struct Conditions: Hashable, Sendable {
     }
 
     /// Makes the next change check every condition.
-    mutating func outdate() {
-        for index in self.entries.indices {
+    ///
+    /// A wait for a lock keeps the evidence, or the second of two unattended repairs would always need an operator.
+    mutating func outdate(after cause: PauseCause) {
+        for index in self.entries.indices where cause != .lock || self.entries[index].subject != .evidence {
             self.entries[index].checkedAt = nil
         }
     }

@@ -83,7 +83,7 @@ extension Obligations {
             self.question = .none
         }
         // The cluster may have been changed manually during the pause, however short it was.
-        self.conditions.outdate()
+        self.conditions.outdate(after: cause)
         self.checks = [:]
         self.hasNews = true
     }

@@ -49,6 +49,8 @@ package struct Continuation: Hashable, Sendable {
         case release = "release"
         /// The limit that paused the run has passed; other pauses remain.
         case limit = "limit"
+        /// The run has taken back the locks that it had yielded; other pauses remain.
+        case lock = "lock"
         /// The run's trigger is confirmed after an outage; all pauses remain.
         case trigger = "trigger"
 
@@ -63,6 +65,7 @@ package struct Continuation: Hashable, Sendable {
             case .unfreeze: cause == .freeze
             case .release: cause == .hold
             case .limit: cause == .limit
+            case .lock: cause == .lock
             case .trigger: false
             }
         }
@@ -83,6 +86,7 @@ package struct Continuation: Hashable, Sendable {
         case .unfreeze: "the freeze was lifted"
         case .release: "the hold has ended"
         case .limit: "the limit has passed"
+        case .lock: "it has taken its lock back"
         case .trigger: "the trigger is confirmed by \(self.by)"
         }
     }
@@ -131,6 +135,9 @@ package struct PauseReport: Hashable, Sendable {
     package func remedy(for run: RunID) -> String {
         guard !self.pauses.allSatisfy({ $0.cause == .limit }) else {
             return "It continues when the limit has passed. To stop: selfheal cancel \(run)"
+        }
+        guard !self.pauses.allSatisfy({ $0.cause == .lock }) else {
+            return "It continues when the lock is free. To stop: selfheal cancel \(run)"
         }
         guard !self.isOnlyFrozen else {
             return "It continues when the freeze is lifted"

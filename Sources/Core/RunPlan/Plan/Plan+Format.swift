@@ -6,7 +6,9 @@ import CELExpressions
 extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
-        if self.regions.contains(where: { $0.states.contains(where: \.action.runsScriptFile) }) {
+        if self.regions.contains(where: { $0.states.contains(where: \.action.runsScriptFile) })
+            || self.locks.contains(where: { $0.sharing != nil })
+        {
             return 4
         }
         guard self.skipsHeld == nil, self.assumptions?.liveWipes == nil,

@@ -48,6 +48,10 @@ extension Plan {
         self.locks.contains { $0.template != nil }
     }
 
+    package var yieldsLocks: Bool {
+        self.locks.contains { $0.sharing == .yields }
+    }
+
     /// The path to each called runbook, by its main list.
     package var lockPaths: [RegionID: LockPath] {
         var assigned: Set<String> = []

@@ -107,6 +107,14 @@ package struct Selection: Hashable, Sendable, Codable {
 }
 
 package struct PlanLock: Hashable, Sendable, Codable {
+    /// A run's part in the hand-over of a lock; with either value it may take a lock that another run has yielded.
+    package enum Sharing: String, Hashable, Sendable, Codable, CaseIterable {
+        /// The run yields the lock whenever it only waits, and takes it back before its next change.
+        case yields = "yields"
+        /// The run keeps the lock until it ends.
+        case borrows = "borrows"
+    }
+
     /// The name as written, which is not yet the lock's name if there is a ``template``.
     package var name: String
     package var wait: Milliseconds
@@ -114,10 +122,13 @@ package struct PlanLock: Hashable, Sendable, Codable {
     package var template: Template?
     /// The main list of the called runbook whose values ``template`` reads, or `nil` for the run's own values.
     package var region: RegionID?
+    /// `nil` if the run never overlaps with another that takes the lock.
+    package var sharing: Sharing?
 
-    package init(name: String, wait: Milliseconds) {
+    package init(name: String, wait: Milliseconds, sharing: Sharing? = nil) {
         self.name = name
         self.wait = wait
+        self.sharing = sharing
     }
 
     private enum CodingKeys: String, CodingKey {
@@ -125,6 +136,7 @@ package struct PlanLock: Hashable, Sendable, Codable {
         case wait = "wait"
         case template = "template"
         case region = "region"
+        case sharing = "sharing"
     }
 }
 

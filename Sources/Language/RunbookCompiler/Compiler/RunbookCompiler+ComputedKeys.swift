@@ -15,6 +15,15 @@ extension RunbookCompiler {
             return nil
         }
         var lock = PlanLock(name: cel.soleLiteral ?? cel.text, wait: syntax.wait?.value ?? .zero)
+        if let word = syntax.sharing {
+            let sharing = PlanLock.Sharing(rawValue: word.value)
+            if sharing == nil {
+                let known = PlanLock.Sharing.allCases.map(\.rawValue)
+                self.report(.unknownWord(word.value, for: "sharing", at: word.span, known: known))
+            }
+            // The lock also covers the caller's steps, which may not be safe beside another run.
+            lock.sharing = region == nil ? sharing : nil
+        }
         guard !cel.interpolations.isEmpty else {
             return lock
         }

@@ -154,6 +154,11 @@ extension KeyTable {
         [
             Key("name", .text, required: true, "The lock's name. It can use ${{ parameters.NAME }}."),
             Key("wait", .duration, "The time that a run waits for the lock before it is refused."),
+            Key(
+                "sharing",
+                .word(of: PlanLock.Sharing.self),
+                "With either value, the run may take the lock while its holder yields it. With 'yields', it also yields the lock whenever it only waits."
+            ),
         ]
     )
 

@@ -220,8 +220,9 @@ package struct RunbookParser {
         }
         let name = reader.require("name").flatMap { reader.template($0, "name") }
         let wait = reader.duration("wait")
+        let sharing = reader.text("sharing")
         reader.finish()
-        return name.map { LockSyntax(name: $0, wait: wait) }
+        return name.map { LockSyntax(name: $0, wait: wait, sharing: sharing) }
     }
 
     // MARK: Properties

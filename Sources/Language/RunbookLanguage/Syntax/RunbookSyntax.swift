@@ -163,6 +163,7 @@ package struct RateLimit: Hashable, Sendable {
 package struct LockSyntax: Sendable {
     package var name: TemplateSyntax
     package var wait: Spanned<Milliseconds>?
+    package var sharing: Spanned<String>?
 }
 
 package enum PropertySyntax: Sendable {

@@ -36,7 +36,10 @@ extension ClusterMonitor {
         draft.isScheduled = launch.alert?.alert.kind == .cron ? true : nil
         draft.onEvidence = launch.onEvidence
         draft.triggerFacts = launch.triggerFacts
-        let choices = HoldChoices(skipsHeld: launch.onEvidence != nil && launch.plan.isForMassFailure)
+        let choices = HoldChoices(
+            skipsHeld: launch.onEvidence != nil && launch.plan.isForMassFailure,
+            excluded: launch.leftOut.map(\.text)
+        )
         let isPersisted = Atomic(false)
         let observer = self.observer(of: run, name)
         do {
@@ -120,6 +123,7 @@ extension ClusterMonitor {
             base: self.dependencies.observer(run),
             metrics: self.metrics,
             changed: self.waits(of: run),
+            yields: { self.inbox.yield(.event(.runYields(run, locks: $0, at: self.now))) },
             acted: { self.inbox.yield(.event(.runChanged(run, $0, at: self.now))) },
             doubted: { self.inbox.yield(.doubted(run)) },
             delivered: { self.record($1, of: run) }

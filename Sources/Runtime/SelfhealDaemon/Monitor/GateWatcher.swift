@@ -13,7 +13,7 @@ import SelfhealEngine
 import Synchronization
 
 /// Observes a run for the daemon: its waits for operators at gates or in doubt, any refusal to start, and its metrics.
-final class GateWatcher: RunObserver, RunNoticeSource {
+final class GateWatcher: RunObserver, RunNoticeSource, YieldObserver {
     private struct Lane: Hashable {
         let step: StepKey
         let target: NodeName?
@@ -36,6 +36,7 @@ final class GateWatcher: RunObserver, RunNoticeSource {
     private let base: any RunObserver
     private let metrics: DaemonMetrics
     private let changed: @Sendable (Bool) -> Void
+    private let yields: @Sendable ([String]) -> Void
     /// Called before the first command that changes a node.
     private let acted: @Sendable (NodeName) -> Void
     /// Called when a command is in doubt, even if the run has a route for that.
@@ -53,6 +54,7 @@ final class GateWatcher: RunObserver, RunNoticeSource {
         base: any RunObserver,
         metrics: DaemonMetrics,
         changed: @escaping @Sendable (Bool) -> Void,
+        yields: @escaping @Sendable ([String]) -> Void,
         acted: @escaping @Sendable (NodeName) -> Void,
         doubted: @escaping @Sendable () -> Void,
         delivered: @escaping @Sendable (NoticeID, [Delivery]) -> Void
@@ -66,6 +68,7 @@ final class GateWatcher: RunObserver, RunNoticeSource {
         self.base = base
         self.metrics = metrics
         self.changed = changed
+        self.yields = yields
     }
 
     /// The notice that was stored with the run's refusal or failure, if any.
@@ -104,7 +107,7 @@ final class GateWatcher: RunObserver, RunNoticeSource {
     func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
         switch effect {
         case .openGate: self.change { $0.openGates += 1 }
-        case .note(.paused(let report)): self.change { $0.isPaused = report.pauses.contains { $0.cause != .limit } }
+        case .note(.paused(let report)): self.change { $0.isPaused = report.pauses.contains { !$0.cause.isRoutine } }
         case .note(.unpaused): self.change { $0.isPaused = false }
         case .closeGate: self.change { $0.openGates = max(0, $0.openGates - 1) }
         case .note(.inDoubt(let step, let target, _)):
@@ -125,6 +128,10 @@ final class GateWatcher: RunObserver, RunNoticeSource {
         default: break
         }
         self.base.decided(effect, at: moment, in: run)
+    }
+
+    func yielded(_ locks: [String]) {
+        self.yields(locks)
     }
 
     func printed(_ output: CommandOutput, in run: RunID) {

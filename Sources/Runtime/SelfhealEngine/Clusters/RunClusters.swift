@@ -97,7 +97,7 @@ extension RunBinding {
         }
         let locks = self.locks
         return homes.flatMap { home in
-            locks.map { PlanLock(name: MonitorScope.cluster(home).stored($0.name), wait: $0.wait) }
+            locks.map { PlanLock(name: MonitorScope.cluster(home).stored($0.name), wait: $0.wait, sharing: $0.sharing) }
         }
     }
 }

@@ -11,7 +11,7 @@ import RunVocabulary
 import Synchronization
 import SystemIO
 
-/// Continues the runs that a freeze, a hold or a limit has paused.
+/// Continues the runs that a freeze, a hold, a limit or a lock has paused.
 extension Engine {
     /// Continues a run if a freeze has paused it and none applies to its clusters any more.
     func continueIfThawed(_ run: RunID, by person: PersonName) async {
@@ -37,6 +37,19 @@ extension Engine {
         }
     }
 
+    /// Continues a run once it has taken back the locks that it had yielded.
+    func continueWithLocks(_ locks: YieldingLocks, of run: RunID) async {
+        while let handle = self.handle(of: run), let machine = await handle.snapshot(),
+            machine.pause?.pauses.contains(where: { $0.cause == .lock }) == true
+        {
+            guard await locks.takeBack(for: machine.actions(deferredBy: .lock), willRecheck: true) != nil else {
+                _ = await handle.submit { .continued(Continuation(.lock, by: Self.daemonName), at: $0) }
+                return
+            }
+            await self.clock.sleep(for: LockManager.pause)
+        }
+    }
+
     /// Continues the runs whose deferred commands no hold concerns any more.
     func continueReleasedRuns() {
         for run in self.heldRuns.withLock({ $0 }) {
@@ -51,7 +64,7 @@ extension Engine {
             return
         }
         var acts: [Action] = []
-        for act in machine.heldActions {
+        for act in machine.actions(deferredBy: .hold) {
             acts.append(await DependentUnits(binding: machine.binding, probes: self.probes).completing(act))
         }
         let (rules, records) = (machine.binding.holdRules, self.holds.records.current)
@@ -67,6 +80,7 @@ extension Engine {
 struct PauseObserver: RunObserver {
     let base: any RunObserver
     let engine: Engine
+    let yielding: YieldingLocks?
 
     func happened(_ event: RunEvent, in run: RunID) {
         self.base.happened(event, in: run)
@@ -82,6 +96,9 @@ struct PauseObserver: RunObserver {
         }
         if report.pauses.contains(where: { $0.cause == .limit }) {
             Task { await self.engine.continueAfterLimit(run) }
+        }
+        if let yielding = self.yielding, report.pauses.contains(where: { $0.cause == .lock }) {
+            Task { await self.engine.continueWithLocks(yielding, of: run) }
         }
         if report.pauses.contains(where: { $0.cause == .hold }) {
             self.engine.heldRuns.withLock { _ = $0.insert(run) }

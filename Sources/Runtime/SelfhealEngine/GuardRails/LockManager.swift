@@ -14,6 +14,9 @@ import RunVocabulary
 /// can never end and has been reported. A run takes all its locks atomically.
 ///
 /// A run that waits for approval to start holds no locks, so a slow approver blocks no other run.
+///
+/// A lock that its holder has yielded is free only for runs with `sharing`. The stored holder stays until one of them takes
+/// it, which tells the first run whether the cluster may have been changed.
 actor LockManager {
     private struct Conflict {
         let lock: PlanLock
@@ -28,7 +31,7 @@ actor LockManager {
     /// The polling interval.
     ///
     /// The holder may end in another process.
-    private static let pause = Milliseconds(200)
+    static let pause = Milliseconds(200)
     /// The key under which all changes take turns.
     private static let turn: RunID = "locks"
 
@@ -103,7 +106,7 @@ actor LockManager {
     /// Returns the reason that one of these locks is unavailable, or `nil`.
     func conflict(over locks: [PlanLock]) async throws -> String? {
         for lock in locks {
-            if let holder = try await self.holder(of: lock) {
+            if let holder = try await self.rival(for: lock, of: nil) {
                 return "run \(holder) holds the lock '\(lock.name)'; see 'selfheal show \(holder)'"
             }
         }
@@ -120,34 +123,104 @@ actor LockManager {
             for lock in locks where try await self.store.value(for: StateKeys.holder(of: lock)) == run.text {
                 try await self.store.set(StateKeys.holder(of: lock), to: nil)
             }
+            for lock in locks where lock.sharing == .yields {
+                try await self.updateYields(of: lock) { $0.runs.removeAll { $0 == run } }
+            }
+        }
+    }
+
+    /// Lets runs with `sharing` take those of the locks that the run holds.
+    func yield(_ locks: [PlanLock], of run: RunID) async throws {
+        try await self.turns.takingTurn(in: Self.turn) {
+            for lock in locks where try await self.lastHolder(of: lock) == run {
+                try await self.updateYields(of: lock) { yields in
+                    yields.runs += yields.runs.contains(run) ? [] : [run]
+                    yields.latest = run
+                }
+            }
+        }
+    }
+
+    /// Takes back the locks that a run may have yielded, or returns the reason that its next change must wait.
+    ///
+    /// A takedown also waits for the runs that yielded before this one, because their nodes may not be back.
+    func takeBack(_ locks: [PlanLock], for run: RunID, isTakedown: Bool, willRecheck: Bool) async throws -> String? {
+        try await self.turns.takingTurn(in: Self.turn) {
+            for lock in locks {
+                let earlier = isTakedown ? Array(try await self.yields(of: lock).runs.prefix { $0 != run }) : []
+                if let rival = try await self.rival(for: lock, of: run, including: earlier) {
+                    return Conflict(lock: lock, holder: rival).text(after: .zero)
+                }
+                if !willRecheck, try await self.lastHolder(of: lock) != run {
+                    return "another run has held the lock '\(lock.name)' in the meantime"
+                }
+            }
+            for lock in locks {
+                if willRecheck {
+                    try await self.store.set(StateKeys.holder(of: lock), to: run.text)
+                }
+                try await self.updateYields(of: lock) { $0.latest = nil }
+            }
+            return nil
         }
     }
 
     private func tryToTake(_ locks: [PlanLock], for run: RunID) async throws -> Conflict? {
         try await self.turns.takingTurn(in: Self.turn) {
-            for lock in locks {
-                if let holder = try await self.holder(of: lock), holder != run {
+            var needed: [PlanLock] = []
+            // A resumed run takes back what it has yielded only before its next change.
+            for lock in locks where try await !self.yields(of: lock).runs.contains(run) {
+                if let holder = try await self.rival(for: lock, of: run) {
                     return Conflict(lock: lock, holder: holder)
                 }
+                needed.append(lock)
             }
-            for lock in locks {
+            for lock in needed {
                 try await self.store.set(StateKeys.holder(of: lock), to: run.text)
             }
             return nil
         }
     }
 
-    private func holder(of lock: PlanLock) async throws -> RunID? {
-        guard let text = try await self.store.value(for: StateKeys.holder(of: lock)) else {
-            return nil
+    /// Returns an unfinished run that keeps `run` from taking a lock.
+    private func rival(for lock: PlanLock, of run: RunID?, including others: [RunID] = []) async throws -> RunID? {
+        let yields = try await self.yields(of: lock)
+        var rivals = lock.sharing == nil ? yields.runs : others
+        if let holder = try await self.lastHolder(of: lock), holder != yields.latest {
+            rivals.insert(holder, at: 0)
         }
+        for rival in rivals where rival != run {
+            if try await self.isUnfinished(rival) {
+                return rival
+            }
+        }
+        return nil
+    }
+
+    private func lastHolder(of lock: PlanLock) async throws -> RunID? {
+        try await self.store.value(for: StateKeys.holder(of: lock)).map { RunID($0) }
+    }
+
+    private func yields(of lock: PlanLock) async throws -> LockYields {
+        try await self.store.value(for: StateKeys.yields(of: lock)) ?? LockYields()
+    }
+
+    private func updateYields(of lock: PlanLock, _ change: @Sendable (inout LockYields) -> Void) async throws {
+        let stored = try await self.yields(of: lock)
+        var yields = stored
+        change(&yields)
+        if yields != stored {
+            try await self.store.set(StateKeys.yields(of: lock), to: yields.runs.isEmpty ? nil : yields)
+        }
+    }
+
+    private func isUnfinished(_ run: RunID) async throws -> Bool {
         do throws(StoreError) {
-            let summary = try await self.store.run(text).summary
-            let isOver = summary.outcome != nil || summary.state == RunState.stopped.rawValue
-            return isOver ? nil : RunID(text)
+            let summary = try await self.store.run(run.text).summary
+            return summary.outcome == nil && summary.state != RunState.stopped.rawValue
         } catch {
             if case .unknownRun = error.code {
-                return nil
+                return false
             }
             throw error
         }

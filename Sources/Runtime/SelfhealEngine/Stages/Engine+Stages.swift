@@ -23,7 +23,8 @@ extension Engine {
         _ clusters: RunClusters,
         isFresh: Bool,
         memory: StoredIncarnations,
-        probes: LiveProbeRunner
+        probes: LiveProbeRunner,
+        yielding: YieldingLocks?
     ) async throws -> (pipeline: ActionPipeline, receipts: ReceiptCommandRunner) {
         let (run, inventory, secrets) = (binding.run, binding.inventory, self.configuration.secrets)
         let objection = self.lastObjection(to: binding, clusters)
@@ -58,6 +59,7 @@ extension Engine {
             binding.followsFourthRules ? departures : nil,
             LinkedData(inventory: inventory, probes: probes),
             DependentUnits(binding: binding, probes: probes),
+            yielding,
             guardRails,
             EngineActions(registered: actions),
             lock,

@@ -102,6 +102,10 @@ package enum StateKeys {
         StateKey(text: self.shortened("lock/\(lock.name)", prefix: "lock"))
     }
 
+    static func yields(of lock: PlanLock) -> StateKey<LockYields> {
+        StateKey(json: self.shortened("yielded/\(lock.name)", prefix: "yielded"))
+    }
+
     /// The time, in Unix milliseconds, at which old receipts were last deleted from a host.
     static func lastSweep(at place: String) -> StateKey<Int64> {
         StateKey(rebuildableJSON: self.shortened("swept at \(place)", prefix: "swept"))

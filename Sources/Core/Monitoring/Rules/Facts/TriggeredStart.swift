@@ -41,13 +41,34 @@ struct TriggeredStart {
 
     /// The run that would start.
     var binding: RunBinding {
-        RunBinding(
+        var binding = RunBinding(
             run: "triggered",
             plan: self.runbook.plan,
             parameters: self.runbook.parameters.merging(self.cause.given) { $1 },
             inventory: self.inventory,
             requestedBy: "selfheal"
         )
+        binding.leaveOut(self.leftOut, skippingHeld: false, under: [])
+        return binding
+    }
+
+    var locks: [PlanLock] {
+        self.runbook.locks(given: self.cause.given, in: self.inventory)
+    }
+
+    /// The nodes that a run for a mass failure leaves out, because a run whose lock it borrows is restarting them.
+    var leftOut: [NodeName] {
+        guard self.runbook.plan.isForMassFailure, !self.holds.isEmpty else {
+            return []
+        }
+        let lenders = self.runs.filter(self.borrows).map(\.run)
+        return self.holds.filter { $0.run.map(lenders.contains) == true }.flatMap(\.nodes)
+            .filter { self.inventory[$0] != nil }.sorted()
+    }
+
+    /// Whether the run would take a lock that another has yielded.
+    func borrows(from run: KnownRun) -> Bool {
+        run.ended == nil && !run.yielded.isEmpty && self.locks.contains(where: run.yields)
     }
 
     /// Returns the counted runs that match; the predicate gets an index, because copying a thousand runs for each alert is slow.

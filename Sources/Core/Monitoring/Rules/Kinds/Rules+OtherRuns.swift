@@ -11,7 +11,7 @@ extension Rules {
         let name = "unfinished run"
         let text =
             "While a run of the runbook is unfinished, a trigger for the same subject waits, and a manual "
-            + "start is refused."
+            + "start is refused. If the runbook yields its lock, a manual start for another subject is allowed."
 
         func answer(to start: TriggeredStart) -> Answer {
             let (name, cause) = (start.runbook.name, start.cause)
@@ -60,16 +60,17 @@ extension Rules {
         let name = "locks"
         let text =
             "While another run holds one of its locks, a trigger waits. A manual run waits for the lock's "
-            + "`wait`, and is then refused."
+            + "`wait`, and is then refused. A lock that its holder has yielded is free for a runbook with `sharing`."
 
         func answer(to start: TriggeredStart) -> Answer {
             let plan = start.runbook.plan
             guard plan.autonomy != .observe else { return .pass }
-            for lock in start.runbook.lockNames(given: start.cause.given, in: start.inventory) {
+            for wanted in start.locks {
+                let lock = wanted.name
                 // Another subject may compute another name.
                 let isOwn = start.cause.subject != nil && !plan.locks.contains { $0.template == nil && $0.name == lock }
                 if let holder = start.runs(where: { start.runs[$0].ended == nil }).first(where: {
-                    !$0.isAsked && $0.locks.contains(lock)
+                    !$0.isAsked && $0.locks.contains(lock) && !$0.yields(wanted)
                 }) {
                     let reason = "run \(holder.run) of '\(holder.runbook)' holds the lock '\(lock)'"
                     return .wait("\(reason); see 'selfheal show \(holder.run)'", until: .soon, isForSubject: isOwn)
@@ -102,7 +103,7 @@ extension Rules {
             switch self {
             case .runs:
                 "A trigger waits while `watch.concurrent_runs` are active. Runs that wait for an operator or a "
-                    + "lock are not active."
+                    + "lock are not active, and neither is a run that has yielded its lock to this runbook."
             case .jobs: "A due time waits while `watch.concurrent_jobs` are active."
             }
         }
@@ -111,7 +112,7 @@ extension Rules {
             let busy = start.runs { start.runs[$0].ended == nil && start.runs[$0].person == nil }.filter { run in
                 // An approved run may take a slot that was offered to it.
                 let kept = run.slotReservedUntil ?? (start.isApproved ? nil : run.slotOfferedUntil)
-                return !run.isWaiting || kept.map { start.now < $0 } == true
+                return !run.isWaiting && !start.borrows(from: run) || kept.map { start.now < $0 } == true
             }
             let count = busy.count + start.starting.count
             let (limit, kind) =
