@@ -316,8 +316,7 @@ extension IntegrationTests {
             #expect(!daemon.output.contains("' started: "), "\(daemon.output)")
             try await self.heard("are reachable again")
             #expect(self.notices.count { $0.contains("nodes are unreachable") } == 1, "\(self.notices)")
-            // Known fault: a node whose next probe comes after the connection has returned may get its own warning.
-            #expect(self.notices.count { !$0.contains(" is unreachable (") } == 2, "\(self.notices)")
+            #expect(self.notices.count == 2, "\(self.notices)")
             daemon.signal(SIGKILL)
             _ = try await daemon.end()
             try FileManager.default.removeItem(atPath: self.directory)

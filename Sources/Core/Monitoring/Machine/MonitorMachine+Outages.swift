@@ -19,6 +19,7 @@ extension MonitorMachine {
             runbooks: self.runbooks,
             settings: self.settings,
             isOnlyCluster: self.label == nil,
+            reconnection: self.reconnection,
             began: self.began,
             now: self.now
         )

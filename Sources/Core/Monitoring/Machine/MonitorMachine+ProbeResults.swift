@@ -40,6 +40,9 @@ extension MonitorMachine {
         }
         let facts = self.book.take(result, about: node, by: monitor, at: self.now)
         let transition = self.nodes.see(health: result, merged: facts, of: node, by: monitor, at: self.now)
+        if self.reconnection.pending.contains(node) {
+            self.reconnection.see(self.nodes[node].health, of: node, at: self.now)
+        }
         if transition.isSignificant, !self.isPassive {
             self.follow(transition, of: node, facts)
         }

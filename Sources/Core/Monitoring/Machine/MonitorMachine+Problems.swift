@@ -128,6 +128,8 @@ extension MonitorMachine {
         let isSuspect = Rules.Connectivity.isSuspect((unseen, all))
         if isSuspect != (self.suspectSince != nil) {
             self.suspectSince = isSuspect ? self.now : nil
+            let nodes = isSuspect ? [] : self.schedule.nodes.filter { self.nodes.state(of: $0) == .unreachable }
+            self.reconnection = Reconnection(pending: Set(nodes), graceEnd: self.now + self.settings.timeout)
             self.effects += self.isPassive ? [] : [.note(isSuspect ? .blind(unseen: unseen, of: all) : .sighted)]
         }
         guard !self.isPassive, isSuspect || self.problems.count(of: .daemon) > 0 else {

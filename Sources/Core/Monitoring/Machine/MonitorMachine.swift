@@ -75,6 +75,7 @@ package struct MonitorMachine: Hashable, Sendable {
     var plannedAt: [String: Instant] = [:]
     /// The time since which our own connectivity has been suspect.
     var suspectSince: Instant?
+    var reconnection = Reconnection()
     /// Whether other monitors probe its nodes and report on their health, and it only evaluates triggers.
     package var isPassive = false
     /// The reason that a runbook's locks are unavailable, by runbook, which covers the runs of other monitors.

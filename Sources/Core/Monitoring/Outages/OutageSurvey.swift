@@ -21,6 +21,7 @@ struct OutageSurvey {
     let runbooks: [WatchedRunbook]
     let settings: MonitorSettings
     let isOnlyCluster: Bool
+    let reconnection: Reconnection
     /// The start of the daemon.
     let began: Instant
     let now: Instant
@@ -68,7 +69,9 @@ struct OutageSurvey {
             )
         }
         // The page about our own connectivity is for the nodes that do not answer.
-        let connectivity = record.state == .unreachable ? Rules.Connectivity.problem(self.nodes.reachability) : nil
+        let connectivity =
+            record.state == .unreachable
+            ? Rules.Connectivity.problem(self.nodes.reachability) ?? self.reconnection.explanation(for: node) : nil
         let loss = record.stored.hasOutage && connectivity == nil ? self.loss(of: node, losses) : nil
         if let loss {
             (sighting.harm, sighting.since, sighting.severity) = (.lostService, loss.since, .critical)
