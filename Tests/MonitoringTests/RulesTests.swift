@@ -59,4 +59,38 @@ import Testing
         watching.wait(.minutes(90))
         #expect(watching.launches.map(\.plan.hasEntryGate) == [false, false, false])
     }
+
+    @Test(arguments: [condition, "alert: Down, limit: 1 per 24h"])
+    func `a blocked repair keeps its trigger across restarts`(trigger: String) throws {
+        let alert =
+            trigger == Self.condition ? nil : Alert(kind: .alert, name: "Down", labels: [:], isFiring: true, began: "1")
+        let alerts = alert.map { [AcceptedAlert(number: 1, runbook: "heal", alert: $0, at: Instant(milliseconds: 0))] }
+        var watching = MonitorFixture([try Self.plan(trigger)], alerts: alerts ?? [], down: ["n1"])
+        var runs: [KnownRun] = []
+        for number in 1...3 {
+            watching.wait(.seconds(90))
+            #expect(watching.launches.count == 1, "run \(number)")
+            let now = watching.now
+            var run = KnownRun(run: watching.run(number), runbook: "heal", began: now, ended: now, outcome: .failed)
+            (run.remarks.hasActed, run.remarks.wasBlocked) = (true, true)
+            // The store links an alert only to its first run.
+            run.alert = number == 1 ? alert : nil
+            run.isForCondition = run.alert == nil
+            runs.append(run)
+            watching.send(.runEnded(run.run, .failed, run.remarks, at: now))
+            watching.wait(.seconds(10))
+            watching = MonitorFixture(
+                [try Self.plan(trigger)],
+                runs: runs,
+                watchedUntil: watching.now,
+                down: ["n1"],
+                memory: watching.machine.memory,
+                problems: watching.problems,
+                earlierRuns: number,
+                at: watching.now
+            )
+        }
+        watching.wait(.minutes(90))
+        #expect(watching.launches.isEmpty)
+    }
 }

@@ -68,6 +68,7 @@ extension MonitorMachine {
                 self.problems.runSettled(run.run)
             }
         }
+        self.restoreBlockedTriggers(of: stored?.problems ?? [])
         self.observeFreeze(liftedBy: nil)
         self.followConfiguration()
         self.problems.clear(Self.clockProblem, "The daemon has restarted.")

@@ -186,26 +186,6 @@ extension MonitorMachine {
         }
     }
 
-    /// The number of runs for one firing or alert that the rules may block before its trigger is used up.
-    private static let blockedRunLimit = 3
-
-    /// Lets the trigger of a repair fire again if the rules have kept its run from changing anything.
-    mutating func restoreTrigger(ofBlocked id: RunID, for attempts: [Problem.Key]) {
-        guard let run = self.runs.last(where: { $0.run == id }), run.remarks.wasBlocked, run.origin == .repair,
-            run.outcome != .cancelled,
-            let index = self.runbooks.firstIndex(where: { $0.name == run.runbook }),
-            let problem = attempts.first.flatMap({ self.problems.open[$0] }),
-            problem.endedRuns.count < Self.blockedRunLimit
-        else {
-            return
-        }
-        if let alert = run.alert {
-            self.take([AcceptedAlert(number: AcceptedAlert.unstored, runbook: run.runbook, alert: alert, at: self.now)])
-        } else {
-            self.runbooks[index].restoreFiring(of: id)
-        }
-    }
-
     /// Offers a free slot to the first approved run that was turned away by the concurrency limit.
     mutating func offerSlot() {
         guard let index = self.runs.indices.first(where: { self.runs[$0].needsSlot && self.runs[$0].ended == nil }),

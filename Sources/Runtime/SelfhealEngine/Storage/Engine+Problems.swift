@@ -72,11 +72,15 @@ extension Engine {
     }
 
     /// Adds what the journals say to the runs that are unfinished, or whose end the stored problems do not know.
+    ///
+    /// The same goes for the runs of open problems that may have been blocked, whose triggers then fire again.
     package func replay(_ runs: [KnownRun], for stored: ProblemSnapshot?, watchedUntil: Instant?) async -> [KnownRun] {
         let unfinished = Set(stored?.problems.flatMap(\.work.runs) ?? [])
+        let ended = stored?.problems.flatMap(\.endedRuns) ?? []
+        let needed = unfinished.union(ended.filter { !$0.hasActed && $0.outcome.isEarly }.map(\.run))
         var runs = runs
         for index in runs.indices
-        where runs[index].ended == nil || unfinished.contains(runs[index].run)
+        where runs[index].ended == nil || needed.contains(runs[index].run)
             || stored?.lacks(runs[index].run, begunAt: runs[index].began, watchedUntil: watchedUntil) == true
         {
             await self.replay(&runs[index])
