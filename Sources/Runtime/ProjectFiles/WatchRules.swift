@@ -46,6 +46,11 @@ package enum WatchRules {
         if let obstacle = plan.monitoringObstacle(configuration.watch) {
             return obstacle
         }
+        if configuration.isUndeclared, let own = plan.allSelections.first(where: { $0.cluster == nil }) {
+            return
+                "'\(own.name)' selects from the default cluster, and there is none; select its nodes under 'targets' "
+                + "with 'cluster': \"*\", or one of \(configuration.declaredClusters.joined(separator: ", "))"
+        }
         guard let deaf = plan.alerts?.first(where: { !self.hears($0, configuration) }) else {
             return nil
         }
