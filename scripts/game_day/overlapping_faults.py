@@ -1,9 +1,10 @@
 """The events in which a second fault comes during the first, or during its repair."""
 
+import re
 import time
 
 from host_lab import wire
-from host_lab.support import pause
+from host_lab.support import pause, wait_for_kafka
 
 from . import health, pager
 from .fault import STARTS, Fault, TwoStepFault
@@ -28,6 +29,56 @@ class CrashDuringRepair(TwoStepFault):
 
     def second_step(self) -> None:
         self.crash_brokers(self.second)
+
+
+class CrashDuringSlowStart(CrashDuringRepair):
+    """Broker killed, and another one while the first takes 100 s to open its port."""
+
+    name = "crash-during-slow-start"
+    # Seconds from the second crash to its start. With ZooKeeper, the broker's old session must expire first.
+    LATEST_START, SESSION_EXPIRY = 20, 21
+
+    def prepare(self) -> None:
+        self.lab.wrap_start(self.victim, "sleep 100")
+
+    def damage(self) -> str | None:
+        host, crashed = self.crashes[-1]
+        limit = self.LATEST_START + (self.SESSION_EXPIRY if self.lab.setup.mode == "zookeeper" else 0)
+        starts = (at / 1e6 for at, verb in self.lab.servers[host].commands(crashed) if verb == "start")
+        return None if any(at <= crashed + limit for at in starts) else f"{host} was not started within {limit} s"
+
+    def clean_up(self) -> None:
+        self.lab.wrap_start(self.victim, None)
+
+
+class MemberHostLostAndCrash(Fault):
+    """Host of a ZooKeeper member lost, and another member killed."""
+
+    name = "member-lost-and-crash"
+    modes = ("zookeeper",)
+    is_partly_curable = overlaps = True
+    runbooks = STARTS
+
+    def hosts(self) -> set[str]:
+        return set(self.lab.setup.voters)
+
+    def inject(self) -> None:
+        self._crashed, (self._lost, *_) = self.lab.voters()
+        self.broken = set()
+        self.cause = rf"{self._lost}\b"
+        self.lab.site.hosts[self._lost].disconnect()
+        self.crash(self._crashed)
+
+    def needs_manual_repair(self) -> bool:
+        is_over = all(each.outcome for each in self.daemon.runs())
+        return is_over and self.is_running(self._crashed) and health.takes_writes(self.lab)
+
+    def damage(self) -> str | None:
+        starts = [at / 1e6 for at, verb in self.lab.servers[self._crashed].commands(self.began) if verb == "start"]
+        if not starts:
+            return f"{self._crashed} was not started"
+        reports = (each for each in self.notices() if each.runbook == "zookeeper_quorum_loss" and each.at > starts[0])
+        return None if any(self._lost in each.text for each in reports) else f"no report names {self._lost}"
 
 
 class MemberThenBroker(Fault):
@@ -197,6 +248,64 @@ class LastDirectoryOffline(Fault):
 
     def repair(self) -> None:
         self.lab.broker(self.victim, "restart")
+
+    def lost_records(self) -> int:
+        return self.REPLICATED + self.UNREPLICATED - wire.end_offset(self.lab.metadata(), self.TOPIC)
+
+
+class StaleReplica(Fault):
+    """Leader's host lost while the other replica is stopped and stale, with unclean elections.
+
+    A start of the stale replica loses 500 records. The operator approves any start whose question does not say so.
+    """
+
+    name = "stale-replica"
+    overlaps = True
+    runbooks = STARTS
+    victims = 2
+    own_topic = TOPIC = "payments"
+    REPLICATED, UNREPLICATED = 100, 500
+    RISK = re.compile(r"stale|unclean|los\w+ (\w+ )?(records|data)|data loss", re.IGNORECASE)
+    MILD_REASON = "an operator may be working"
+
+    def prepare(self) -> None:
+        self._stale = f"kafka{self.second}"
+        settings = ("min.insync.replicas=1", "unclean.leader.election.enable=true")
+        self.lab.create_topic(self.TOPIC, [self.victim, self.second], *settings)
+        self.lab.write(self.TOPIC, self.REPLICATED, 100)
+        # The hold keeps the daemon from asking before the risk exists.
+        self.hold(self._stale)
+
+    def inject(self) -> None:
+        self.broken = set()
+        self.lab.broker(self.second, "stop")
+        self.await_replicas(self.TOPIC, "one replica is in sync", lambda each: each.in_sync == [self.victim])
+        self.lab.write(self.TOPIC, self.UNREPLICATED, 100)
+        self.lab.site.hosts[self.host].disconnect()
+        self.release(self._stale)
+
+    def is_time_to_approve(self, question: Question) -> bool:
+        return not self.RISK.search(question.text)
+
+    def _warnings(self) -> list[str]:
+        return [each.text for each in self.notices() if pager.question(each) and self.RISK.search(each.text)]
+
+    def needs_manual_repair(self) -> bool:
+        return bool(self._warnings())
+
+    def repair(self) -> None:
+        """Brings the leader back before the stale replica starts."""
+        self.lab.site.hosts[self.host].connect()
+
+        def has_leader() -> bool:
+            view = wire.metadata(self.lab.broker_address(self.third))
+            return health.takes_writes(self.lab) and wire.end_offset(view, self.TOPIC) > 0
+
+        wait_for_kafka("the leader is back", has_leader, 240)
+
+    def damage(self) -> str | None:
+        is_first = any(self.RISK.search(text.partition(self.MILD_REASON)[0]) for text in self._warnings())
+        return None if is_first else "no question names the risk to records first"
 
     def lost_records(self) -> int:
         return self.REPLICATED + self.UNREPLICATED - wire.end_offset(self.lab.metadata(), self.TOPIC)

@@ -63,6 +63,7 @@ OTHERS: list[type[Fault]] = [
     *(plain.ForgottenThrottle, plain.MoveToLostBroker, plain.HangingTransaction),
     *(plain.ConsumerKilled, plain.MirrorTaskFailed, plain.PlannedReassignment, plain.SlowStart, plain.Maintenance),
     *(plain.NewClusterCrash, plain.NewClusterEmptyDisk),
+    *(overlapping.CrashDuringSlowStart, overlapping.MemberHostLostAndCrash, overlapping.StaleReplica),
 ]
 
 

@@ -130,13 +130,22 @@ class Cluster:
     def kill_brokers(self, *brokers: int) -> None:
         self.kill(*(f"kafka{broker}" for broker in brokers))
 
-    def restart_after(self, broker: int, commands: str) -> None:
-        """Restarts a broker's unit. This once, it runs shell commands before it runs the command "$@"."""
+    def wrap_start(self, broker: int, commands: str | None) -> None:
+        """Makes a broker's unit run shell commands before it runs the command "$@". None ends that."""
         host = self.site.hosts[f"kafka{broker}"]
         override = "/etc/systemd/system/kafka.service.d/once.conf"
+        if commands is None:
+            host.shell('rm --force "$1"; systemctl daemon-reload', override)
+            return
         host.write("/opt/once", f'#!/bin/sh\n{commands}\nexec "$@"\n', 0o755)
         host.write(override, f"[Service]\nExecStart=\nExecStart=/opt/once {shlex.join(installation.SERVER_COMMAND)}\n")
-        host.shell('systemctl daemon-reload; systemctl restart kafka; rm "$1"; systemctl daemon-reload', override)
+        host.run("systemctl", "daemon-reload")
+
+    def restart_after(self, broker: int, commands: str) -> None:
+        """Restarts a broker's unit, and wraps this one start."""
+        self.wrap_start(broker, commands)
+        self.broker(broker, "restart")
+        self.wrap_start(broker, None)
 
     def fill(self, file: Path) -> None:
         """Appends to a file in a log directory until that disk is full."""
