@@ -51,7 +51,7 @@ steps:
     probe: { targets: brokers, tcp: { port: broker } }
     timeout: 5s
   - title: Select the brokers that answer
-    set: { reachable: "steps.reach.results.filter(r, r.problem == '' && r.open).map(r, r.target)" }
+    set: { reachable: "brokers.filter(b, steps.reach.results.exists(r, r.target == b && r.problem == '' && r.open))" }
   - title: A broker is reachable
     ensure: size(reachable) > 0
     else: No transaction of ${{ cluster.name }} was aborted, because no broker is reachable.${{ also_check }}

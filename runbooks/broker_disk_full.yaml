@@ -40,11 +40,10 @@ define:
     .map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.stderr.trim()))
   also_check: unmeasured.map(p, ' Also check ' + p + '.').join('')
   all_are_measured: size(measured_brokers) == size(brokers)
-  # The reserve files of each full broker, by its name.
+  is_default_reserve: parameters.reserve == '/var/lib/kafka/selfheal-reserve'
   reserves: >-
-    full.transformMapEntry(i, b, {b.name:
-    'log_dirs' in b.labels && parameters.reserve == '/var/lib/kafka/selfheal-reserve'
-    ? b.labels.log_dirs.split(',').map(d, d + '/selfheal-reserve') : [parameters.reserve]})
+    full.map(b, 'log_dirs' in b.labels && is_default_reserve
+    ? b.labels.log_dirs.split(',').map(d, d + '/selfheal-reserve') : [parameters.reserve]).flatten().distinct()
   keep_ms: string(parameters.keep.getMilliseconds() + parameters.keep.getSeconds() * 1000)
   estimates: >-
     (steps.estimate_again.succeeded ? steps.estimate_again.results : steps.which_topic.results)
@@ -117,7 +116,7 @@ steps:
       - title: Select the full brokers
         set:
           full: measured.filter(r, r.exit_status == 1).sortBy(r, r.target.name).map(r, r.target)
-          measured_brokers: measured.map(r, r.target)
+          measured_brokers: brokers.filter(b, measured.exists(r, r.target == b))
       - id: what_takes_room
         title: List the largest directories
         uses: [files]
@@ -176,7 +175,10 @@ steps:
                     echo "the reserve file $file does not exist"
                   fi
                 done
-              env: { RESERVE: "${{ reserves[target.name].join(',') }}" }
+              env:
+                RESERVE: >-
+                  ${{ 'log_dirs' in target.labels && is_default_reserve
+                  ? target.labels.log_dirs.split(',').map(d, d + '/selfheal-reserve').join(',') : parameters.reserve }}
               effect: changes
               repeat: safe                     # deleting a file twice is harmless
             timeout: 1m
@@ -478,7 +480,7 @@ steps:
       message: >-
         ${{ full }} of ${{ cluster.name }} have free disk space again after ${{ run.elapsed }}. The disks will fill up
         again unless you add space, shorten the retention or write fewer records. Recreate the reserve files:
-        ${{ full.map(b, reserves[b.name]).flatten().distinct() }}
+        ${{ reserves }}
 
 # Always restore the retention. Otherwise the topic would keep losing records.
 finally:

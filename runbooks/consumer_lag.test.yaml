@@ -228,9 +228,8 @@ cases:
     expect: { outcome: escalated }
 
 cannot_be_walked:
-  - { step: start_consumers, on: refused, because: &known a probe's problem is always known }
-  - { step: restart_consumers, on: refused, because: *known }
-  - { step: read_hosts, on: refused, because: the run has checked that the group has a host }
+  - { step: start_consumers, on: refused, because: a probe's problem is always known }
+  - { step: read_hosts, on: refused, because: it is skipped if the group has no host }
   - { step: restart_consumers, on: skipped, because: any_hosts leads here only if there is a host }
   - { step: start_consumers, on: skipped, because: down_or_shut_out leads here only if a consumer is down }
   - { step: do_they_run, on: refused, because: it is skipped if the group has no host }

@@ -27,7 +27,6 @@ targets:
 
 define:
   hosts: consumers.filter(c, !('group' in c.labels) || c.labels.group == parameters.group)
-  readable_first: steps.read_hosts.results.sortBy(r, r.problem != '').map(r, r.target)
   acceptable_lag: >-
     parameters.remaining_percent == 0 ? parameters.most
     : math.greatest(parameters.most, int(steps.lag.results[0].stdout.trim()) * parameters.remaining_percent / 100)
@@ -276,11 +275,14 @@ steps:
       - title: The group is stuck
         ensure: steps.does_it_read.results.all(r, r.answered && r.exit_status == 1)
         else: *unclear
-      - *has_hosts
       - id: read_hosts
         title: Check the group's hosts
+        when: size(hosts) > 0
         probe: { targets: hosts, service: *consumer }
         timeout: 10s
+      - *has_hosts
+      - title: Select the hosts that cannot be read, which come last
+        set: { unreadable: "steps.read_hosts.results.filter(r, r.problem != '').map(r, r.target)" }
       # Only the group's owner knows whether records can safely be processed again.
       - id: may_i_restart
         title: Restart the consumers of the group?
@@ -296,7 +298,7 @@ steps:
           channels: [oncall]
       - id: restart_consumers
         title: Restart the consumers, one host at a time
-        for_each: { as: host, in: readable_first, pause: 30s }
+        for_each: { as: host, in: "hosts.sortBy(h, h in unreadable)", pause: 30s }
         steps:
           - id: restart_consumer
             title: Restart the consumer

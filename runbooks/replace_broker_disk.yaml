@@ -30,10 +30,6 @@ targets:
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
   others: brokers.filter(b, b.name != parameters.node)
-  labels: broker[0].labels
-  log_dirs: "'log_dirs' in labels ? labels.log_dirs : parameters.data_folder"
-  directories: "log_dirs + ('metadata_dir' in labels ? ',' + labels.metadata_dir : '')"
-  server_config: "'server_config' in labels ? labels.server_config : settings.server_config"
   before: steps.assess.results[0]
   # A dynamic quorum gives the vote to a directory, so a node with a new one is only an observer.
   is_dynamic_voter: controllers.exists(b, b.name == parameters.node) && before.dynamic_quorum
@@ -76,7 +72,12 @@ steps:
       - finish: { outcome: not_needed, message: the broker is running }
   - id: read_disks
     title: Read its log directories
-    probe: { targets: broker, kafka_storage: { directories: "${{ directories }}" } }
+    probe:
+      targets: broker
+      kafka_storage:
+        directories: &directories >-
+          ${{ ('log_dirs' in target.labels ? target.labels.log_dirs : parameters.data_folder)
+          + ('metadata_dir' in target.labels ? ',' + target.labels.metadata_dir : '') }}
     timeout: 1m
   - title: A log directory is empty
     ensure: steps.read_disks.results.all(r, !r.has_data)
@@ -157,8 +158,9 @@ steps:
       env:
         JOINS: "${{ is_dynamic_voter ? 'yes' : '' }}"
         CLUSTER: ${{ before.cluster_id }}
-        SERVER_CONFIG: ${{ server_config }}
-        DIRECTORIES: ${{ directories }}
+        SERVER_CONFIG: &server_config >-
+          ${{ 'server_config' in target.labels ? target.labels.server_config : settings.server_config }}
+        DIRECTORIES: *directories
       effect: wipes
       repeat: safe
     require: "!controllers.exists(b, b.name == parameters.node) || size(controllers.filter(b, b.name != parameters.node && b.serving)) >= quorum(controllers)"
@@ -197,7 +199,7 @@ steps:
             # The tool reads the node's settings and its own login from one file. It must not load the broker's reporters.
             printf '%s\n\n' "$server" metric.reporters= "$client" | run_tool kafka-metadata-quorum --command-config /dev/stdin add-controller
           env:
-            SERVER_CONFIG: ${{ server_config }}
+            SERVER_CONFIG: *server_config
             CLIENT_CONFIG: ${{ settings.command_config }}
             ID: ${{ string(steps.follows_leader.results[0].broker_id) }}
             STALE: ${{ steps.follows_leader.results[0].stale_directory }}

@@ -91,7 +91,8 @@ struct ContainerStatus {
         }
         // Podman omits the event of some stops, so only Docker's `die` shows that there was none.
         let wasKilled =
-            self.exitCode == ServiceReading.killStatus && events.contains("kill") || self.state["OOMKilled"] == .bool(true)
+            self.exitCode == ServiceReading.killStatus && events.contains("kill")
+            || self.state["OOMKilled"] == .bool(true)
         if self.exitCode == 0 || self.wasStoppedByUser == true && !wasKilled {
             return ServiceReading(stoppedOnRequest: self.wasStoppedByUser == true, self.exit)
         }
