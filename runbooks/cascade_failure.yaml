@@ -47,6 +47,7 @@ define:
   found: kafka_summary(steps.look.results)
   settled: kafka_summary(steps.look_again.results)
   at_the_end: kafka_summary(steps.look_at_the_end.results)
+  left_to_other_runs: "at_the_end.starting + (run.unattended ? at_the_end.to_start : [])"
   # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
   session_expiry: "size(ensemble) > 0 ? settings.zookeeper_session_timeout + duration('3s') : duration('0s')"
   settling: "size(found.urgent) > 0 ? duration('0s') : parameters.settle_time"
@@ -221,8 +222,8 @@ steps:
         title: Check every broker
         probe: *assess
         timeout: 20s
-      - title: No broker remains down, except those that the next run asks about
-        ensure: at_the_end.down.all(b, run.unattended && b in at_the_end.to_start && !(b in fallen))
+      - title: No broker remains down, except those that another run starts
+        ensure: at_the_end.down.all(b, b in left_to_other_runs && !(b in fallen))
         else: "${{ at_the_end.faults }} The run tried to start ${{ fallen }} of ${{ cluster.name }}."
       - id: validate_cluster
         title: Wait until the brokers serve and their replicas are in sync

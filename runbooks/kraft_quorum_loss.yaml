@@ -129,7 +129,9 @@ steps:
       - title: Order the controllers that are down, newest log first
         set:
           holders: with_log.map(r, r.target)
-          order: with_log.filter(r, r.target in found.down).sortBy(r, r.stdout).reverse().map(r, r.target)
+          order: >-
+            with_log.filter(r, r.target in found.down && !(r.target.name in run.left_out))
+            .sortBy(r, r.stdout).reverse().map(r, r.target)
       - id: assess
         title: Find out why they are down, and what their start risks
         probe: { targets: order, kafka: { ask: [assessment] } }

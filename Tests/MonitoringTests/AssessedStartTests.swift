@@ -42,7 +42,7 @@ import WatchSettings
             for effect in try self.machine.handle(event) {
                 switch effect {
                 case .openGate(let gate):
-                    let vote = Vote(person: "ada", roles: ["sre"], decision: .approve, digest: gate.digest, comment: "")
+                    let vote = Vote(person: "ada", roles: ["sre"], decision: .granted, digest: gate.digest, comment: "")
                     try self.handle(.voted(gate.step, vote, at: self.now))
                 case .act(let act):
                     try self.handle(.began(act.effect, at: self.now))

@@ -14,9 +14,8 @@ extension ProbeSummary {
         fields: [
             .nodes("responding", "The nodes that answer.") { $0.all.filter(\.isRunning) },
             .nodes("down", "The brokers that are not serving.", \.down),
-            .flag("all_run", "Whether every broker serves or is starting.") {
-                $0.down.allSatisfy { $0.text("finding") == "starting" }
-            },
+            .nodes("starting", "Those of them that are starting.", \.starting),
+            .flag("all_run", "Whether every broker serves or is starting.") { $0.starting.count == $0.down.count },
             .flag("lacks_quorum", "Whether the quorum is lost, and no broker's start restores it.") {
                 $0.all.contains { $0.text("focus") == "quorum" }
             },
@@ -45,6 +44,7 @@ private struct AssessedResults: Sendable {
     var down: [SummarizedResult] {
         self.all.filter { $0.hasFailed && ($0.isAboutBroker || $0.isBroker && !$0.isRunning) }
     }
+    var starting: [SummarizedResult] { self.down.filter { $0.text("finding") == "starting" } }
     var objected: [SummarizedResult] { self.all.filter { $0.text("repair") == "start" && $0.text("objection") != "" } }
 
     var toStart: [SummarizedResult] {
