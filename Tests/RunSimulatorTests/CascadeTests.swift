@@ -58,7 +58,7 @@ import Testing
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == [])
-        #expect(result.path.suffix(2) == ["no_other_broker_has_failed", "escalate"])
+        #expect(result.path.suffix(2) == ["no_other_broker_has_failed", "no_other_broker_has_failed_else"])
     }
 
     @Test func `brokers that recover on their own are left alone`() throws {

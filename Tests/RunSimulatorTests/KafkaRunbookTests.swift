@@ -260,7 +260,7 @@ import Testing
 
     @Test(arguments: [
         ("kill: controller1 }", "kill: controller1 }\n  - { at: 40s, start: controller1 }", ""),
-        ("kill: controller1", "hang: controller1", "some controllers is unknown"),
+        ("kill: controller", "hang: controller", "some controllers is unknown"),
         ("answer: grant", "answer: deny", "Stopped at may_i_start"),
         ("answer: grant, after: 2m", "answer: never", "Stopped at may_i_start"),
         (
