@@ -161,6 +161,16 @@ cases:
       outcome: escalated
       notices: [..., { to: oncall, severity: critical, says: Do not restart any broker }]
 
+  - case: a controller that does not start keeps the others down only if one may be empty
+    commands: [{ on: controller2, do: start, fails: always }]
+    table:
+      - row: all have their log
+        expect: { commands: [..., { controller1: start kafka_controller }] }
+      - row: the running one has none
+        answers: [{ ssh: metadata-log, on: controller3, from: 1s, exit_status: 1 }]
+        expect: { commands: [..., { controller2: start kafka_controller }] }
+    expect: { outcome: escalated, reason: controller2 }
+
   - case: success is not reported without a stable leader
     table:
       - row: no leader is elected

@@ -220,11 +220,13 @@ steps:
         retry: { attempts: 3, backoff: fixed, initial: 5s }
       - id: start_controllers
         title: Start the controllers that are down, newest log first
-        for_each: { as: node, in: order }
+        for_each: { as: node, in: order, keep_going: true }
         steps:
           - id: start_controller
             title: Start the controller
             run: { targets: node, service: kafka_controller, do: start }
+            # Without the newest log, an older one and an empty controller could form the quorum.
+            require: size(holders) == size(controllers) || node == order[0] || order[0].answered
             timeout: 1m
             retry: { attempts: 2, backoff: fixed, initial: 10s }
           - id: it_answers

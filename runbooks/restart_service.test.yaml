@@ -391,9 +391,10 @@ cases:
         expect: { outcome: escalated, reason: was not restarted without an approval, commands: [{ kafka2: script }] }
 
 cannot_be_walked:
-  - { step: assess_again, on: refused, because: the chosen node is always a target }
+  - { step: look_at_the_end, on: refused, because: the chosen node is always a target }
   - { step: look_at_brokers, on: refused, because: the chosen node is always a target }
   - step: are_its_partitions_healthy
     on: unknown
     because: a simulated broker that serves also reports its partitions
   - { step: look_at_member, on: refused, because: two nodes cannot have one name }
+  - { step: is_a_zookeeper_member_to_be_repaired, on: unknown, because: an earlier step has decided the same condition }

@@ -38,10 +38,13 @@ define:
   # The chosen node is the first target of each assessment.
   found: steps.look_at_brokers.results[0]
   rechecked: steps.check_broker_again.results[0]
+  repaired: steps.assess_again.results[0]
   assessed: kafka_summary(steps.look_at_brokers.results)
   others: kafka_summary(steps.look_at_brokers.results.slice(1, size(brokers)))
   all_others_respond: size(others.responding) == size(brokers) - 1
   broker_is_down: found.finding in ['crashed', 'stopped', 'down', 'starting', 'stopping', 'crash_loop', 'full_disk']
+  # A node can be both a broker and a member. If both are down, the broker comes first.
+  is_member: size(member) > 0 && (size(broker) == 0 || found.finding_role == 'zookeeper')
   partitions: steps.does_the_broker_serve.results[0]
 
 triggers:
@@ -103,6 +106,15 @@ triggers:
     for: 1m
     cooldown: 10m
     limit: 6 per 24h
+  # The health of a node with both roles is that of its member.
+  - title: A broker is down on the node of a ZooKeeper member
+    for_each: { as: node, in: brokers }
+    condition: "'zookeeper' in node.roles && !has_symptom(node, 'crashed') && start_kind(node) == 'alone'"
+    parameters: { node: node.name }
+    objection: symptom(node, 'objection')
+    for: 1m
+    cooldown: 10m
+    limit: 6 per 24h
 autonomy: approve
 deadline: 2h
 locks: [{ name: cluster, sharing: yields }]
@@ -146,7 +158,7 @@ steps:
       - finish: { outcome: not_needed, message: "no start or restart of this node alone helps now" }
 
   - title: Is it a ZooKeeper member?
-    if: &is_member size(member) > 0 && (size(broker) == 0 || found.finding_role == 'zookeeper')
+    if: is_member
     then:
       - id: look_at_member
         title: Read its state and its disk
@@ -231,47 +243,15 @@ steps:
     if_failed: continue
     if_in_doubt: continue
 
-  # Without a quorum the start order matters, so zookeeper_quorum_loss handles that case.
   - title: Is a ZooKeeper member to be repaired?
-    if: *is_member
-    then:
-      - title: Is the member down?
-        if: "!steps.look_at_member.results[0].answered"
-        then:
-          - id: start_member
-            title: Start the member, which is down with its data intact
-            run: { targets: member, service: zookeeper, do: start }
-            require: has_quorum(ensemble)
-            timeout: 1m
-            retry: { attempts: 3, backoff: exponential, initial: 5s, max: 1m, jitter: true }
-            verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
-        else:
-          # selfheal: allow RB0436 because keep_evidence has saved them
-          - id: restart_member
-            title: Restart the member, which responds but is not serving
-            run: { targets: member, service: zookeeper, do: restart }
-            require: other_members_suffice
-            timeout: 2m
-            verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
-      - id: member_serves
-        title: Wait until it serves this cluster's data
-        wait:
-          targets: member
-          zookeeper: { ask: [srvr, cluster_id] }
-          until: result.serving && result.cluster_id == cluster.id
-          every: 2s
-          consecutive: 3
-        timeout: 5m
-      - title: Let the member settle
-        pause: parameters.settle_time
-      - id: member_still_serves
-        title: Check that it is still serving
-        wait: { targets: member, zookeeper: { ask: [srvr] }, until: result.serving, every: 2s, consecutive: 3 }
-        timeout: 1m
-        next: assess_again
+    choose:
+      - { when: is_member, next: repair_member }
+      - otherwise: repair_controller
+      - if_unknown: escalate
 
   # Kafka refuses to start a controller whose metadata log is gone, and this runbook formats nothing.
-  - title: Is a controller to be repaired?
+  - id: repair_controller
+    title: Is a controller to be repaired?
     if: size(controller) > 0
     then:
       - title: Is the controller down?
@@ -303,7 +283,7 @@ steps:
         title: Check that it is still serving
         wait: { targets: controller, kafka: { ask: [quorum] }, until: result.serving, every: 2s, consecutive: 3 }
         timeout: 1m
-        next: assess_again
+        next: look_at_the_end
 
   - title: Is the broker down?
     if: broker_is_down
@@ -363,20 +343,63 @@ steps:
     title: Check that the cluster still lists it as alive
     wait: { targets: broker, kafka: { ask: [metadata] }, until: result.serving, consecutive: 3 }
     timeout: 5m
-
   - id: assess_again
-    title: Assess the cluster again
-    probe: { targets: (chosen + servers).distinct(), kafka: { ask: [assessment] } }
+    title: Assess the broker again
+    probe: { targets: broker, kafka: { ask: [assessment] } }
     timeout: 20s
   - title: Its log directories are online
-    ensure: steps.assess_again.results[0].finding != 'offline_directory'
+    ensure: repaired.finding != 'offline_directory'
     else: >-
-      ${{ parameters.node }} of ${{ cluster.name }} is serving again, but ${{ steps.assess_again.results[0].evidence }}.
+      ${{ parameters.node }} of ${{ cluster.name }} is serving again, but ${{ repaired.evidence }}.
       Its log has the error.
+
+  # Without a quorum the start order matters, so zookeeper_quorum_loss handles that case.
+  - id: repair_member
+    title: Does the node have a ZooKeeper member to repair?
+    if: is_member || size(member) > 0 && repaired.finding_role == 'zookeeper' && repaired.repair == 'start'
+    then:
+      - title: Is the member down?
+        if: "!is_member || !steps.look_at_member.results[0].answered"
+        then:
+          - id: start_member
+            title: Start the member, which is down with its data intact
+            run: { targets: member, service: zookeeper, do: start }
+            require: has_quorum(ensemble)
+            timeout: 1m
+            retry: { attempts: 3, backoff: exponential, initial: 5s, max: 1m, jitter: true }
+            verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
+        else:
+          # selfheal: allow RB0436 because keep_evidence has saved them
+          - id: restart_member
+            title: Restart the member, which responds but is not serving
+            run: { targets: member, service: zookeeper, do: restart }
+            require: other_members_suffice
+            timeout: 2m
+            verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
+      - id: member_serves
+        title: Wait until it serves this cluster's data
+        wait:
+          targets: member
+          zookeeper: { ask: [srvr, cluster_id] }
+          until: result.serving && result.cluster_id == cluster.id
+          every: 2s
+          consecutive: 3
+        timeout: 5m
+      - title: Let the member settle
+        pause: parameters.settle_time
+      - id: member_still_serves
+        title: Check that it is still serving
+        wait: { targets: member, zookeeper: { ask: [srvr] }, until: result.serving, every: 2s, consecutive: 3 }
+        timeout: 1m
+
+  - id: look_at_the_end
+    title: Find the other nodes that are down
+    probe: { targets: servers, kafka: { ask: [assessment] } }
+    timeout: 20s
   - finish:
       outcome: succeeded
       message: >-
         ${{ parameters.node }} of ${{ cluster.name }} is serving
         ${{ run.unattended ? 'again, without an approval. The fault: ' + found.evidence : 'again' }}.
+        ${{ kafka_summary(steps.look_at_the_end.results).faults }}
         Diagnostics from before the repair: ${{ steps.keep_evidence.results[0].stdout.trim() }}
-        ${{ kafka_summary(steps.assess_again.results).faults }}

@@ -73,26 +73,24 @@ cases:
       commands: [{ zk2: start zookeeper }, { zk3: start zookeeper }]
       notices: [{ to: oncall, severity: info, says: has its quorum again }]
 
-  - case: the recovery stops at the first member that does not come back
+  - case: a member that does not come back is named, and does not keep the others down
     timeline: [{ at: 1s, kill: [zk2, zk3] }]
     table:
       - row: its command fails three times
         commands: [{ on: zk2, do: start, fails: always }]
-        expect:
-          path: [..., start_members, start_member, escalate]
-          commands: [{ zk2: start zookeeper }, { zk2: start zookeeper }, { zk2: start zookeeper }]
       - row: its command hangs three times
         commands: [{ on: zk2, do: start, hangs: always }]
-        expect:
-          path: [..., start_members, start_member, escalate]
-          commands: [{ zk2: start zookeeper }, { zk2: start zookeeper }, { zk2: start zookeeper }]
       - row: it hangs before it serves
         durations: { election: 1m }
         timeline: [{ at: 20s, hang: zk2 }]
-        expect:
-          path: [..., start_members, start_member, member_joins, escalate]
-          commands: [{ zk2: start zookeeper }]
-    expect: { outcome: escalated }
+    expect: { outcome: escalated, reason: zk2, commands: [{ zk2: start zookeeper }, ..., { zk3: start zookeeper }] }
+
+  - case: beside an empty member, no older copy is started without the newest
+    timeline: [{ at: 1s, kill: [zk1, zk2] }, { at: 1s, wipe: zk3 }, { at: 2s, start: zk3 }]
+    commands: [{ on: zk1, do: start, fails: always }]
+    expect:
+      outcome: escalated
+      commands: [{ zk1: start zookeeper }, { zk1: start zookeeper }, { zk1: start zookeeper }]
 
   - case: a dead host is named, and does not stop the others
     timeline: [{ at: 1s, cut: zk3 }, { at: 1s, kill: zk2 }]
@@ -313,4 +311,3 @@ cannot_be_walked:
   - { step: start_holders, on: skipped, because: the trusted member is always among the holders }
   - { step: start_empty_members, on: skipped, because: "if a majority has data, the run takes the other branch" }
   - { step: look_once_more, on: refused, because: a majority was readable }
-  - { step: start_members, on: refused, because: the lists of a summary are always known }

@@ -107,13 +107,19 @@ steps:
       - title: Both readings find a majority with data
         ensure: confirmed.majority_has_data
         else: "No action taken on ${{ cluster.name }}: two readings of the disks differ. ${{ confirmed.report }}"
+      - title: Select the stopped members that are not held
+        set:
+          stopped: confirmed.to_start.filter(n, !(n.name in run.left_out))
+          all_have_data: size(confirmed.empty + confirmed.unreadable) == 0
       - id: start_members
         title: Start the stopped members, newest data first
-        for_each: { as: node, in: "confirmed.to_start.filter(n, !(n.name in run.left_out))" }
+        for_each: { as: node, in: stopped, keep_going: true }
         steps:
           - id: start_member
             title: Start the member
             run: { targets: node, service: zookeeper, do: start }
+            # Without the newest copy, an older one and an empty member could form the quorum.
+            require: all_have_data || node == stopped[0] || stopped[0].answered
             timeout: 1m
             retry: &patiently { attempts: 3, backoff: exponential, initial: 2s, max: 30s, jitter: true }
             verify: &responds { zookeeper: { ask: [srvr] }, expect: result.answered }
@@ -130,9 +136,10 @@ steps:
   - title: Every member can be read
     ensure: size(found.unreadable) == 0
     else: >-
-      No action taken on ${{ cluster.name }}: the state of some members is unknown. ${{ found.faults }} If their hosts
-      are gone for good, move them from zookeeper_nodes to nodes with 'roles: [retired_zookeeper]' (see
-      docs/runbooks/zookeeper_hosts_lost.md), then run: selfheal run builtin:zookeeper_hosts_lost
+      No action taken on ${{ cluster.name }}: the state of some members is unknown. ${{ found.faults }}
+      If the hosts of ${{ found.unreadable }} are gone for good, move those members from zookeeper_nodes to nodes with
+      'roles: [retired_zookeeper]' (see docs/runbooks/zookeeper_hosts_lost.md), then run:
+      selfheal run builtin:zookeeper_hosts_lost
   - title: A majority has lost its data, and a copy remains
     ensure: found.can_rebuild
     else: *unsafe

@@ -20,12 +20,17 @@ import WatchSettings
         var sent = 0
         var cluster: KafkaAssessment
 
-        init(on cluster: KafkaAssessment, isAlone: Bool = false, approving question: String? = nil) throws {
+        init(
+            on cluster: KafkaAssessment,
+            isAlone: Bool = false,
+            approving question: String? = nil,
+            effect: String = "starts"
+        ) throws {
             var plan = try PlanFixture.plan(
                 """
                 runbook: start
                 targets: { broker: { nodes: [b0] } }
-                steps: [{ id: start, run: { targets: broker, command: [up], effect: starts }, timeout: 20s }]
+                steps: [{ id: start, run: { targets: broker, command: [up], effect: \(effect) }, timeout: 20s }]
                 """
             )
             plan = question.map { plan.asking([.role("sre")], for: .minutes(5), notifying: [], because: $0) } ?? plan
@@ -112,8 +117,8 @@ import WatchSettings
         #expect(try Run(on: Self.cluster(.stopped, staleIn: ["pay", "users"]), approving: shown).sent == 0)
     }
 
-    @Test func `a manual run pauses for each new risk`() throws {
-        var run = try Run(on: Self.cluster(.crashed, staleIn: ["pay"]))
+    @Test(arguments: ["starts", "restarts"]) func `a manual run pauses for each new risk`(effect: String) throws {
+        var run = try Run(on: Self.cluster(.crashed, staleIn: ["pay"]), effect: effect)
         #expect(run.sent == 0 && run.machine.outcome == nil)
         run.cluster = Self.cluster(.crashed, staleIn: ["pay", "users"])
         try run.resume()

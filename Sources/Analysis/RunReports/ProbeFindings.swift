@@ -64,6 +64,8 @@ struct ProbeFindings {
         var words: [String] = []
         if case .string(let problem) = facts["problem"], !problem.isEmpty {
             words.append(problem)
+        } else if case .string(let evidence) = facts["evidence"], !evidence.isEmpty {
+            words.append(evidence.printable)
         } else if facts["answered"] == .bool(false) {
             words.append("no answer")
         }

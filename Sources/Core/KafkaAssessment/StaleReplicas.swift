@@ -37,10 +37,10 @@ struct StaleReplicas {
             // Kafka forbids unclean elections by default, so only a broker that no start brings back counts here.
             let lost = away.filter { $0.port == .silent || $0.storage == .unknown }
             return Self.list(lost.map(\.name.text)).map {
-                "the partitions of \($0), because the settings of the topics have not been seen"
+                "in place of \($0), and the settings of the topics have not been seen"
             }
         }
-        return away.isEmpty ? nil : Self.list(topics).map { "in \($0), whose in-sync replicas are unknown" }
+        return away.isEmpty ? nil : Self.list(topics).map { "partitions of \($0), whose in-sync replicas are unknown" }
     }
 
     /// The reason that a stale leader cannot be ruled out, which only keeps a start from being unattended.

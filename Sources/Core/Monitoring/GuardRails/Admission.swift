@@ -26,6 +26,8 @@ package struct Admission: Sendable {
         package var brokers: [NodeName] = []
         /// The server whose Kafka cluster to assess.
         package var assessed: NodeName?
+        /// Whether its assessment matters only if it is down, so that a rolling restart needs none.
+        package var assessesOnlyIfDown = false
 
         package static let portProbe = ProbeRequest.Question.tcp(port: "broker")
 
@@ -135,6 +137,8 @@ package struct Admission: Sendable {
     package func checks(for act: Action) -> Checks {
         var checks = Checks()
         checks.assessed = self.assessedNode(of: act)?.name
+        checks.assessesOnlyIfDown =
+            checks.assessed != nil && act.effectClass == .restarts && act.consent?.isMissing == false
         guard act.effectClass.takesDown else {
             return checks
         }

@@ -173,7 +173,8 @@ extension MonitorMachine {
             }
             let failing = self.problems.open[key]?.nodes ?? []
             let suspects =
-                failing.isEmpty ? self.nodes.all(.withFinding).intersection(runbook.scope).sorted() : failing
+                failing.isEmpty || plan.isForMassFailure
+                ? self.nodes.all(.withFinding).intersection(runbook.scope).union(failing).sorted() : failing
             let cause = self.nodes.cause(among: suspects).map { "\($0). " } ?? ""
             let facts = "\(self.troubles(of: runbook))\(cause)Trigger: \(summary)."
             let need = "Approval is needed because \(why)."

@@ -120,7 +120,7 @@ package struct RunMessages: Sendable {
             id: NoticeID("\(run)-paused-\(moment.milliseconds)"),
             step: nil,
             channels: self.clusterChannels.isEmpty ? self.binding.plan.failureChannels : self.clusterChannels,
-            severity: report.stopped.isEmpty ? .warning : .critical,
+            severity: report.stopped.isEmpty && !ProblemPhrase.dataRisk.occurs(in: report.text) ? .warning : .critical,
             message: "Run \(run) of '\(self.binding.plan.runbook)' \(state): \(report.text). \(report.remedy(for: run))"
         )
         self.add(self.message(notice, at: moment), to: notice.channels, &changes)

@@ -87,6 +87,6 @@ extension Rules {
 
         var wait: Wait? { if case .wait(let wait) = self.answer { wait } else { nil } }
         package var isWait: Bool { self.wait != nil }
-        var isQuestion: Bool { if case .ask = self.answer { true } else { false } }
+        package var isQuestion: Bool { if case .ask = self.answer { true } else { false } }
     }
 }

@@ -169,6 +169,9 @@ struct DryRunDriver {
                     "in a scheduled run, the command on \(act.target?.text ?? "this machine") would \(obstacle.forecast)"
             )
         }
+        if case .asks(let forecast) = verdict {
+            self.report.add(remark: "the command on \(act.target?.text ?? "this machine") would \(forecast)")
+        }
         if case .refused(let reason) = verdict {
             self.report.add(act, .refused(reason), under: conditions)
             return CommandReport.refused(because: reason)

@@ -16,6 +16,8 @@ struct DryRunGuardRails {
         /// No rule refuses it now, but the rules that need probes depend on what the earlier commands would have done.
         case undetermined
         case refused(String)
+        /// A person would have to agree; the text follows "would".
+        case asks(String)
     }
 
     private var admission: Admission
@@ -93,7 +95,8 @@ struct DryRunGuardRails {
         }
         let isKnown = act.target?.isPlaceholder != true
         let links = LinkedData(inventory: self.admission.inventory, probes: self.probes.runner)
-        let act = await self.dependents.completing(links.completing(act))
+        var act = await self.dependents.completing(links.completing(act))
+        act.consent = Action.Consent(isMissing: false, questions: [])
         var rails = self
         let verdict = isKnown ? await rails.admit(act) : .undetermined
         if isCertain, isKnown {
@@ -119,8 +122,11 @@ struct DryRunGuardRails {
         evidence.freeze = self.freezes.blocking(homes)?.refusal
 
         let refusal = self.admission.admit(&ticket, given: evidence, records: &self.records)
-        self.admission.finish(ticket, wasSent: refusal == nil, at: self.now, records: &self.records)
-        if let refusal {
+        if refusal?.isQuestion == true {
+            self.admission.count(&ticket, at: self.now, records: &self.records)
+        }
+        self.admission.finish(ticket, wasSent: refusal?.isQuestion ?? true, at: self.now, records: &self.records)
+        if let refusal, !refusal.isQuestion {
             self.lastObstacle = refusal
             return .refused(DependentUnits.explaining(refusal.reason, of: act))
         }
@@ -128,6 +134,6 @@ struct DryRunGuardRails {
         self.hasTakenDown = self.hasTakenDown || act.effectClass.takesDown
         self.hasStarted = self.hasStarted || act.effectClass == .starts
         self.hasRestarted = self.hasRestarted || act.effectClass == .restarts
-        return isDetermined ? .admitted : .undetermined
+        return refusal.map { .asks($0.forecast) } ?? (isDetermined ? .admitted : .undetermined)
     }
 }

@@ -26,7 +26,8 @@ package struct AdmissionProbes: Sendable {
             return observations
         }
         if let node = checks.assessed.flatMap({ self.inventory[$0] }) {
-            observations.assessment = await self.assessment(node)
+            let isNeeded = checks.assessesOnlyIfDown ? await self.isDown(node) : true
+            observations.assessment = isNeeded ? await self.assessment(node) : nil
         }
         async let monitored = self.runner.observe(checks.monitored, in: self.inventory)
         async let ports = self.ask(Admission.Checks.portProbe, of: checks.ports)
@@ -39,6 +40,15 @@ package struct AdmissionProbes: Sendable {
             observations.partitionsKept[broker.name] = await self.partitionsKept(broker)
         }
         return observations
+    }
+
+    private func isDown(_ node: Node) async -> Bool {
+        let question =
+            node.has(.kafkaBroker)
+            ? Admission.Checks.portProbe : node.has(.zookeeper) ? .zookeeper([.srvr]) : .kafka([.quorum])
+        return await self.ask(question, of: [node.name]).contains {
+            ($0.facts["open"] ?? $0.facts["answered"]) == .bool(false)
+        }
     }
 
     private func ask(_ voters: [NodeName], as role: RoleTraits) async -> [ProbeReport] {

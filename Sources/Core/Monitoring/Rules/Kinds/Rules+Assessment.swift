@@ -57,13 +57,16 @@ extension Rules {
             else {
                 return .pass
             }
-            return .ask("\(risk). If you can, bring back the other brokers before \(node.name) is started")
+            return .ask(
+                "\(risk). Going on with the start of \(node.name) accepts that loss, so bring back "
+                    + "the other brokers first if you can"
+            )
         }
     }
 }
 
 extension Admission {
-    /// Returns the Kafka server that an action starts, or restarts without consent.
+    /// Returns the Kafka server that an action starts or restarts.
     ///
     /// A run may always bring back what it has taken down.
     func assessedNode(of act: Action) -> Node? {
@@ -72,8 +75,8 @@ extension Admission {
             return nil
         }
         switch act.effectOnNode(in: self.inventory) {
-        case .starts: return self.changed[node.name, default: []].contains(where: \.takesDown) ? nil : node
-        case .restarts: return consent.isMissing ? node : nil
+        case .restarts where consent.isMissing: return node
+        case .starts, .restarts: return self.changed[node.name, default: []].contains(where: \.takesDown) ? nil : node
         default: return nil
         }
     }
