@@ -33,7 +33,8 @@ import Testing
 
     @Test func `an empty target list is refused`() throws {
         var run = try self.run(self.start(on: "none"))
-        #expect(try run.start() == ["finish failed: the list of targets 'none' is empty"])
+        let advice = #"to run the step only where needed, add when: "size(none) > 0""#
+        #expect(try run.start() == ["finish failed: the list of targets 'none' is empty; \(advice)"])
     }
 
     @Test func `an unexpected number of targets is refused`() throws {

@@ -36,9 +36,13 @@ enum Targeting {
             }
         }
         guard !nodes.isEmpty else {
+            let list = targets.nodes.cel.oneLine.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
+            let advice =
+                context.binding.followsFourthRules
+                ? "; to run the step only where needed, add when: \"size(\(list)) > 0\"" : ""
             return .refused(
                 context.wording(
-                    "the list of targets\(context.mention(of: targets.nodes)) is empty",
+                    "the list of targets\(context.mention(of: targets.nodes)) is empty\(advice)",
                     firstRelease: "the targets '\(targets.nodes.text)' are none"
                 )
             )

@@ -206,7 +206,7 @@ package struct Preflight {
         if self.hasNoTarget(step),
             !self.binding.plan.selections.contains(where: { $0.name == state.action.selection && $0.parameter == nil })
         {
-            let help = "a step without targets is refused"
+            let help = "a step without targets is refused; to run it only where needed, add when: size(LIST) > 0"
             found.append(Problem("'\(state.step)' has no target: the list is empty", help))
         }
         switch state.action {
