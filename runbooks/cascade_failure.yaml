@@ -215,6 +215,7 @@ steps:
                     ${{ node }} of ${{ cluster.name }} has not caught up after ${{ parameters.validation_timeout }}
                     (replicas behind: ${{ steps.broker_catches_up.results.map(r, r.lagging_replicas) }}). The
                     recovery continues.
+                next: continue
 
   - title: Validate the cluster
     steps:

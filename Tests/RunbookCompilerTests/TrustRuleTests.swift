@@ -128,7 +128,7 @@ import Testing
     }
 
     @Test func `a fallback notification is not reported`() {
-        let text = Self.reported("if_failed: tell_others").replacing(
+        let text = Self.reported("if_failed: tell_others\n    next: start_member").replacing(
             "  - id: start_member",
             with: """
                   - id: tell_others

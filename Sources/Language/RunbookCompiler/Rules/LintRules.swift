@@ -87,6 +87,7 @@ struct LintRules {
                 found += order.check(act)
                 found += evidence.check(act)
                 found += TimeRules.check(act)
+                found += FileRules.check(act)
                 found += CommonMistakeRules.check(act, in: region)
             }
         }
@@ -99,6 +100,7 @@ struct LintRules {
         let rest = self.after(found)
         let more = QuorumRules.check(regions, rest) + CommonMistakeRules.check(regions, rest)
         found += more + TrustRules.check(regions, rest.after(more))
+        found += HandlerRules(self).check(regions) + regions.flatMap { CleanupRules.check($0, in: self.plan) }
         return found + UndoRules.check(self, lists: self.lists)
     }
 

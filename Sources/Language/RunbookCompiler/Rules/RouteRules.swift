@@ -16,7 +16,7 @@ enum RouteRules {
         regions.flatMap { region in
             let sad = self.reachedByFailureAlone(region)
             return region.junctions.flatMap { index in
-                self.actionOnUnknown(region, index) + self.successFallsIntoFailure(region, index)
+                self.actionOnUnknown(region, index)
                     + (sad.contains(index) ? self.failureEndsAsSuccess(region, index) : [])
                     + self.neverTimesOut(region.steps[index])
             } + self.actsOnAllEachTime(region)
@@ -122,29 +122,6 @@ enum RouteRules {
                     + "'\(region.steps[next].name.value)'",
                 at: step.name.span,
                 help: "add a 'finish' with outcome: escalated or failed after it, or set its 'next'"
-            )
-        ]
-    }
-
-    /// Warns about an action whose success falls through to the step that handles its failure.
-    private static func successFallsIntoFailure(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
-        let step = region.steps[index]
-        guard step.next == nil, !step.routes.isEmpty, region.steps.indices.contains(index + 1),
-            case .notify(let message) = region.steps[index + 1].verb, message.severity?.value == .critical,
-            region.states[index].routes.succeeded == .state(index + 1)
-        else {
-            return []
-        }
-        let hand = region.steps[index + 1].name.value
-        guard let route = step.routes.first(where: { $0.isJump && $0.step.value == hand }) else {
-            return []
-        }
-        return [
-            .advice(
-                Code(461),
-                "'\(hand)' runs next whether '\(step.name.value)' succeeds or fails",
-                at: route.step.span,
-                help: "set the step that follows a success: next: STEP"
             )
         ]
     }

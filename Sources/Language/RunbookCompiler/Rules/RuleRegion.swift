@@ -274,6 +274,17 @@ struct RuleRegion {
         return self.graph(withoutPassing: isPassage).reachable(from: first)
     }
 
+    /// Returns the states that follow from `start` while no step fails, including itself.
+    func successPath(from start: Int) -> Set<Int> {
+        var (path, waiting): (Set<Int>, [Int]) = ([start], [start])
+        while let index = waiting.popLast() {
+            for case .state(let next) in self.states[index].normalDestinations where path.insert(next).inserted {
+                waiting.append(next)
+            }
+        }
+        return path
+    }
+
     func graph(withoutPassing isPassage: (Int) -> Bool) -> StateGraph {
         var graph = StateGraph(capacity: self.states.count)
         for index in self.states.indices {

@@ -9,22 +9,26 @@ import RunbookSource
 
 private typealias Code = Diagnostic.Code
 
-/// Warns about each ending that bypasses the rollback of a runbook with `on_failure: undo`.
+/// Warns about each ending that bypasses `on_failure` after a change: its rollback, or its steps.
 struct UndoRules {
     private let plan: Plan
     private let lists: [RegionID: RuleRegion]
+    /// The steps of `on_failure`, without a `finish`, which only words the ending.
+    private let handler: [PlanState]
     private var found: [Diagnostic] = []
     /// The offsets of the reported endings, because many steps share a default.
     private var reported: Set<Int> = []
 
     static func check(_ rules: LintRules, lists: [RegionID: RuleRegion]) -> [Diagnostic] {
-        guard rules.plan.undoesOnFailure == true, let key = rules.syntax.onFailure?.undoKey else {
+        guard rules.syntax.onFailure != nil else {
             return []
         }
         var search = Self(plan: rules.plan, lists: lists)
         let exposed = search.check(Plan.main, after: nil)
         let canFail = exposed.contains { ($0.failureDestinations + $0.normalDestinations).contains(.fail) }
-        guard search.found.isEmpty, !exposed.isEmpty, !canFail else {
+        guard rules.plan.undoesOnFailure == true, let key = rules.syntax.onFailure?.undoKey, search.found.isEmpty,
+            !exposed.isEmpty, !canFail
+        else {
             return search.found
         }
         return [
@@ -40,15 +44,25 @@ struct UndoRules {
     private init(plan: Plan, lists: [RegionID: RuleRegion]) {
         self.plan = plan
         self.lists = lists
+        self.handler = plan.onFailure.map { plan[$0].states.filter { $0.action.verb != "finish" } } ?? []
     }
 
-    /// Checks a list that may start after a step with an undo, and returns its states at which an undo may be due.
+    /// Whether `on_failure` changes something, as opposed to only reporting the failure.
+    private var repairs: Bool {
+        self.plan.undoesOnFailure == true || self.handler.contains { self.plan.holds(in: $0, \.makesChange) }
+    }
+
+    private func needsHandler(after state: PlanState) -> Bool {
+        self.plan.undoesOnFailure == true && state.undo != nil || !self.handler.isEmpty && state.makesChange
+    }
+
+    /// Checks a list that may start after a change, and returns its states at which `on_failure` may be due.
     @discardableResult
     private mutating func check(_ id: RegionID, after earlier: StepName?) -> [PlanState] {
         guard let list = self.lists[id], !list.states.isEmpty else {
             return []
         }
-        var due = list.states.map { self.plan.holds(in: $0) { $0.undo != nil } ? $0.step : earlier }
+        var due = list.states.map { self.plan.holds(in: $0, self.needsHandler) ? $0.step : earlier }
         var waiting = due.indices.filter { due[$0] != nil }
         while let index = waiting.popLast() {
             list.states[index].eachDestination { next in
@@ -83,21 +97,26 @@ struct UndoRules {
             self.found.append(
                 .advice(
                     Code(471),
-                    "\(ending) ends the run without the undo of '\(change)'",
+                    "\(ending) ends the run without \(self.handler.isEmpty ? "the undo of" : "'on_failure', after the change by") '\(change)'",
                     at: span,
-                    help: "only a failure starts the rollback: \(fix); a 'finish' in 'on_failure' can then escalate"
+                    help: "only a failure starts 'on_failure': \(fix); a 'finish' in 'on_failure' can then escalate"
                 )
             )
         }
         // A rollback would stop at a step in doubt that has an undo.
         for route in step.routes
-        where escalates(state.routes.destination(of: route.outcome)) && (route.outcome != .inDoubt || state.undo == nil)
+        where escalates(state.routes.destination(of: route.outcome))
+            && (route.outcome != .inDoubt || state.undo == nil && self.plan.undoesOnFailure == true)
         {
-            report("this escalation", at: route.key, fix: "write 'fail' instead")
+            report("this escalation", at: route.key, fix: "write '\(route.keyName): fail'")
         }
         if case .finish = state.action {
-            if state.origin != .implied, !state.endsWell {
-                report("this 'finish'", at: step.name.span, fix: "let a step fail, or use 'ensure' with 'else: fail'")
+            if state.origin != .implied, !state.endsWell, self.repairs {
+                report(
+                    "this 'finish'",
+                    at: step.name.span,
+                    fix: "replace it with '- { ensure: \"false\", else: fail }'"
+                )
             }
         } else if case .choose(let action) = state.action, case .choose(let syntax) = step.verb {
             let mayBeUnknown = action.branches.contains {

@@ -159,7 +159,11 @@ extension KeyTable {
             .int(1...1_000),
             "The number of times that a run may enter this step. The target of a backward jump needs it."
         ),
-        Key("next", .stepName, "The next step, if it is not the one below."),
+        Key(
+            "next",
+            .stepName,
+            "The next step, if it is not the one below. The last step of a failure route can have 'continue'."
+        ),
         Key(
             "if_failed",
             failureRoute,

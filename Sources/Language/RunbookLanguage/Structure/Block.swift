@@ -36,6 +36,7 @@ indirect enum Block: Sendable {
 
         let key: SourceSpan
         let kind: Kind
+        var continuing: RouteSyntax.Continuing?
 
         var steps: [Block] {
             if case .steps(let blocks) = self.kind { blocks } else { [] }

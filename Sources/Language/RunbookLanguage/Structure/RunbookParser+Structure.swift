@@ -89,7 +89,18 @@ extension RunbookParser {
     ) -> Block.Route? {
         let key = pair.key
         switch pair.value.kind {
-        case .sequence: return Block.Route(key: key.span, kind: .steps(self.nested(pair, of: "'\(key.text)'")))
+        case .sequence:
+            var steps = self.nested(pair, of: "'\(key.text)'")
+            // The run escalates after these lists.
+            guard cannotContinue == nil, key.text != "if_unknown" else {
+                return Block.Route(key: key.span, kind: .steps(steps))
+            }
+            let isStated = self.sink.runbook?.names.isWritten("continue") != true && steps.removeFinalContinue()
+            return Block.Route(
+                key: key.span,
+                kind: .steps(steps),
+                continuing: isStated ? .stated : steps.statesEnding ? nil : .unstated
+            )
         case .mapping: return Block.Route(key: key.span, kind: .steps(self.escalation(pair, of: owner, reader)))
         case .scalar: break
         }
@@ -104,7 +115,7 @@ extension RunbookParser {
             self.sink.report(.cannotContinue(key.text, because: reason, at: text.span))
             return nil
         }
-        return Block.Route(key: key.span, kind: kind)
+        return Block.Route(key: key.span, kind: kind, continuing: text.value == "continue" ? .stated : nil)
     }
 
     private static var routeWords: [String: Block.Route.Kind] {

@@ -15,7 +15,7 @@ struct StepLayout {
     /// The context that steps inherit from the groups around them.
     private struct Surroundings {
         var phases: [String] = []
-        var ifFailed: (key: SourceSpan, destination: Name)?
+        var ifFailed: RouteSyntax?
         var ifUnknown: Name?
     }
 
@@ -66,7 +66,13 @@ struct StepLayout {
     ) {
         var inner = outer
         if let route = defaults.ifFailed {
-            inner.ifFailed = (route.key, self.destination(of: route, continuingAt: afterFailure))
+            inner.ifFailed = RouteSyntax(
+                outcome: .failed,
+                key: route.key,
+                step: self.destination(of: route, continuingAt: afterFailure),
+                isInherited: true,
+                continuing: route.continuing
+            )
         }
         if let route = defaults.ifUnknown {
             inner.ifUnknown = self.destination(of: route, continuingAt: nil)
@@ -94,13 +100,15 @@ struct StepLayout {
         let next = step.own.next ?? following
         step.own.phases = around.phases
         step.own.routes = written.routes.map { outcome, route in
-            RouteSyntax(outcome: outcome, key: route.key, step: self.destination(of: route, continuingAt: next))
+            RouteSyntax(
+                outcome: outcome,
+                key: route.key,
+                step: self.destination(of: route, continuingAt: next),
+                continuing: route.continuing
+            )
         }
         if let inherited = around.ifFailed, written.inheritsFailureRoute {
-            step.own.routes.insert(
-                RouteSyntax(outcome: .failed, key: inherited.key, step: inherited.destination, isInherited: true),
-                at: 0
-            )
+            step.own.routes.insert(inherited, at: 0)
         }
         if let verb = step.verb, case .choose(var choice) = verb.value, choice.form != nil {
             choice.branches[0].next = written.then.entry ?? following
