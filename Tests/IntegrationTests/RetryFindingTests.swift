@@ -67,7 +67,7 @@ struct RetryFindingTests {
     }
 
     @Test(arguments: [["--from", "config"], ["--start-over"]])
-    func `a file that is written again still counts as changed, and a later run on any node is noticed`(
+    func `a file that is written again still counts as changed, and a later run matters only for skipped work`(
         flags: [String]
     ) async throws {
         let (host, port) = (try await ServiceHost(), try ClosedPort())
@@ -87,13 +87,14 @@ struct RetryFindingTests {
         let id = String(try await host.project.run("run", "job.yaml").output.prefix { $0 != " " })
         _ = try Selfheal.write("", "repaired", in: host.directory)
         if flags == ["--start-over"] {
-            try #require(
-                await Selfheal.run(
-                    host.project.arguments(["exec", "--node", "web2", "--effect", "changes"]) + ["--", "true"]
-                ).status == 0
-            )
+            for node in ["web2", "web1"] {
+                let exec = host.project.arguments(["exec", "--node", node, "--effect", "changes"]) + ["--", "true"]
+                try #require(await Selfheal.run(exec).status == 0)
+                let preview = try await host.project.run("retry", id, "--dry-run")
+                #expect(preview.status == 0 && preview.output.contains("asks about") == (node == "web1"), "\(preview)")
+            }
             let refused = try await host.project.run("retry", id, "--yes")
-            #expect(refused.complaint.contains("has changed web2 since") && host.ledger.isEmpty, "\(refused)")
+            #expect(refused.complaint.contains("has changed web1 since") && host.ledger.isEmpty, "\(refused)")
         }
         let retry = try await Selfheal.run(host.project.arguments(["retry", id, "--yes"] + flags))
         #expect(retry.status == 0 && host.ledger == ["restart web2"], "\(retry)")

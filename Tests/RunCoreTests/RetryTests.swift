@@ -96,9 +96,10 @@ import Testing
         #expect(try retry.drain() == ["drain on b1"] && retry.question.hasPrefix("send install on b1"))
         try retry.unpause(.skip)
         try retry.unpause()
-        #expect(try retry.drain() == ["restart on b1", "undrain on b1", "drain on b2"])
-        try retry.unpause(.skip)
-        #expect(try retry.drain() == ["restart on b2", "undrain on b2"] && retry.finish?.outcome == .succeeded)
+        #expect(
+            try retry.drain() == ["restart on b1", "undrain on b1", "drain on b2", "restart on b2", "undrain on b2"]
+        )
+        #expect(retry.finish?.outcome == .succeeded)
     }
 
     @Test func `a drain that was cleaned up is sent again in the unfinished iteration, and later its cleanup`() throws {

@@ -97,4 +97,35 @@ import Testing
         }
         #expect(Self.ledger(of: site) == ["a", "b", "b", "undo"])
     }
+
+    @Test(.enabled(if: Browser.isInstalled, "needs chromium-driver and axe-core; see scripts/packages"))
+    func `a retry's question is answered in the console's preview`() async throws {
+        let site = try Self.site()
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let token = try await site.token(for: "lin")
+        func fail() async throws -> String {
+            let run = try #require(
+                try await site.call("/runbooks/clean/start", [:], as: token).json["run"]?.stringValue
+            )
+            try await waitUntil("the failure") {
+                try await site.call("/runs/\(run)", as: token).json["summary"]?["outcome"] == "failed"
+            }
+            return run
+        }
+        let (first, _) = try await (fail(), fail())
+        _ = try Selfheal.write("", "fixed", in: site.project.directory)
+        try await Browser.run { browser in
+            try await browser.open(site.loginLink(for: "lin"))
+            try await browser.click("#sign-in")
+            try await browser.shows("lin", in: "#user")
+            try await browser.open("\(site.address)/runs/\(first)/retry")
+            #expect(try await browser.faults() == [])
+            try await browser.click("#skip")
+            try await browser.shows("Skipped, because it is done")
+            try await browser.click("#start")
+            try await browser.shows("Waiting for approval", in: "#heading")
+        }
+        #expect(Self.ledger(of: site) == ["a", "b", "a", "b", "b"])
+    }
 }

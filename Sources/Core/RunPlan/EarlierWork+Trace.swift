@@ -22,7 +22,7 @@ extension EarlierWork {
         package var confirmed: [String: RunID] = [:]
         /// The places, without elements, of the changes that an edit has added.
         package var addedSteps: [String] = []
-        /// The nodes that the earlier run did not reach and another run has changed since, each with that finding.
+        /// The nodes that the earlier run did not reach and another run has changed; only version 0.3.0 wrote these.
         package var changedNodes: [String: String] = [:]
         /// The value of `run.id`, if a completed command contains it; otherwise the retry uses its own.
         package var runID: RunID?

@@ -45,7 +45,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         package var state: State
         /// `nil` if the result is unknown or was too long to be kept.
         package var output: Output?
-        /// The reason that the retry asks before it skips or sends the command.
+        /// The reasons that the retry asks before it skips or sends the command, one on each line.
         package var doubt: String?
         /// The parts of the command, abridged, with which a question shows a difference.
         package var details: [String]?
@@ -58,6 +58,8 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         /// The keyed fingerprint of each secret that it sent, by name; empty for one that is not known.
         package var secrets: [String: String]?
         package var file: File?
+        /// The nodes that it has drained and that the run did not return, or `nil` if there are none.
+        package var drained: [NodeName]?
 
         package init(
             run: RunID,
@@ -95,6 +97,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
             case hasRunID = "hasRunID"
             case secrets = "secrets"
             case file = "file"
+            case drained = "drained"
         }
     }
 
@@ -155,6 +158,8 @@ package struct EarlierWork: Hashable, Sendable, Codable {
     package var cleanups: [String] = []
     /// Whether a step is refused where the run would otherwise pause and ask.
     package var isUnattended = false
+    /// The answers from the preview by the id of their question: `true` for yes, and `false` for skip.
+    package var answers: [String: Bool]?
     /// `nil` in a retry that version 0.2.0 started, which keeps the rules of that version.
     package var trace: Trace?
 
@@ -170,6 +175,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         case outputs = "outputs"
         case cleanups = "cleanups"
         case isUnattended = "isUnattended"
+        case answers = "answers"
         case trace = "trace"
     }
 }

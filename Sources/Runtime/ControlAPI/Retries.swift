@@ -14,6 +14,10 @@ package struct RetryOptions: Hashable, Sendable, Codable {
     package var acceptEdit: String?
     /// Whether a step is refused where the run would otherwise pause and ask.
     package var unattended: Bool?
+    /// The ids of the preview's questions that are answered with yes.
+    package var agree: [String]?
+    /// The ids of the preview's questions whose work is skipped.
+    package var skip: [String]?
 
     package init(from: String? = nil, startOver: Bool? = nil, acceptEdit: String? = nil, unattended: Bool? = nil) {
         self.from = from
@@ -27,6 +31,28 @@ package struct RetryOptions: Hashable, Sendable, Codable {
         case startOver = "start_over"
         case acceptEdit = "accept_edit"
         case unattended = "unattended"
+        case agree = "agree"
+        case skip = "skip"
+    }
+}
+
+/// A question of a retry that can be answered before it starts.
+package struct PreviewQuestion: Hashable, Sendable, Codable {
+    /// The value for `agree` or `skip`.
+    package var id: String
+    package var text: String
+    package var offersSkip: Bool
+
+    package init(id: String, text: String, offersSkip: Bool) {
+        self.id = id
+        self.text = text
+        self.offersSkip = offersSkip
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case id = "id"
+        case text = "text"
+        case offersSkip = "offers_skip"
     }
 }
 
@@ -65,6 +91,8 @@ package struct RetryPreview: Hashable, Sendable, Codable {
     package var checked: [String] = []
     /// Whether the retry will ask about one of `checked`, so that `unattended` is refused.
     package var hasCertainQuestion = false
+    /// The next question that can be answered now; without an answer, the retry pauses there.
+    package var question: PreviewQuestion?
     /// The commands that are sent, in order, if the readings are those of the earlier run.
     package var sent: [String] = []
     /// The commands of `on_failure` and `finally` that changed something; if there are any, `from` or `start_over` is required.
@@ -116,6 +144,7 @@ package struct RetryPreview: Hashable, Sendable, Codable {
         case skipped = "skipped"
         case checked = "checked"
         case hasCertainQuestion = "will_ask"
+        case question = "question"
         case sent = "sent"
         case laterChanges = "later_changes"
         case steps = "steps"

@@ -48,7 +48,7 @@ extension Console {
         let choice = visit[query: "from"]
         let preview = try await self.control.previewRetry(
             of: visit[path: "run"],
-            Self.options(choosing: choice),
+            Self.options { visit[query: $0] },
             as: visit.principal
         )
         let sections: [(String, [String])] = [
@@ -62,7 +62,10 @@ extension Console {
             preview.steps.map { ($0, "At the step \($0)") } + [(Self.startOver, "Start over, and skip nothing")]
         let fields: Fields = [
             "id": preview.run, "runbook": preview.runbook, "ending": preview.ending, "from": choice,
-            "edit": preview.editDigest,
+            "edit": preview.editDigest, "agree": visit[query: "agree"], "skip": visit[query: "skip"],
+            "question": preview.question.map { question -> Fields in
+                ["key": question.id, "text": question.text, "offersSkip": question.offersSkip]
+            },
             "sections": sections.filter { !$0.1.isEmpty }.map { section -> Fields in
                 ["heading": section.0, "lines": section.1]
             },
@@ -76,7 +79,7 @@ extension Console {
     }
 
     func retry(_ visit: Visit) async throws -> HTTPAnswer {
-        var options = Self.options(choosing: visit.form["from"])
+        var options = Self.options { visit.form[$0] }
         options.acceptEdit = visit.form["edit"]
         let run = try await self.control.retry(visit[path: "run"], options, as: visit.principal)
         return visit.redirect(to: "runs/\(run.run.percentEncoded)")
@@ -85,7 +88,11 @@ extension Console {
     /// The choice that skips nothing, which no step can have as its id.
     private static let startOver = "-"
 
-    private static func options(choosing choice: String?) -> RetryOptions {
-        choice == self.startOver ? RetryOptions(startOver: true) : RetryOptions(from: choice)
+    private static func options(_ field: (String) -> String?) -> RetryOptions {
+        let choice = field("from")
+        var options = choice == self.startOver ? RetryOptions(startOver: true) : RetryOptions(from: choice)
+        options.agree = field("agree")?.split(separator: ",").map(String.init)
+        options.skip = field("skip")?.split(separator: ",").map(String.init)
+        return options
     }
 }

@@ -168,10 +168,34 @@ struct RetryCommand: AsyncParsableCommand {
             try self.confirm("Use the edited runbook?", or: "the runbook has been edited; to use it, add --accept-edit")
         }
         options.acceptEdit = preview.editDigest
+        while !self.yes, Terminal.isInteractive, let question = preview.question {
+            try self.answer(question, in: &options)
+            preview = try await makePreview(options)
+            Terminal.printMessage("\n" + preview.lines.joined(separator: "\n").printableLines)
+        }
         if !self.yes {
             try self.confirm("Start the retry?", or: "there is no terminal to confirm at; add --yes")
         }
         return options
+    }
+
+    private func answer(_ question: PreviewQuestion, in options: inout RetryOptions) throws {
+        Terminal.printMessage("\n\(question.text.printableLines).")
+        while true {
+            switch try self.ask(
+                "Answer [yes/\(question.offersSkip ? "skip/" : "")cancel]:",
+                or: "it must ask a question"
+            ).lowercased() {
+            case "y", "yes":
+                options.agree = (options.agree ?? []) + [question.id]
+                return
+            case "s" where question.offersSkip, "skip" where question.offersSkip:
+                options.skip = (options.skip ?? []) + [question.id]
+                return
+            case "c", "cancel": try Self.refuse("the retry was not started")
+            default: continue
+            }
+        }
     }
 
     private func chooseStep(of preview: RetryPreview) throws -> String {

@@ -33,15 +33,21 @@ extension RunContext {
             return self.binding.retry?.finished.contains(place) == true ? .skip : .proceed
         }
         let unexpected = block.element == nil ? nil : self.progress?.unexpected[WorkLog.Lane(place: place, target: nil)]
-        guard let reason = isFinished ? self.doubt(about: block, at: place) : unexpected else {
+        let (doubts, difference) = isFinished ? self.doubts(about: block, at: place) : ([], nil)
+        let reasons = isFinished ? doubts + [difference].compactMap { $0 } : unexpected.map { [RetryReason($0)] } ?? []
+        guard let progress = self.progress, !reasons.isEmpty else {
             return isFinished ? .skip : .proceed
         }
+        let earlier = isFinished ? progress.indices(within: place).map { progress.commands[$0] } : []
         let question = RetryQuestion(
             subject: place,
             step: block.key,
             work: "'\(place)': all its steps",
-            reason: reason,
-            prompt: "send all commands of '\(place)'\(isFinished ? " again" : "")?"
+            lead: earlier.last.map { "run \($0.run) finished it, but " } ?? "",
+            reasons: self.binding.followsFourthRules ? reasons : [reasons[0]],
+            prompt: "send all commands of '\(place)'\(isFinished ? " again" : "")?",
+            isRepeat: isFinished,
+            needsOwnAnswer: difference != nil || earlier.contains(where: \.effect.endangersData)
         )
         let answer = self.answer(to: question)
         if answer == .proceed {
@@ -53,16 +59,17 @@ extension RunContext {
         return answer
     }
 
-    private func doubt(about block: Block, at place: String) -> String? {
-        guard let progress = self.progress, case let indices = progress.indices(within: place), let last = indices.last
-        else {
-            return nil
+    /// Returns the doubts about a finished block's commands, and the difference in the values that it uses.
+    private func doubts(about block: Block, at place: String) -> ([RetryReason], difference: RetryReason?) {
+        guard let progress = self.progress, case let indices = progress.indices(within: place), !indices.isEmpty else {
+            return ([], nil)
         }
-        let doubt =
-            indices.lazy.compactMap { progress.doubt(about: $0) }.first
-            ?? BlockInputs(of: block, sending: indices.map { progress.commands[$0] }, in: self)
+        let difference = BlockInputs(of: block, sending: indices.map { progress.commands[$0] }, in: self)
             .difference(from: progress.trace.inputs[place], isForecast: self.isForecast)
-        return doubt.map { "run \(progress.commands[last].run) finished it, but \($0)" }
+        return (
+            indices.flatMap { progress.doubts(about: $0) },
+            difference.map { RetryReason($0, cause: "the values of \(place.stepPath)") }
+        )
     }
 
     /// Records a block as done by the earlier run.

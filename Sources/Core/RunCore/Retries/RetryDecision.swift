@@ -52,14 +52,24 @@ struct ReachedChange {
         "\(self.subject): \(self.act.brief)"
     }
 
-    fileprivate func question(_ reasons: [String], isRepeat: Bool, offersSkip: Bool) -> RetryQuestion {
+    /// Returns a reason whose values may differ between nodes; those of an irreversible command are each shown.
+    fileprivate func reason(_ cause: String, showing values: String?) -> RetryReason {
+        let text = cause + (values.map { ": \($0)" } ?? "")
+        return RetryReason(
+            text,
+            cause: "\(self.command.place.stepPath): \(self.act.effectClass.endangersData ? text : cause)"
+        )
+    }
+
+    fileprivate func question(_ reasons: [RetryReason], isRepeat: Bool, offersSkip: Bool) -> RetryQuestion {
         RetryQuestion(
             subject: self.subject,
             step: self.step.key,
             work: self.text,
-            reason: reasons.joined(separator: "; "),
+            reasons: reasons,
             prompt: "send \(self.act.description(at: self.command.place))\(isRepeat ? " again" : "")?",
-            offersSkip: offersSkip
+            offersSkip: offersSkip,
+            isRepeat: isRepeat
         )
     }
 }
@@ -90,7 +100,8 @@ extension RunContext {
         at index: Int
     ) -> RetryDecision {
         let hasVerify = change.step.planned.acting?.verify != nil
-        let isChecked = earlier.state == .mustHold || earlier.state == .unverified && hasVerify
+        let isChecked =
+            earlier.state == .mustHold || (earlier.state == .unverified || earlier.drained != nil) && hasVerify
         let isObservable = hasVerify || earlier.stopsNode == true
         var finding: String?
         switch change.evidence {
@@ -106,16 +117,19 @@ extension RunContext {
             finding = change.evidence?.isRunning(earlier.target) == nil ? "the node's state is unknown" : nil
         }
 
-        var reasons = [finding.map { "its effect is not observed now: \($0)" }, self.progress?.doubt(about: index)]
-            .compactMap { $0 }
+        var reasons = finding.map { [change.reason("its effect is not observed now", showing: $0)] } ?? []
+        reasons += self.progress?.doubts(about: index) ?? []
         let isUndecided = self.isForecast && change.act.hasPlaceholder
-        if earlier.digest != change.command.digest, !isUndecided {
+        let isDifferent = earlier.digest != change.command.digest && !isUndecided
+        if isDifferent {
             self.work?.value.progress?.replaced.insert(index)
-            reasons.append("it was a different command: \(earlier.difference(to: change.command))")
+            reasons.append(change.reason("it was a different command", showing: earlier.difference(to: change.command)))
         }
         if !reasons.isEmpty {
-            reasons[0] = "run \(earlier.run) sent it, but \(reasons[0])"
-            switch self.answer(to: change.question(reasons, isRepeat: true, offersSkip: finding == nil)) {
+            var question = change.question(reasons, isRepeat: true, offersSkip: finding == nil)
+            question.lead = "run \(earlier.run) sent it, but "
+            question.needsOwnAnswer = isDifferent || change.act.effectClass.endangersData
+            switch self.answer(to: question) {
             case .proceed: return self.send(change)
             case .pending: return .wait
             case .refused(let reason): return .refuse(reason)
@@ -150,7 +164,9 @@ extension RunContext {
         case .pending: return .wait
         case .refused(let reason): return .refuse(reason)
         case .proceed:
-            self.work?.value.progress?.questions.accepted.formUnion(reasons)
+            if !self.binding.followsFourthRules {
+                self.work?.value.progress?.questions.accepted.formUnion(reasons.map(\.text))
+            }
             return self.send(change)
         case .skip:
             if let index, let time = self.work?.value.time {
@@ -160,35 +176,39 @@ extension RunContext {
         }
     }
 
-    private func reasonsToAsk(before change: ReachedChange, twin: EarlierWork.Command?) -> [String] {
+    private func reasonsToAsk(before change: ReachedChange, twin: EarlierWork.Command?) -> [RetryReason] {
         guard let progress = self.progress else {
             return []
         }
         let (lane, effect) = (change.command.lane, change.act.effectClass)
-        var reasons: [String?] = []
-        if let index = progress.index(of: lane) {
-            reasons.append(progress.commands[index].doubt)
-        } else {
-            reasons += [
-                progress.difference(leadingTo: lane), lane.target.flatMap { progress.trace.changedNodes[$0.text] },
-            ]
-        }
+        let doubts =
+            progress.index(of: lane).map { progress.commands[$0].doubts }
+            ?? [progress.difference(leadingTo: lane), lane.target.flatMap { progress.trace.changedNodes[$0.text] }]
+            .compactMap { $0 }
+        var reasons = doubts.map { RetryReason($0) }
         if let twin {
             let which = twin.digest == change.command.digest ? "the same command" : twin.summary.abridged
-            reasons.append("the step may have been renamed: run \(twin.run) sent \(which) as \(twin.lane.text)")
+            reasons.append(
+                change.reason(
+                    "the step may have been renamed",
+                    showing: "run \(twin.run) sent \(which) as \(twin.lane.text)"
+                )
+            )
         }
         if change.withEarlierReadings?.digest != change.command.digest {
             let values = change.withEarlierReadings.map { String.difference(from: $0.details, to: change.act.details) }
             reasons.append(
-                "it uses a reading that the earlier changes may have altered\(values.map { ": \($0)" } ?? "")"
+                change.reason("it uses a reading that the earlier changes may have altered", showing: values)
             )
         }
         if effect == .wipes || effect.endangersData && change.step.planned.state.undo == nil,
             let skipped = progress.skippedWork(before: lane)
         {
-            reasons.append("'\(lane.place)' is irreversible, and relies on '\(skipped.place)' of run \(skipped.run)")
+            reasons.append(
+                RetryReason("'\(lane.place)' is irreversible, and relies on '\(skipped.place)' of run \(skipped.run)")
+            )
         }
-        return reasons.compactMap { $0 }.filter { !progress.questions.accepted.contains($0) }
+        return reasons.filter { !progress.questions.accepted.contains($0.text) }
     }
 
     // MARK: Sending
@@ -201,7 +221,9 @@ extension RunContext {
         if self.isForecast {
             let earlier = self.progress?.index(of: change.command.lane).flatMap { self.progress?.commands[$0] }
             let subjects = [change.subject] + change.command.place.enclosingPlaces
-            let wasAsked = subjects.contains { self.progress?.questions.answer(about: $0) != nil }
+            let wasAsked =
+                subjects.contains { self.progress?.questions.answer(about: $0) != nil }
+                && self.progress?.forecast?.hasQuestion == true
             let again =
                 earlier.map { earlier in
                     let isSame =
@@ -247,7 +269,7 @@ extension RunContext {
                 subject: reason,
                 step: change.step.key,
                 work: change.text,
-                reason: reason,
+                reasons: [RetryReason(reason)],
                 prompt: "send \(change.act.description(at: change.command.place))?",
                 offersSkip: false
             )

@@ -24,6 +24,14 @@ package struct RetryForecast: Sendable {
         package let kind: Kind
         package fileprivate(set) var text: String
         fileprivate let step: StepKey
+        fileprivate var question: Question?
+    }
+
+    package struct Question: Hashable, Sendable {
+        /// A digest of its text, so that an answer covers only what the operator saw.
+        package let id: String
+        package let text: String
+        package let offersSkip: Bool
     }
 
     struct State: Hashable, Sendable {
@@ -32,6 +40,10 @@ package struct RetryForecast: Sendable {
         /// The nodes that have such facts now.
         fileprivate var nodes: [NodeName] = []
         fileprivate var lines: [Line] = []
+
+        var hasQuestion: Bool {
+            self.lines.contains { $0.kind == .asked }
+        }
     }
 
     /// Far more than a run on a thousand nodes needs.
@@ -40,6 +52,8 @@ package struct RetryForecast: Sendable {
     package private(set) var lines: [Line] = []
     /// Whether a question or a refusal depends on no undecided value.
     package private(set) var willAsk = false
+    /// The first such question; the later ones depend on its answer.
+    package private(set) var question: Question?
     private var machine: RunMachine
     private var now: Instant
 
@@ -95,7 +109,9 @@ package struct RetryForecast: Sendable {
             let conditions = self.machine.conditions(of: line.step)
             let isDecided = conditions.isEmpty && !line.text.contains("${{")
             let isQuestion = line.kind == .asked || line.kind == .refused
-            self.willAsk = self.willAsk || isQuestion && isCertain && isDecided
+            if !self.willAsk, isQuestion, isCertain, isDecided {
+                (self.willAsk, self.question) = (true, line.question)
+            }
             isCertain = isCertain && (isDecided || line.kind == .skipped || line.kind == .checked)
             line.text += conditions.map { ", \($0)" }.joined()
             self.lines.append(line)
@@ -120,9 +136,16 @@ extension RunContext {
         self.isDryRun && self.progress?.forecast != nil
     }
 
-    mutating func predict(_ kind: RetryForecast.Line.Kind, _ text: @autoclosure () -> String, at step: StepKey) {
+    mutating func predict(
+        _ kind: RetryForecast.Line.Kind,
+        _ text: @autoclosure () -> String,
+        at step: StepKey,
+        asking question: RetryForecast.Question? = nil
+    ) {
         if self.isForecast {
-            self.work?.value.progress?.forecast?.lines.append(RetryForecast.Line(kind: kind, text: text(), step: step))
+            self.work?.value.progress?.forecast?.lines.append(
+                RetryForecast.Line(kind: kind, text: text(), step: step, question: question)
+            )
         }
     }
 

@@ -236,7 +236,7 @@ extension RunContext {
             subject: prompt,
             step: step.key,
             work: work,
-            reason: reason,
+            reasons: [RetryReason(reason, cause: "\(work): \(reason)")],
             prompt: prompt,
             isAboutPath: true
         )

@@ -31,6 +31,19 @@ extension RetryPlan {
         }
     }
 
+    /// The nodes that the run left drained and did not bring up; if one serves now, an operator may have returned it too.
+    package var drainedWhileDown: [NodeName] {
+        let context = self.machine.knowledge
+        let down = Set(self.machine.leftovers.stopped.map(\.node) + context.account.missing)
+        return Set(self.commands.filter(\.state.isCompleted).flatMap { $0.drained ?? [] }).sorted().filter { node in
+            // A node that serves after the run's own start has not been changed by anyone else.
+            let last = self.commands.last { $0.target == node }
+            let isStarted = last.map { $0.state.isCompleted && [.starts, .restarts].contains($0.effect) } == true
+            let hasFailed = last.map { $0.state == .failed && ($0.effect.takesDown || $0.effect == .starts) } == true
+            return hasFailed || down.contains(node) && !isStarted
+        }
+    }
+
     package var startedAt: Instant {
         self.machine.knowledge.startedAt
     }
@@ -42,13 +55,9 @@ extension RetryPlan {
 
     /// Returns the work for a retry with this plan and inventory.
     ///
-    /// `findings` says what has changed about a command outside the run: a file, a secret, or its node. `changedNodes`
-    /// names the runs that have changed each node since this one started.
-    package func work(
-        for retry: RunBinding,
-        findings: [EarlierWork.Command: String] = [:],
-        changedNodes: [NodeName: String] = [:]
-    ) -> EarlierWork {
+    /// `findings` says what has changed about a command outside the run: a file, a secret, or its node. They matter
+    /// only for work that the retry would skip.
+    package func work(for retry: RunBinding, findings: [EarlierWork.Command: String] = [:]) -> EarlierWork {
         let edit = PlanEdit(from: self.machine.binding.plan, to: retry.plan)
         var work = self.workToStartOver
         work.finished = self.finished.sorted()
@@ -60,10 +69,8 @@ extension RetryPlan {
                 (command.state, command.doubt) = (.repeated, nil)
             }
             if command.state.isCompleted || block != nil {
-                command.doubt = command.doubt ?? self.replacement(of: command.target, in: retry.inventory)
-            }
-            if command.state != .repeated {
-                command.doubt = command.doubt ?? finding ?? block.flatMap(edit.change(inside:))
+                let replacement = self.replacement(of: command.target, in: retry.inventory)
+                command.doubts += [replacement, finding, block.flatMap(edit.change(inside:))].compactMap { $0 }
             }
             if block != nil {
                 (command.output, command.details) = (command.file == nil ? nil : command.output, nil)
@@ -72,9 +79,6 @@ extension RetryPlan {
         }
         self.addDoubtsOfOrder(to: &work.commands)
         work.trace = self.trace(before: work.commands, adding: edit.addedSteps)
-        let reached = Set(self.commands.compactMap(\.target?.text))
-        work.trace?.changedNodes = (self.log.earlier?.trace?.changedNodes ?? [:])
-            .merging(changedNodes.map { ($0.text, $1) }) { $1 }.filter { !reached.contains($0.key) }
         let account = self.machine.knowledge.account
         work.trace?.missingNodes = account.missing.isEmpty ? nil : account.missing
         work.trace?.postponedNodes = account.postponed.isEmpty ? nil : account.postponed
@@ -123,7 +127,7 @@ extension RetryPlan {
                     "run \(command.run) went on to '\($0.place)' after '\(command.place)' had failed"
                 }
             }
-            commands[index].doubt = command.doubt ?? doubt
+            commands[index].doubts += [doubt].compactMap { $0 }
         }
         let open = commands.indices.filter { self.endsPrefix(commands[$0]) }
         for (index, stop) in commands.enumerated() where stop.isStop && stop.state == .done && stop.doubt == nil {
@@ -131,7 +135,7 @@ extension RetryPlan {
             let inner = open.first { range.contains($0) && self.dependence.links(stop.lane, commands[$0].lane) }
             commands[index].doubt = inner.map {
                 "the service was started again, and \(commands[$0].lane.text) can be sent only inside the stop"
-                    + (commands[$0].doubt.map { "; \($0)" } ?? "")
+                    + (commands[$0].doubts.first.map { "; \($0)" } ?? "")
             }
         }
     }

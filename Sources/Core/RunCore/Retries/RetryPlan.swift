@@ -65,6 +65,7 @@ package struct RetryPlan: Sendable {
             )
         }
         self.markLastingStops()
+        self.markLastingDrains()
         self.keepWholeBlocks()
         let handling = log.entries.filter { $0.role == .failureHandling && $0.command.effect.isMutating }
         self.laterChanges = (routed + handling.map(\.command)).filter { !$0.place.isInside(anyOf: self.finished) }
@@ -93,7 +94,7 @@ package struct RetryPlan: Sendable {
             }
             if let progress, command.state.isCompleted {
                 let isSettled = progress.passed[index] != nil && !progress.hasSent(command.lane)
-                command.doubt = isSettled ? nil : progress.doubt(about: index, isReached: false)
+                command.doubts = isSettled ? [] : progress.doubts(about: index, isReached: false).map(\.text)
             } else if progress == nil,
                 command.state == .uncertain || self.log.hasSentChange(as: self.machine.binding.run)
             {
@@ -167,6 +168,16 @@ package struct RetryPlan: Sendable {
     private mutating func markLastingStops() {
         for (index, stop) in self.commands.enumerated() where stop.isStop && stop.state.isCompleted {
             self.commands[index].state = self.end(ofStop: index) == nil ? .mustHold : .done
+        }
+    }
+
+    private mutating func markLastingDrains() {
+        let drains = Dictionary(grouping: self.machine.drainedNodes) {
+            WorkLog.Lane(place: self.log.place(of: $0.step), target: $0.through)
+        }
+        for (index, command) in self.commands.enumerated() {
+            // A command that a retry did not reach keeps the nodes that it had.
+            self.commands[index].drained = drains[command.lane]?.map(\.node) ?? command.drained
         }
     }
 

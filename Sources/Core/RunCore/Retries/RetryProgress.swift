@@ -59,13 +59,14 @@ struct RetryProgress: Hashable, Sendable {
     var variables: [String: NamedValues] = [:]
     /// The earlier value of `run.id`, for as long as work that is named after it may be skipped.
     private(set) var runID: RunID?
-    var questions = RetryQuestions()
+    var questions: RetryQuestions
     /// `nil` unless the retry is only being previewed.
     var forecast: RetryForecast.State?
 
     init(_ work: EarlierWork, _ trace: EarlierWork.Trace, in binding: RunBinding) {
         (self.trace, self.runID) = (trace, trace.runID)
         self.dependence = Dependence(in: binding)
+        self.questions = RetryQuestions(in: binding)
         self.entered = Set(trace.entered)
         self.steps = Dictionary(binding.plan.stepPaths.map { ($0.path, $0.id) }) { first, _ in first }
         self.commands = work.commands
@@ -93,12 +94,22 @@ struct RetryProgress: Hashable, Sendable {
         self.sent.last { $0.lane == lane } != nil
     }
 
-    /// Returns the reason that a completed command is not in the prefix that the retry skips, or `nil`.
-    func doubt(about index: Int, isReached: Bool = true) -> String? {
-        let command = self.commands[index]
-        if let doubt = command.doubt {
-            return doubt
+    /// Returns the reasons that a completed command is not in the prefix that the retry skips.
+    ///
+    /// An answer about one cause must not hide another. Version 0.3.0 gave only the first.
+    func doubts(about index: Int, isReached: Bool = true) -> [RetryReason] {
+        let (command, order) = (self.commands[index], self.doubtOfOrder(about: index, isReached: isReached))
+        guard let causes = self.questions.causes else {
+            return [command.doubt ?? order].compactMap { $0 }.map { RetryReason($0) }
         }
+        // After a new drain, an operator who skips the installation may still need the return to service.
+        let step = (command.place.enclosingPlaces.first(where: self.finished.contains) ?? command.place).stepPath
+        let reasons = command.doubts.map { RetryReason($0) } + (order.map { [RetryReason($0, step: step)] } ?? [])
+        return reasons.filter { !causes.isDismissed($0, isRepeat: true) }
+    }
+
+    private func doubtOfOrder(about index: Int, isReached: Bool) -> String? {
+        let command = self.commands[index]
         let before = self.sent.first {
             (isReached || $0.position <= index) && self.dependence.links($0.lane, command.lane)
         }
@@ -121,7 +132,7 @@ struct RetryProgress: Hashable, Sendable {
             case .unverified: "its 'verify' failed in run \(command.run)"
             case .undone: self.commands.contains(where: \.state.isCompleted) ? "it was undone" : nil
             case .cleanedUp, .repeated: nil
-            case .done, .mustHold, .uncertain: self.doubt(about: index, isReached: false)
+            case .done, .mustHold, .uncertain: self.doubts(about: index, isReached: false).first?.text
             }
         return reason.map { "\(command.lane.text) (\($0))" }
     }

@@ -18,10 +18,16 @@ struct RetryQuestions: Hashable, Sendable {
     }
 
     fileprivate var answers: [String: Answer] = [:]
-    /// The reasons in spite of which an operator has let a change be sent, and which are not raised for later ones.
+    /// `nil` in a retry of version 0.3.0, which asks about each command.
+    fileprivate(set) var causes: RetryCauses?
+    /// The reasons in spite of which an operator has let a change be sent, in a retry of version 0.3.0.
     var accepted: Set<String> = []
     /// The first refusal; after it no further step of the main list runs, whatever its routes are.
     fileprivate(set) var refusal: String?
+
+    init(in binding: RunBinding) {
+        self.causes = binding.followsFourthRules ? RetryCauses(in: binding.inventory) : nil
+    }
 
     func answer(about subject: String) -> Answer? {
         self.answers[subject]
@@ -29,8 +35,14 @@ struct RetryQuestions: Hashable, Sendable {
 
     /// Applies the end of a pause to the open questions; without an answer they are asked again.
     mutating func close(with kind: Continuation.Kind?) {
+        let given: Answer? = kind == .resume ? .proceed : kind == .skip ? .skip : nil
         for (subject, answer) in self.answers where answer == .pending {
-            self.answers[subject] = kind == .resume ? .proceed : kind == .skip ? .skip : nil
+            self.answers[subject] = given
+        }
+        while let topic = self.causes?.open.popLast() {
+            if let given {
+                self.causes?.record(given, about: topic)
+            }
         }
     }
 }
@@ -41,10 +53,29 @@ struct RetryQuestion {
     let step: StepKey
     /// The work that it is about, such as `'restart' on web1: restart web`.
     let work: String
-    let reason: String
+    /// The words before the reasons, such as `run r1 sent it, but `.
+    var lead = ""
+    var reasons: [RetryReason]
     let prompt: String
     var offersSkip = true
     var isAboutPath = false
+    /// Whether the earlier run has finished the work.
+    var isRepeat = false
+    /// Whether the work is irreversible or differs from the earlier run's, so that a yes about another step is not enough.
+    var needsOwnAnswer = false
+
+    fileprivate var reason: String {
+        self.lead + self.reasons.map(\.text).joined(separator: "; ")
+    }
+
+    /// The sentences that say which work an answer covers.
+    fileprivate var reach: String {
+        guard !self.isRepeat else {
+            return ". The answer applies to all finished work with this cause, on every node"
+        }
+        return ". The answer applies to every node with this cause"
+            + (self.offersSkip && !self.isAboutPath ? ". Skipping counts the step as done without running it" : "")
+    }
 }
 
 extension RunContext {
@@ -58,9 +89,40 @@ extension RunContext {
         if let known = self.progress?.questions.answers[question.subject], known != .skip || question.offersSkip {
             return known
         }
+        var question = question
+        let topic = self.progress?.questions.causes?.narrow(&question)
+        if let topic, let known = self.progress?.questions.causes?.answer(about: topic),
+            known != .skip || question.offersSkip
+        {
+            self.work?.value.progress?.questions.answers[question.subject] = known == .pending ? nil : known
+            return known
+        }
+        let answer = self.put(question)
+        if case .refused = answer {
+            return answer
+        }
+        self.work?.value.progress?.questions.answers[question.subject] = answer
+        if let topic {
+            self.work?.value.progress?.questions.causes?.record(answer, about: topic)
+        }
+        return answer
+    }
+
+    /// Asks a new question, unless the operator has answered exactly that one in the preview.
+    private mutating func put(_ question: RetryQuestion) -> RetryQuestions.Answer {
+        let reach = self.binding.followsFourthRules ? question.reach : ""
+        var pause = Pause(.question, reason: "\(question.prompt) \(question.reason.capitalizingFirstLetter)\(reach)")
+        (pause.offersSkip, pause.isAboutPath) = (question.offersSkip, question.isAboutPath)
+        let shown = RetryForecast.Question(
+            id: ContentDigest(of: (question.work + pause.reason).utf8).short,
+            text: pause.reason.capitalizingFirstLetter,
+            offersSkip: question.offersSkip && !question.isAboutPath
+        )
+        if let isYes = self.binding.retry?.answers?[shown.id], isYes || shown.offersSkip {
+            return isYes ? .proceed : .skip
+        }
         guard !self.isForecast else {
-            self.predict(.asked, "\(question.work) (\(question.reason))", at: question.step)
-            self.work?.value.progress?.questions.answers[question.subject] = .proceed
+            self.predict(.asked, "\(question.work) (\(question.reason))", at: question.step, asking: shown)
             return .proceed
         }
         guard self.binding.retry?.isUnattended == false else {
@@ -69,10 +131,7 @@ extension RunContext {
                 self.refuseRetry("the retry must ask about \(question.work): \(question.reason). \(remedy)")
             )
         }
-        var pause = Pause(.question, reason: "\(question.prompt) \(question.reason.capitalizingFirstLetter)")
-        (pause.offersSkip, pause.isAboutPath) = (question.offersSkip, question.isAboutPath)
         self.add(pause)
-        self.work?.value.progress?.questions.answers[question.subject] = .pending
         return .pending
     }
 

@@ -114,6 +114,13 @@ extension ControlService {
         var retry = try self.previewedBinding(of: order, for: principal)
         var work = isStartingOver ? plan.workToStartOver : try await self.engine.work(of: plan, for: retry)
         work.isUnattended = options.unattended ?? false
+        let answers = (options.agree ?? []).map { ($0, true) } + (options.skip ?? []).map { ($0, false) }
+        work.answers =
+            answers.isEmpty
+            ? nil
+            : try Dictionary(answers) { _, _ in
+                throw ControlFailure(.invalid, "a question has more than one answer")
+            }
         retry.retry = work
         var preview = RetryPreview(of: plan, try RetryForecast(of: retry, after: plan), isStartingOver: isStartingOver)
         preview.difference = current.difference(from: own)

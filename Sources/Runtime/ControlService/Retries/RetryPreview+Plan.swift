@@ -25,6 +25,9 @@ extension RetryPreview {
         self.checked = lines([.checked: "checks ", .asked: "asks about ", .refused: "refuses "])
         self.sent = lines([.sent: "", .sentIfAgreed: "if you agree, "])
         self.hasCertainQuestion = forecast.willAsk
+        self.question = forecast.question.map {
+            PreviewQuestion(id: $0.id, text: $0.text.printableLines, offersSkip: $0.offersSkip)
+        }
         self.laterChanges = isStartingOver ? [] : Self.limited(retry.laterChanges.map(\.text))
     }
 

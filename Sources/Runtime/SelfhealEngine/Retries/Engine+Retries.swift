@@ -4,12 +4,13 @@
 import RunActions
 package import RunCore
 package import RunPlan
+import RunPorts
 import RunStorage
 import RunVocabulary
 import SecretMasking
 import SelfhealConfiguration
 
-/// Finds what has changed since a run ended that its retry cannot see by itself: secrets, files, and other runs' work.
+/// Finds what has changed since a run ended that its retry cannot see by itself: secrets, files, drains and other runs' work.
 extension Engine {
     private struct LaterChange {
         let moment: Instant
@@ -28,18 +29,31 @@ extension Engine {
         // The start of the retry reports a secret that is missing.
         let hasSecrets = plan.commands.contains { $0.secrets != nil }
         let secrets = hasSecrets ? try? await RunSecrets.read(for: retry, configured: self.configuration.secrets) : nil
+        let reports = await self.monitors.observe(
+            plan.drainedWhileDown.filter { retry.inventory[$0] != nil },
+            in: retry.inventory
+        )
+        let revived = reports.filter { $0.facts["serving"] == .bool(true) }.compactMap(\.target)
         let findings = plan.commands.compactMap { command -> (EarlierWork.Command, String)? in
             let sent = command.state.isCompleted ? command.secrets ?? [:] : [:]
             let secret = sent.filter { secrets?.fingerprint(ofSecret: $0.key) != $0.value }.keys.min()
-            let other = later[command.target].flatMap { $0.moment > plan.moment(of: command) ? $0.reason : nil }
-            return (secret.map { "the value of \($0) may have changed since" } ?? files[command] ?? other).map {
-                (command, $0)
+            func change(of node: NodeName?) -> String? {
+                later[node].flatMap { $0.moment > plan.moment(of: command) ? $0.reason : nil }
             }
+            var found = [
+                secret.map { "the value of \($0) may have changed since" }, files[command], change(of: command.target),
+            ]
+            for node in command.drained ?? [] {
+                let isRevived = revived.contains(node)
+                if isRevived || change(of: node) != nil {
+                    let why = isRevived ? ": it is serving, although the run did not bring it back" : ""
+                    found += [change(of: node), "\(node) may no longer be drained\(why)"]
+                }
+            }
+            let lines = found.compactMap { $0 }
+            return lines.isEmpty ? nil : (command, lines.joined(separator: "\n"))
         }
-        let nodes = later.filter { $0.value.moment > plan.startedAt }.compactMap { node, change in
-            node.map { ($0, change.reason) }
-        }
-        return plan.work(for: retry, findings: Dictionary(findings) { $1 }, changedNodes: Dictionary(nodes) { $1 })
+        return plan.work(for: retry, findings: Dictionary(findings) { $1 })
     }
 
     /// Returns the last change of another run on each node; local commands and requests count within one runbook.
