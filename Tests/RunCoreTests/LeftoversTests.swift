@@ -24,7 +24,7 @@ import Testing
                 "not undone: stop, 'mark' for zk1 (1 of 3)",
             ]
         )
-        #expect(run.notes.last == .leftBehind(run.machine.leftovers))
+        #expect(run.notes.last == run.machine.summary.map(RunNote.summary))
     }
 
     @Test func `a cancel with an undo rolls back in reverse order, and skips on_failure`() throws {

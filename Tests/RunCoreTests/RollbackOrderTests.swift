@@ -184,7 +184,7 @@ import Testing
 
 extension Transcript {
     @discardableResult
-    fileprivate mutating func undo() throws -> [String] {
+    mutating func undo() throws -> [String] {
         try self.send(.undoRequested(by: "lin", because: "", at: self.now))
     }
 }

@@ -47,8 +47,8 @@ import Testing
         let failure = Self.text(of: html, from: "id=\"failure\">")
         #expect(failure.hasPrefix("restart · web2 (2 of 3): failed Retry"), "\(failure)")
         #expect(failure.contains("&#10;&#60;b&#62;web2") && !html.contains("<b>web2\n"), "\(failure)")
-        #expect(failure.contains("Left half done web2 drain succeeded restart failed undrain not run"), "\(failure)")
-        #expect(failure.hasSuffix("drain (2 of 3 done); restart (1 of 3 done); undrain (1 of 3 done)"), "\(failure)")
+        let summary = "Left half done: web2 (2 of 3) (changed by 'drain'; failed at 'restart')"
+        #expect(failure.replacing("&#39;", with: "'").hasSuffix(summary), "\(failure)")
         let steps = Self.text(of: html, from: "id=\"steps\">")
         #expect(steps.contains("Roll") && steps.contains("· undrain 1 of 3") && !steps.contains("each["), "\(steps)")
         let grid = Self.text(of: html, from: "run-loop\">")

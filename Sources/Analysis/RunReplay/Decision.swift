@@ -129,7 +129,7 @@ extension Decision {
         // A choice shows in the next step that is entered, and its text quotes the runbook.
         case .chose, .waiting, .ignored: return nil
         // These notes follow from the commands that are sent.
-        case .tookDown, .returned, .leftBehind, .paused, .unpaused, .reused: return nil
+        case .tookDown, .returned, .summary, .paused, .unpaused, .reused: return nil
         }
     }
 

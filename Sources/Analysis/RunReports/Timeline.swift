@@ -213,8 +213,8 @@ package struct Timeline: Sendable {
             self.narration.choose(branch, at: step)
             return []
         case .tookDown, .returned, .unpaused: return []
-        case .leftBehind(let leftovers):
-            return leftovers.lines.map { Line(at: at, weight: .alarm, text: "left behind: \($0)") }
+        case .summary(let summary):
+            return summary.lines.map { Line(at: at, weight: summary.isRemarkable ? .alarm : .detail, text: $0) }
         case .paused(let report):
             let head = report.occasion == .began ? "paused" : "still paused"
             return [Line(at: at, weight: .alarm, text: "\(head): \(report.text). \(report.remedy(for: self.run))")]

@@ -92,8 +92,8 @@ package enum RunNote: Hashable, Sendable {
     case tookDown(NodeName, StepKey)
     /// The run no longer has this node out of service.
     case returned(NodeName)
-    /// The run ends with nodes stopped, or with steps that were not reversed.
-    indirect case leftBehind(Leftovers)
+    /// The run ends with these results on its nodes.
+    indirect case summary(RunSummary)
     indirect case paused(PauseReport)
     case unpaused
     /// A retry skips a command, an iteration or a call that the earlier run completed.

@@ -40,6 +40,9 @@ package struct RunMachine: Hashable, Sendable {
     package init(proving binding: RunBinding, isTerse: Bool = false) {
         self.context = RunContext(binding: binding, digest: "verified", wording: isTerse ? .expressions : .values)
         self.context.isTerse = isTerse
+        if !binding.plan.undoesAnywhere {
+            self.context.changes = nil
+        }
     }
 
     /// Creates a machine that records its work, so that a retry can be derived from its replay.
@@ -209,7 +212,7 @@ package struct RunMachine: Hashable, Sendable {
         if let ending {
             self.endPause()
             let outcome = ending.outcome
-            self.context.noteLeftovers(after: outcome)
+            self.context.noteSummary(after: outcome)
             self.stage = .over(outcome)
             if !outcome.isEarly {
                 self.context.clearDoubts()
@@ -242,6 +245,7 @@ package struct RunMachine: Hashable, Sendable {
     private mutating func continueSteps(after ending: PauseMachine.Ending) {
         self.context.pause = nil
         self.context.note(.unpaused)
+        self.context.changes?.value.consent.close(with: ending.answer)
 
         self.context.work?.value.progress?.questions.close(with: ending.answer)
         // The cluster may have been changed manually during the pause.

@@ -86,8 +86,8 @@ package enum ControlResult: Hashable, Sendable {
         case .continued(let run, nil): "run \(run) continues"
         case .continued(let run, let obstacle?): "run \(run) continues \(obstacle)"
         case .undoing(let run, let steps):
-            "run \(run) is being cancelled and rolled back"
-                + Self.list(steps, under: "These completed steps are undone, in this order:")
+            "run \(run) is being cancelled with an undo. For the result on each node: selfheal show \(run)"
+                + Self.list(steps, under: "These completed steps are to be undone, in this order:")
         case .cancellingWithoutUndo(let run, let obstacle):
             "run \(run) is being cancelled without a rollback: \(obstacle). Its cleanups and 'finally' still run."
         case .pausedWithoutUndo(let run, let obstacle):

@@ -27,7 +27,9 @@ extension Console {
                 && run.pause?.causes.allSatisfy { $0 == "freeze" } ?? true,
             "mayRetry": hasEndedEarly && run.retriedBy == nil && run.isAdHoc == nil && may(.start),
             "canUndo": run.canUndo ?? false,
-            "leftBehind": run.leftBehind ?? [], "retryOf": run.retryOf, "retriedBy": run.retriedBy,
+            "nodeResults": (run.nodeResults ?? []).map(\.capitalizingFirstLetter.printableLines),
+            "leftBehind": (run.leftBehind ?? []).map(\.printableLines), "retryOf": run.retryOf,
+            "retriedBy": run.retriedBy,
         ]
     }
 

@@ -9,7 +9,6 @@ extension Fields {
     /// The number of commands whose output the summary shows, and of lines of each stream.
     private static let failedCommandLimit = 3
     private static let failureLineLimit = 12
-    private static let halfDoneLimit = 5
 
     init(_ command: CommandDetail, number: Int, in chart: RunChart?) {
         let output = command.state == "succeeded" || command.stderr.isEmpty ? command.stdout : command.stderr
@@ -36,34 +35,10 @@ extension Fields {
             fields["stderr"] = Self.lastLines(of: command.stderr)
             return fields
         }
-        let changes = (chart?.rows ?? []).filter { $0.isMutating && $0.hasSucceededOnce }.map { row -> String in
-            row.title.printable + (row.note.map { " (\($0))" } ?? "")
-        }
-        let halfDone = (chart?.loops ?? []).flatMap { Self.halfDone(in: $0, of: chart) }
-        let leftBehind = (run.leftBehind ?? []).map(\.printableLines)
         self = [
             "step": chart?.failure?.title.printable, "word": chart?.failure?.state.replacing("_", with: " "),
             "outputs": outputs, "moreOutputs": failed.count > outputs.count ? failed.count - outputs.count : nil,
-            "leftBehind": leftBehind, "halfDone": Array(halfDone.prefix(Self.halfDoneLimit)),
-            "hasMoreHalfDone": halfDone.count > Self.halfDoneLimit,
-            "hasLeftovers": !leftBehind.isEmpty || !halfDone.isEmpty,
-            "changes": changes.joined(separator: "; "),
         ]
-    }
-
-    /// Describes the iterations that began to change something and did not reach their end.
-    private static func halfDone(in loop: RunChart.Loop, of chart: RunChart?) -> [Fields] {
-        loop.elements.filter { $0.state == "failed" || $0.state == "stopped" }.compactMap { element -> Fields? in
-            let changing = loop.mutatingSteps.sorted()
-            guard changing.contains(where: { !["not run", "skipped"].contains(element.cells[$0]?.state ?? "not run") })
-            else {
-                return nil
-            }
-            let steps = changing.map { index -> Fields in
-                ["title": loop.steps[index].printable, "state": Fields.state(element.cells[index]?.state ?? "not_run")]
-            }
-            return ["node": Fields.nodeLink(element.name, in: chart), "steps": steps]
-        }
     }
 
     private static func lastLines(of output: String) -> String {

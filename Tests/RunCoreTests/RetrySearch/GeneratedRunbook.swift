@@ -12,13 +12,15 @@ struct GeneratedRunbook {
     private let seed: Int
     private var draws = 0
 
-    init(seed: Int) {
+    /// With `rollsBack`, it begins with a deployment, and has `on_failure: undo`.
+    init(seed: Int, rollsBack: Bool = false) {
         self.seed = seed
         let isLoop = self.draw(2) == 0
         var kinds = Array(0..<(seed % 4 == 0 ? 3 : 7))
         var steps: [String] = []
-        for _ in 0..<2 + self.draw(2) {
-            let kind = kinds.remove(at: self.draw(kinds.count))
+        kinds.removeAll { rollsBack && [2, 6].contains($0) }
+        for index in 0..<(rollsBack ? 1 : 2) + self.draw(2) {
+            let kind = rollsBack && index == 0 ? 7 : kinds.remove(at: self.draw(kinds.count))
             let procedure = self.procedure(kind).joined(separator: ", ")
             guard self.draw(3) == 0 else {
                 steps.append(procedure)
@@ -34,7 +36,7 @@ struct GeneratedRunbook {
         }
         steps.append(Self.step("announce").replacing("HOSTS", with: "brokers"))
         let hasUndo = (steps + self.files.values).contains { $0.contains("undo:") || $0.contains("file:") }
-        let undoes = seed % 4 != 0 && hasUndo && self.draw(3) > 0
+        let undoes = rollsBack || seed % 4 != 0 && hasUndo && self.draw(3) > 0
         self.isPlain = self.isPlain && !undoes
         self.files["main"] = runbook("  [\(steps.joined(separator: ", "))]") + (undoes ? "on_failure: undo" : "")
     }
@@ -86,6 +88,7 @@ struct GeneratedRunbook {
                 Self.step("mkdir", "changes", Self.reversal("cleanup", "rmdir")), Self.step("download"),
                 Self.step("unpack"),
             ]
+        case 7: return self.deployment()
         default:
             let isOld = "\"steps.version.results.exists(r, r.stdout != 'v2')\""
             let undo = self.draw(2) == 0 ? Self.reversal("undo", "uninstall") : ""
@@ -108,6 +111,30 @@ struct GeneratedRunbook {
                 }
             return [Self.step("version", "reads")] + work
         }
+    }
+
+    /// Returns a deployment with or without a drain, with a reload, a restart or a stop, and with all or some undos.
+    private mutating func deployment() -> [String] {
+        func undo(_ command: String, _ effect: String) -> String {
+            self.seed % 4 < 2 || self.draw(2) == 0 ? Self.reversal("undo", command, effect) : ""
+        }
+        let file = "{ id: config, file: { targets: 'HOSTS', path: /etc/app.conf, content: new } }"
+        let install = Self.step("install", "changes", Self.reversal("undo", "uninstall"))
+        let work =
+            switch self.seed % 3 {
+            case 0: [file, Self.step("restart", "restarts", undo("restart", "restarts"))]
+            case 1: [install, Self.step("reload", "changes", undo("reload", "changes"))]
+            default:
+                [
+                    Self.step("stop", "stops", undo("start", "starts")), file,
+                    Self.step("start", "starts", undo("stop", "stops")),
+                ]
+            }
+        let (drains, returns) = ("changes, drains: target", "changes, returns: target")
+        return self.seed % 2 == 1
+            ? work
+            : [Self.step("drain", drains, undo("undrain", returns))] + work
+                + [Self.step("undrain", returns, undo("drain", drains))]
     }
 
     private mutating func stopped(_ work: [String], _ name: String) -> [String] {

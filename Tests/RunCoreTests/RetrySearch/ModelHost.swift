@@ -12,6 +12,7 @@ struct ModelHost {
     /// The part that must be the same after a retry and after one clean run.
     struct State: Equatable {
         var isRunning = true
+        var isDrained = false
         var file = "old"
         var loadedFile = "old"
         var version = "v1"
@@ -24,6 +25,8 @@ struct ModelHost {
 
     var state = State()
     private var records = 0
+    /// The state in which each step's command found the host.
+    private var found: [String: State] = [:]
     private var copy: Int?
     private var savedFiles: [String: (before: String, after: String)] = [:]
 
@@ -40,6 +43,14 @@ struct ModelHost {
     /// Executes a command, and returns its output.
     mutating func execute(_ act: Action) -> String {
         self.serve()
+        self.found[act.step.text] = self.state
+        if let then = self.found[String(act.step.text.trimmingPrefix("undo/"))],
+            ["restore", "uninstall", "restart", "reload", "stop"].contains(where: act.summary.hasPrefix)
+        {
+            self.note("undid a change outside its drain", if: then.isDrained && !self.state.isDrained)
+            let needsStop = !then.isRunning && act.summary != "stop"
+            self.note("undid a change outside its stop", if: needsStop && self.state.isRunning)
+        }
         let saved = act.fileVariables.first { $0.name == FileOperation.Variable.copy }?.value ?? ""
         switch String(act.summary.prefix { $0 != " " }) {
         case "write":
@@ -50,6 +61,8 @@ struct ModelHost {
             return "changed=\(before != self.state.file)\ncopy=\(saved)\n"
         case "restore": self.state.file = self.savedFiles[saved]?.before ?? "lost"
         case "stop": self.state.isRunning = false
+        case "drain": self.state.isDrained = true
+        case "undrain": self.state.isDrained = false
         case "start": self.start()
         case "restart": (self.state.isRunning, self.state.loadedFile) = (true, self.state.file)
         case "copy":
@@ -83,6 +96,7 @@ extension Transcript {
     @discardableResult
     mutating func run(
         on hosts: inout ModelHosts,
+        limit: Int = .max,
         failing fails: (Int, Action) -> Bool = { _, _ in false }
     ) throws -> Int {
         var count = 0
@@ -93,6 +107,7 @@ extension Transcript {
                 )
                 continue
             }
+            guard count < limit else { break }
             let output = fails(count, act) ? nil : hosts[target]?.execute(act)
             try self.execute(.exited(status: output == nil ? 1 : 0), output: output ?? "")
             count += 1

@@ -165,7 +165,7 @@ extension History {
         run.journal.append(event)
         self.followHolds(event, causing: effects, of: run)
         if self.fault == .hidesLeftovers {
-            effects.removeAll { if case .note(.leftBehind) = $0 { true } else { false } }
+            effects.removeAll { if case .note(.summary) = $0 { true } else { false } }
         }
         var changes = OutboxChanges()
         run.messages.add(

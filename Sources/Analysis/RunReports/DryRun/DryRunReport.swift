@@ -288,10 +288,10 @@ package struct DryRunReport: Sendable {
             self.narration.choose(branch, at: step)
             self.decided.insert(step)
         case .left(let step, let outcome, let reason): self.leave(step, outcome, reason: reason)
-        case .leftBehind(let leftovers):
+        case .summary(let summary):
             // The sides of a branch are all shown, but only one of them happens.
             let isExact = self.entries.allSatisfy { $0.conditions.isEmpty && $0.action?.target?.isPlaceholder != true }
-            for line in isExact ? leftovers.lines : [] {
+            for line in isExact ? summary.leftovers.lines : [] {
                 self.add(remark: "would leave behind: \(line)")
             }
         default: break

@@ -240,7 +240,10 @@ extension Simulation {
             self.narration.show(reason)
             self.note(.note, "stopping: \(reason)", shown: "stopping: \(reason)")
         case .ignored(let ignored): self.record(ignored)
-        case .leftBehind(let leftovers): self.note(.note, "left behind: \(leftovers.text)")
+        case .summary(let summary):
+            for line in summary.isRemarkable ? summary.lines : [] {
+                self.note(.note, line)
+            }
         case .tookDown, .returned, .paused, .unpaused, .reused: break
         }
     }

@@ -184,7 +184,7 @@ struct PropertyMonitor: Hashable, Sendable {
             self.notify(channels: channels, rules)
             return []
         case .targetEnded, .retrying, .waiting, .halted, .chose, .voteCounted, .inDoubt, .stopping, .ignored, .tookDown,
-            .returned, .leftBehind, .paused, .unpaused, .reused:
+            .returned, .summary, .paused, .unpaused, .reused:
             return []
         }
     }

@@ -58,7 +58,9 @@ final class ProgressPrinter: RunObserver {
     func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
         switch effect {
         // Without these lines, a quiet run would seem to hang, or to have left nothing behind.
-        case .note(.paused), .note(.leftBehind):
+        case .note(.summary(let summary)) where !summary.leftovers.isEmpty:
+            self.print(run, evenIfQuiet: true) { $0.lines(for: effect, at: moment) }
+        case .note(.paused):
             self.print(run, evenIfQuiet: true) { $0.lines(for: effect, at: moment) }
         case .note(.entered) where self.isBrief:
             self.print(run) { $0.lines(for: effect, at: moment).filter { TimelineMark(startOf: $0.text) == .heading } }

@@ -43,7 +43,7 @@ package struct FailureWatch: Sendable {
             case .note(.cleanupStopped): self.hasNotified = true
             case .finish(let outcome, let reason) where !self.hasNotified && [.failed, .escalated].contains(outcome):
                 let why = reason.isEmpty ? "" : ": \(reason)"
-                let left = effects.leftoversText(of: self.run, outcome)
+                let left = effects.summaryText(of: self.run, outcome)
                 return "\(outcome.rawValue)\(why)\(left). For details: selfheal show \(self.run)"
             default: break
             }

@@ -87,7 +87,7 @@ package struct RunMessages: Sendable {
                 let kind: OutboxMessage.Kind = isOver ? .runHealed : .runEnded
                 let text =
                     "Run \(run) ended as \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
-                    + effects.leftoversText(of: run, outcome)
+                    + effects.summaryText(of: run, outcome)
                 self.followUp(kind, id: "\(run)-ended", step: nil, text, at: moment, &changes)
             case .note(.cleanupStopped(let step, let reason, let own)):
                 // The report of the run's ending has the same reason.

@@ -40,7 +40,7 @@ package struct RunRemarks: Hashable, Sendable {
             self.lastPage = notice.message
             self.hasPaged = self.hasPaged || !notice.reportsEnding
         case .openGate: self.hasAsked = true
-        case .note(.leftBehind(let leftovers)): self.leftBehind = leftovers.text
+        case .note(.summary(let summary)) where !summary.leftovers.isEmpty: self.leftBehind = summary.leftovers.text
         case .note(.cleanupStopped(_, let reason, _)): self.stoppedCleanup = reason
         case .note(.entered(let step, "finish", _)): self.isFinishing = self.isFinishing || !step.text.contains("/")
         case .note(.entered(_, let verb, _))

@@ -144,6 +144,9 @@ struct CommandMachine: Hashable, Sendable {
                 if context.work != nil, !step.planned.isMutating {
                     context.recordReading(self.lanes.map(\.reading), of: step.key)
                 }
+                for index in self.lanes.indices where self.lanes[index].outcome == nil {
+                    context.log(self.lanes[index], of: step)
+                }
                 return self.completion(step, context)
             }
             guard self.batch(of: step).pause == .zero else {

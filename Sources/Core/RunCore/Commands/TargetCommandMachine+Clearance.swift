@@ -9,7 +9,17 @@ import RunVocabulary
 extension TargetCommandMachine {
     /// Returns whether the command may be sent now; otherwise the lane waits, asks or has ended.
     mutating func isCleared(_ step: StepMachine, _ context: inout RunContext) -> Bool {
-        switch context.consult({ $0.clearance(on: self.target, step, isNew: self.phase != .awaitingClearance, &$1) }) {
+        let isNew = self.phase != .awaitingClearance
+        return self.follow(context.consult { $0.clearance(on: self.target, step, isNew: isNew, &$1) }, step, &context)
+    }
+
+    /// The same for the stop or drain that an undo needs.
+    mutating func mayUndo(_ step: StepMachine, _ context: inout RunContext) -> Bool {
+        self.follow(context.clearance(toUndoOn: self.target, by: step), step, &context)
+    }
+
+    private mutating func follow(_ clearance: Clearance?, _ step: StepMachine, _ context: inout RunContext) -> Bool {
+        switch clearance {
         case nil, .clear: return true
         case .wait: self.move(to: .awaitingClearance, step, &context)
         case .ask(let question):

@@ -334,7 +334,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         guard !self.isUndecidedRetry else {
             return self.retry(given: nil, step, &context)
         }
-        guard !self.asksBeforeSending(act, step, &context) else {
+        guard self.mayUndo(step, &context), !self.asksBeforeSending(act, step, &context) else {
             return
         }
         act.hasVerify = step.planned.acting?.verify != nil
@@ -569,6 +569,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         }
         context.track(.ended(self, step, outcome))
         self.recordWork(step, &context)
+        context.log(self, of: step)
         context.note(.targetEnded(step.key, self.target, outcome, reason: reason ?? self.report?.value.remark))
     }
 }

@@ -48,6 +48,8 @@ struct RunContext: Hashable, Sendable {
     /// The steps whose cleanup did not succeed.
     var undoneCleanup: [StepKey] = []
     var stopped = StoppedNodes()
+    /// `nil` in the proof of a runbook that never rolls back.
+    var changes: CopyOnWriteBox<ChangeLog>? = CopyOnWriteBox(ChangeLog())
     /// `nil` in a proof, a dry run and a run from before version 0.3.0, which take a start for the node's return.
     var obligations: CopyOnWriteBox<AnyObligationRules>?
     /// `nil` unless version 0.3.0 started the run.

@@ -20,12 +20,14 @@ package struct Leftovers: Hashable, Sendable {
     var down: [NodeName] = []
     /// The roles of those nodes that have no node left in service.
     var emptiedRoles: [String] = []
+    /// One line for each node whose service has loaded a change that was then undone.
+    var stale: [String] = []
     /// The names of those steps that were in a loop.
     var names: [StepKey: String] = [:]
 
     package var isEmpty: Bool {
         self.stopped.isEmpty && self.drained.isEmpty && self.down.isEmpty && self.notUndone.isEmpty
-            && self.cleanup.isEmpty
+            && self.cleanup.isEmpty && self.stale.isEmpty
     }
 
     package var lines: [String] {
@@ -34,7 +36,7 @@ package struct Leftovers: Hashable, Sendable {
         lines += Self.limited(self.drained.map { $0.text(naming: self.names[$0.step]) })
         lines += Self.limited(self.down.map { "\($0) no longer serves" })
         lines += Self.limited(self.emptiedRoles.map { "no node of the role '\($0)' is in service" })
-        return lines
+        return lines + Self.limited(self.stale)
             + steps.map { "\($0.0): \(Self.limited($0.1.map { self.names[$0] ?? $0.text }).joined(separator: ", "))" }
     }
 
@@ -42,7 +44,7 @@ package struct Leftovers: Hashable, Sendable {
         self.lines.joined(separator: "; ")
     }
 
-    private static func limited(_ items: [String]) -> [String] {
+    static func limited(_ items: [String]) -> [String] {
         items.prefix(self.listLimit)
             + (items.count > self.listLimit ? ["and \(items.count - self.listLimit) more"] : [])
     }
@@ -60,6 +62,16 @@ extension RunContext {
         self.work?.value.inheritedCleanups.map { StepKey($0) } ?? []
     }
 
+    private var staleServices: [String] {
+        (self.changes?.value.nodes ?? [:]).mapValues(\.stale).filter { !$0.value.isEmpty }.map { node, stale in
+            let services = Set(stale.flatMap(\.loadedBy).map { $0 ?? "the service" }).sorted().joined(separator: ", ")
+            return
+                "\(services)\(node.map { " on \($0)" } ?? "") may still run with \(self.titles(of: stale.map(\.key)))"
+                + ", because no reload or restart followed the undo"
+        }
+        .sorted()
+    }
+
     func leftovers(after outcome: RunOutcome?) -> Leftovers {
         let notUndone = (self.work?.value.skippedUndos ?? []) + self.undoable.map(\.key)
         var leftovers = Leftovers(
@@ -67,6 +79,7 @@ extension RunContext {
             notUndone: outcome?.isEarly ?? true ? notUndone : [],
             cleanup: self.inheritedCleanups + self.undoneCleanup
         )
+        leftovers.stale = self.binding.followsFourthRules ? self.staleServices : []
         let account = self.account
         (leftovers.down, leftovers.emptiedRoles) = (account.down, account.emptiedRoles)
         var listed: Set<NodeName> = []
@@ -128,28 +141,11 @@ extension RunContext {
             self.reason = self.reason.isEmpty ? remark : "\(self.reason) (\(remark))"
         }
     }
-
-    mutating func noteLeftovers(after outcome: RunOutcome) {
-        let leftovers = self.leftovers(after: outcome)
-        if !leftovers.isEmpty {
-            self.note(.leftBehind(leftovers))
-        }
-    }
 }
 
 extension Plan {
     /// The channels that the runbook notifies of failures.
     package var failureChannels: [String] {
         StoppedCleanup.channels(of: self.runbookRegions, in: self)
-    }
-}
-
-extension [RunEffect] {
-    /// Returns the sentences about what a run that ends with these effects leaves behind, or an empty text.
-    package func leftoversText(of run: RunID, _ outcome: RunOutcome) -> String {
-        for case .note(.leftBehind(let leftovers)) in self {
-            return ". Left behind: \(leftovers.text)" + (outcome.isEarly ? ". To continue: selfheal retry \(run)" : "")
-        }
-        return ""
     }
 }

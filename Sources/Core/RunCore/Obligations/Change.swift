@@ -22,6 +22,8 @@ struct Change: Hashable, Sendable {
     let concerned: Set<NodeName>
     /// Whether it finishes or reverses begun work, and so needs no reason of its own.
     let isCompletion: Bool
+    /// Whether it is part of an undo, and relies on the stop in which the undone step ran.
+    let needsStop: Bool
 
     /// Returns `nil` if the command only reads.
     init?(on target: NodeName?, by step: StepMachine, _ context: RunContext) {
@@ -39,6 +41,7 @@ struct Change: Hashable, Sendable {
         let suspected = guess?.possibleTakedown ?? (context.linkedWipes.contains(step.state) ? .wipes : nil)
         self.suspectedEffect = isMonitored && !effect.takesDown ? suspected : nil
         self.concerned = Set([affected, subjects, traffic.drained, traffic.returned].joined())
+        self.needsStop = !step.planned.state.isSafeInService && affected.contains(where: context.isUndoingInsideStop)
         let bringsBack =
             switch effect {
             case .starts: !context.stopped.names.isEmpty
@@ -47,7 +50,7 @@ struct Change: Hashable, Sendable {
             }
         self.isCompletion =
             bringsBack || context.wasCancelled || step.key.isFailureHandling
-            || step.planned.isReversal(in: context.plan)
+            || step.planned.isReversal(in: context.plan) || context.changes?.value.undoing != nil
     }
 
     /// The nodes that it takes down, and those that it drains.

@@ -239,7 +239,9 @@ struct Conditions: Hashable, Sendable {
         self.entries.indices.filter { index in
             let entry = self.entries[index]
             let step = change.lane.step
-            guard !change.isCompletion, !entry.step.isInIteration(before: step), !step.isInIteration(before: entry.step)
+            let isReliedOn = change.needsStop && change.affected.contains { entry.subject == .stop($0) }
+            guard !change.isCompletion || isReliedOn, !entry.step.isInIteration(before: step),
+                !step.isInIteration(before: entry.step)
             else {
                 return false
             }
@@ -318,6 +320,17 @@ struct Conditions: Hashable, Sendable {
             return facts.first?.health == .serving ? "\(node), which it stopped, is serving again" : nil
         case .trigger, .evidence: return nil
         }
+    }
+
+    /// Forgets the stops that an undo relies on and that no longer hold, and returns their nodes.
+    mutating func takeLapsedStops(of change: Change) -> [NodeName] {
+        let nodes = change.affected.filter { node in
+            change.needsStop && self.entries.contains { $0.subject == .stop(node) && $0.lapse != nil }
+        }
+        for node in nodes {
+            self.dropStop(of: node)
+        }
+        return nodes
     }
 
     /// Returns the pause for a change whose conditions have lapsed, once its round has been answered.

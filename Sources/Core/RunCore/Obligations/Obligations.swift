@@ -84,6 +84,9 @@ struct Obligations: ObligationRules {
             let hasLostProbe = self.returns.machines(of: change.removed).contains { $0.before == .unknown }
             guard check.hasWaited || check.isPartial || hasLostProbe && !check.isRepeated else {
                 self.returns.clear(change, context)
+                for node in self.conditions.takeLapsedStops(of: change) {
+                    context.changes?.value[node].doubtful.insert(.stop)
+                }
                 return .clear
             }
             check = self.probe(for: change, isRepeated: true, context)

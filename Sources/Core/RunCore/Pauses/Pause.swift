@@ -14,6 +14,8 @@ package struct Pause: Hashable, Sendable {
     package var offersSkip = false
     /// Whether the question is about the path that a retry takes, so that no answer sends a command.
     var isAboutPath = false
+    /// The time at which the question is withdrawn without an answer.
+    var expiresAt: Instant?
 
     package init(_ cause: PauseCause, by: PersonName? = nil, reason: String) {
         self.cause = cause

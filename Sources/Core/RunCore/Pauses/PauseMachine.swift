@@ -36,7 +36,7 @@ struct PauseMachine: Hashable, Sendable {
     }
 
     var wakeAt: Instant {
-        self.renewals.map(\.gate.deadline).reduce(self.nextReminder) { min($0, $1) }
+        (self.renewals.map(\.gate.deadline) + self.pauses.compactMap(\.expiresAt)).reduce(self.nextReminder, min)
     }
 
     private var nextReminder: Instant {
@@ -109,6 +109,7 @@ struct PauseMachine: Hashable, Sendable {
     }
 
     private mutating func passTime(_ context: inout RunContext) {
+        self.pauses.removeAll { [now = context.now] in $0.expiresAt.map { now >= $0 } == true }
         if let expired = self.renewals.first(where: { context.now >= $0.gate.deadline }) {
             self.fail("the new approval of '\(expired.gate.title)' timed out", &context)
         }

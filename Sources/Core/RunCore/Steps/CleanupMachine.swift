@@ -210,6 +210,7 @@ struct CleanupMachine: Hashable, Sendable {
             context.doubtsBeforeCleanup.removeAll { $0 == doubt }
             context.leave(key, on: doubt.target, inDoubt: nil)
             context.work?.value.settle(key, settlement)
+            context.changes?.value.settle(key, on: doubt.target, happened: settlement.happened)
             context.invalidateFacts()
             let reason =
                 "\(settlement.by) confirmed that the command \(settlement.happened ? "happened" : "did not happen"): "

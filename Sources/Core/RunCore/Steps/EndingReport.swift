@@ -26,13 +26,13 @@ extension RunContext {
         guard outcome != .notNeeded || declared != nil else {
             return nil
         }
-        var message = finish?.reason.isEmpty == false || self.isTerse ? self.reason : self.summary(of: outcome)
+        var message = finish?.reason.isEmpty == false || self.isTerse ? self.reason : self.headline(of: outcome)
         var severity = declared ?? (outcome == .failed || outcome == .escalated ? .critical : .info)
-        if prefix.isEmpty, case let leftovers = self.leftovers(after: outcome), !leftovers.isEmpty {
-            if severity == .info, !leftovers.emptiedRoles.isEmpty {
+        if prefix.isEmpty, case let summary = self.reportedSummary(after: outcome), !summary.text.isEmpty {
+            if severity == .info, !summary.leftovers.emptiedRoles.isEmpty {
                 severity = .warning
             }
-            message += (message.last == "." ? "" : ".") + " Left behind: \(leftovers.text)."
+            message += (message.last == "." ? "" : ".") + " \(summary.text)."
         }
         return Notice(
             id: self.nextNotice(),
@@ -44,7 +44,7 @@ extension RunContext {
     }
 
     /// Describes an ending for which the runbook has no message.
-    private func summary(of outcome: RunOutcome) -> String {
+    private func headline(of outcome: RunOutcome) -> String {
         let why = self.reason.isEmpty ? "." : ": \(self.reason)"
         switch outcome {
         case .succeeded: return "The runbook succeeded\(why)"

@@ -95,7 +95,7 @@ struct LoopMachine: Hashable, Sendable {
         self.eachRunning(step, &context) { sequence, context in
             sequence.cancel(&context)
         }
-        return self.running.isEmpty ? self.completion(step) : nil
+        return self.running.isEmpty ? self.completion(step, &context) : nil
     }
 
     var wakeAt: Instant? {
@@ -192,6 +192,7 @@ struct LoopMachine: Hashable, Sendable {
             context.name(iteration: index, of: step.key, among: self.elements)
             if let block, answer == .skip {
                 context.skip(block)
+                context.log(element: self.elements[index], of: step, isDone: true)
                 self.outcomes[index] = .succeeded
                 continue
             }
@@ -212,7 +213,7 @@ struct LoopMachine: Hashable, Sendable {
         }
         self.stopOthers(action, step, &context)
         let isOver = self.running.isEmpty && self.restUntil == nil || self.running.isEmpty && self.isHalted(action)
-        return isOver ? self.completion(step) : nil
+        return isOver ? self.completion(step, &context) : nil
     }
 
     /// Stops the running iterations once one of them has ended the loop.
@@ -255,7 +256,11 @@ struct LoopMachine: Hashable, Sendable {
             + "(\(names.joined(separator: ", "))\(more)); the last at \(last)"
     }
 
-    private func completion(_ step: StepMachine) -> StepCompletion {
+    private func completion(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion {
+        for index in self.elements.indices where self.outcomes[index] != .succeeded && self.outcomes[index] != .skipped
+        {
+            context.log(element: self.elements[index], of: step, isDone: false)
+        }
         var completion = StepCompletion(self.failures > 0 ? .failed : .succeeded, reason: self.reason(step))
         if self.isStopping, self.finish == nil {
             completion = StepCompletion(.cancelled, reason: self.lastFailure ?? "stopped")

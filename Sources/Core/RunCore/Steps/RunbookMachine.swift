@@ -334,6 +334,7 @@ struct RunbookMachine: Hashable, Sendable {
         guard self.regions.undoes || self.verdict == .cancelled else {
             return self.enterOnFailure(&context)
         }
+        context.changes?.value.hasRolledBack = self.prefix.isEmpty
         let mine = context.undoable.filter { $0.key.text.hasPrefix(self.prefix) }
         context.removeUndoEntries(under: self.prefix)
         self.keepReason(context)
@@ -466,6 +467,7 @@ struct RunbookMachine: Hashable, Sendable {
         context.reportEmptyLoops(after: self.verdict, under: self.prefix)
         if self.prefix.isEmpty, !self.verdict.isEarly {
             context.reportOmissions()
+            context.reportToleratedFailures()
         }
         guard let channels = self.regions.reportTo, self.wasAllowedToStart(context),
             let notice = context.report(self.verdict, after: self.finish, to: channels, prefix: self.prefix)

@@ -170,6 +170,7 @@ struct SequenceMachine: Hashable, Sendable {
             }
             self.record(done, of: planned, in: &context)
             self.remember(done, of: planned, as: self.retries?.value.firstKey ?? step.key, in: &context)
+            context.log(done, of: step, isLast: self.isCancelling)
             self.retries = nil
             context.note(.left(step.key, done.outcome, reason: done.reason))
             if context.isDryRun, done.outcome != .cancelled, !self.isCancelling {
@@ -240,12 +241,13 @@ struct SequenceMachine: Hashable, Sendable {
         as key: StepKey,
         in context: inout RunContext
     ) {
-        if let region = step.state.undo, let entry = UndoEntry(done, of: key, region, scopes: context.scopes) {
-            if case .call = step.state.action {
+        if let region = step.state.undo {
+            let entry = UndoEntry(done, of: key, region, scopes: context.scopes)
+            if entry != nil, case .call = step.state.action {
                 // The step's own undo replaces the undos of its nested steps.
                 context.removeUndoEntries(under: "\(key)/")
             }
-            context.addUndo(entry)
+            context.addUndo(entry, of: step, as: key, region)
         }
         if let region = step.state.cleanup,
             let entry = UndoEntry(done, of: key, region, scopes: Array(context.scopes.suffix(1)))
@@ -287,7 +289,9 @@ struct SequenceMachine: Hashable, Sendable {
         _ context: inout RunContext
     ) -> Entered {
         switch destination {
-        case .end: return .right(.completed)
+        case .end:
+            context.logCompletion(ofList: self.prefix)
+            return .right(.completed)
         case .fail:
             let key = source?.key ?? StepKey("")
             let completion = source?.completion

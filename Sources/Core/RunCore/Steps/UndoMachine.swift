@@ -181,6 +181,9 @@ struct UndoMachine: Hashable, Sendable {
         let around = (context.scopes, context.rollbackCauses)
         defer { (context.scopes, context.rollbackCauses) = around }
         (context.scopes, context.rollbackCauses) = (entry.scopes, [])
+        let outer = context.changes?.value.undoing
+        context.changes?.value.undoing = entry.key
+        defer { context.changes?.value.undoing = outer }
         let nodes = entry.targets.reversed().map { NodeValue.value(of: $0, in: context) }
         return context.within(Scope(variables: ["undone": .list(nodes)]), body)
     }
@@ -265,6 +268,7 @@ extension RunContext {
             entry.mix(into: &fingerprint, view)
         }
         fingerprint.mix(UInt64(self.undoable.count))
+        self.changes?.value.mix(into: &fingerprint)
     }
 }
 

@@ -37,8 +37,6 @@ package struct RunChart: Hashable, Sendable {
         package var isPhase = false
         /// Whether the following rows are its parts.
         package var isGroup = false
-        package var isMutating = false
-        package var hasSucceededOnce = false
         package var spans: [Span] = []
         /// The work of the visits that failed, which is also among the spans.
         package var faults: [Span] = []
@@ -83,8 +81,6 @@ package struct RunChart: Hashable, Sendable {
     package struct Loop: Hashable, Sendable {
         package var title: String
         package var steps: [String] = []
-        /// The positions of the steps that change something.
-        package var mutatingSteps: Set<Int> = []
         /// The iterations that began; of a long loop, those that are not done and the latest.
         package var elements: [Element] = []
         /// The number of iterations in each state, also of those that are not listed.

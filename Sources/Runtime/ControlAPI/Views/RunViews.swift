@@ -176,6 +176,8 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var pause: PauseDetail?
     /// The nodes that an ended run has left stopped, and its steps that were not undone or cleaned up.
     package var leftBehind: [String]?
+    /// The result of an ended run on its nodes, such as `undone: web1, web2`.
+    package var nodeResults: [String]?
     /// Whether a cancel can undo its steps.
     package var canUndo: Bool?
     /// The description of its runbook.
@@ -233,6 +235,7 @@ package struct RunDetail: Hashable, Sendable, Codable {
         case causeEnded = "cause_ended"
         case pause = "pause"
         case leftBehind = "left_behind"
+        case nodeResults = "node_results"
         case canUndo = "can_undo"
         case description = "description"
         case retryOf = "retry_of"

@@ -171,7 +171,8 @@ struct RunView: Sendable {
                 offersSkip: $0.offersSkip
             )
         }
-        detail.leftBehind = self.machine.outcome == nil ? nil : self.machine.leftovers.lines
+        let ending = self.machine.summary
+        (detail.nodeResults, detail.leftBehind) = (ending?.nodeLines, ending?.leftovers.lines)
         detail.canUndo = self.machine.undoResponse == .rollBack
         detail.retryOf = self.machine.binding.retry?.run.text
         return detail

@@ -100,8 +100,6 @@ extension StepLog {
         guard let last = visits.last else {
             return
         }
-        row.isMutating = last.label.state.action.acting?.effect.isMutating ?? false
-        row.hasSucceededOnce = visits.contains { $0.outcome == .succeeded }
         guard last.isInLoop else {
             row.state = last.state
             row.note = visits.count > 1 ? "\(visits.count) times" : last.outcome == .succeeded ? last.answer : nil

@@ -33,9 +33,6 @@ extension StepLog {
             "\(role.rawValue) \(state.place.line) \(state.place.column) \(state.step)"
         }
         func addColumn(_ title: String, for state: PlanState, _ role: RegionRole) {
-            if state.action.acting?.effect.isMutating == true {
-                loop.mutatingSteps.insert(loop.steps.count)
-            }
             columns[name(state, role)] = loop.steps.count
             loop.steps.append(title)
         }

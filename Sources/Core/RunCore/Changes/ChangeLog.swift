@@ -1,0 +1,195 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// The work of a run by node, from which its rollback takes its precautions and its ending the ``RunSummary``.
+struct ChangeLog: Hashable, Sendable {
+    /// A drain belongs to the drained node, and a local command to the element of its loop, or else to `nil`.
+    var nodes: [NodeName?: NodeChanges] = [:]
+    /// For each list in which a step has not succeeded, whether changes or checks were left; by the list's prefix.
+    fileprivate(set) var isCutShort: [Substring: Bool] = [:]
+    /// The step whose undo is being handled.
+    var undoing: StepKey?
+    var hasRolledBack = false
+    var consent = UndoConsent()
+    /// The undos and cleanups that have run on a node of their step, and so do not cover its other nodes.
+    fileprivate var reversalsByNode: Set<StepKey> = []
+
+    subscript(node: NodeName?) -> NodeChanges {
+        get { self.nodes[node, default: NodeChanges()] }
+        _modify { yield &self.nodes[node, default: NodeChanges()] }
+    }
+
+    /// Applies an operator's finding about a command that ended in doubt.
+    mutating func settle(_ key: StepKey, on node: NodeName?, happened: Bool) {
+        if let index = self[node].entries.lastIndex(where: { $0.key == key.firstAttempt && $0.state == .inDoubt }) {
+            self[node].entries[index].state = happened ? .done : .failed
+        }
+    }
+}
+
+extension RunContext {
+    /// Returns the nodes to which a step's work on a target belongs.
+    func owners(of step: StepMachine, on target: NodeName?) -> [NodeName?] {
+        if let traffic = self.traffic(of: step.planned.state, on: target), traffic != Action.Traffic() {
+            return traffic.drained + traffic.returned
+        }
+        if let node = target ?? self.scopes.compactMap(\.element).last {
+            return [node]
+        }
+        return [self.iteration(of: step.key).map { NodeName($0) }]
+    }
+
+    /// Records a lane that has ended, or that its step has not reached.
+    mutating func log(_ lane: TargetCommandMachine, of step: StepMachine) {
+        guard self.changes != nil else {
+            return
+        }
+        let (key, visit) = (step.key.firstAttempt, step.key.text.firstVisit)
+        for node in self.owners(of: step, on: lane.target) {
+            self.changes?.value[node].failures.removeAll { $0.text.firstVisit == visit }
+            self.changes?.value[node].untried.removeAll { $0.text.firstVisit == visit }
+            switch lane.outcome {
+            case .succeeded, .skipped: break
+            case .failed, .timedOut, .inDoubt: self.changes?.value[node].failures.append(key)
+            case .refused, .cancelled, nil: self.changes?.value[node].untried.append(key)
+            }
+            if step.planned.isMutating, lane.mayHaveRun || lane.wasDone {
+                self.logChange(by: lane, of: step, on: node)
+                self.logService(after: lane, of: step, on: node)
+            }
+        }
+    }
+
+    private mutating func logChange(by lane: TargetCommandMachine, of step: StepMachine, on node: NodeName?) {
+        if let (reversed, state) = self.reversal(by: step) {
+            if lane.outcome == .succeeded, self.changes?.value[node].reverse(reversed, as: state) == true {
+                self.changes?.value.reversalsByNode.insert(step.key)
+            }
+        } else if step.key.isFailureHandling {
+            if step.key.text.split(separator: "/").contains("on_failure"), lane.kind(of: step) != .transient {
+                self.changes?.value[node].isChangedByOnFailure = true
+            }
+        } else if self.changes?.value.undoing == nil, !step.key.text.hasPrefix(StepKey.cleanupPrefix) {
+            var entry = NodeChanges.Entry(key: step.key.firstAttempt, kind: lane.kind(of: step), state: lane.state)
+            entry.precautions = self.precautions(on: node).filter { $0.step.firstAttempt != entry.key }
+            self.changes?.value[node].entries.append(entry)
+        }
+    }
+
+    private mutating func logService(after lane: TargetCommandMachine, of step: StepMachine, on node: NodeName?) {
+        let (state, undoing) = (step.planned.state, self.changes?.value.undoing)
+        let (effect, reloads) = (state.action.effect, state.reloads)
+        if lane.state == .done, reloads || effect == .stops {
+            self.changes?.value[node].unload(step.planned.service)
+        }
+        if reloads || effect == .starts && lane.state != .failed {
+            self.changes?.value[node].load(step.planned.service, undoing: undoing)
+        }
+        let moves: [(kind: Precaution.Kind, begins: Bool, ends: Bool)] = [
+            (.stop, effect == .stops, effect == .starts || effect == .restarts),
+            (.drain, state.drains != nil, state.returns != nil),
+        ]
+        for move in moves {
+            if move.begins, lane.outcome == .succeeded {
+                self.changes?.value[node].doubtful.remove(move.kind)
+            } else if move.ends, lane.outcome != .succeeded, lane.state != .failed {
+                self.changes?.value[node].doubtful.insert(move.kind)
+            }
+        }
+    }
+
+    /// Returns the step that an undo or a cleanup reverses.
+    private func reversal(by step: StepMachine) -> (StepKey, NodeChanges.Entry.State)? {
+        switch self.plan[step.state.region].role {
+        case .undo: self.changes?.value.undoing.map { ($0, .undone) }
+        case .cleanup: (StepKey(String(step.key.text.trimmingPrefix(StepKey.cleanupPrefix))), .cleanedUp)
+        case .main, .loop, .branch, .called, .onFailure, .finally: nil
+        }
+    }
+
+    /// Records the end of a step; `isLast` means that its list is being cancelled.
+    mutating func log(_ done: StepCompletion, of step: StepMachine, isLast: Bool) {
+        guard self.changes != nil else {
+            return
+        }
+        if let (reversed, state) = self.reversal(by: step) {
+            if done.outcome == .succeeded, self.changes?.value.reversalsByNode.contains(step.key) == false {
+                for node in self.changes?.value.nodes.keys.map(\.self) ?? [] {
+                    self.changes?.value[node].reverse(reversed, as: state)
+                }
+            }
+            return
+        }
+        let (state, plan) = (step.planned.state, self.plan)
+        let hasFailed = done.outcome != .succeeded && done.outcome != .skipped
+        let isIgnored = (done.next ?? state.routes.destination(of: done.outcome)) == state.routes.succeeded
+        let isFirstStop = done.finish?.outcome.isEarly == true && self.changes?.value.isCutShort[step.key.list] == nil
+        if isLast || isFirstStop || hasFailed && !isIgnored {
+            let later = plan[step.state.region].states.dropFirst(step.state.index + 1)
+            self.changes?.value.isCutShort[step.key.list] =
+                !plan.changesSomething(in: state) || later.contains { plan.changesSomething(in: $0) }
+        }
+        // A probe or a wait with a route of its own is a decision, and a lost notice is reported elsewhere.
+        let isWork = state.action.acting != nil || !state.action.regions.isEmpty
+        guard hasFailed, done.outcome != .cancelled,
+            isWork || isIgnored && ["probe", "wait"].contains(step.planned.verb),
+            state.action.acting == nil || done.results.isEmpty,
+            self.changes?.value.nodes.values.contains(where: { $0.failures.contains { $0.isPart(of: step.key) } })
+                == false
+        else {
+            return
+        }
+        for node in self.owners(of: step, on: nil) {
+            self.changes?.value[node].failures.append(step.key)
+        }
+    }
+
+    /// Records that a list has reached its end, whatever has failed on the way.
+    mutating func logCompletion(ofList prefix: String) {
+        if self.changes?.value.isCutShort.isEmpty == false {
+            self.changes?.value.isCutShort[prefix[...]] = nil
+        }
+    }
+
+    /// Records an element that its loop has not finished, or that the earlier run of a retry has.
+    mutating func log(element: CELValue, of loop: StepMachine, isDone: Bool) {
+        guard self.changes != nil, let node = NodeValue.nodeName(of: element),
+            self.plan.changesSomething(in: loop.planned.state)
+        else {
+            return
+        }
+        if isDone {
+            self.changes?.value[node].entries.append(.init(key: loop.key, kind: .other, state: .done))
+        } else {
+            self.changes?.value[node].untried.append(loop.key)
+        }
+    }
+}
+
+extension TargetCommandMachine {
+    fileprivate var state: NodeChanges.Entry.State {
+        switch self.outcome {
+        case .succeeded: .done
+        case _ where self.wasDone: .done
+        case .inDoubt: .inDoubt
+        case .cancelled, .timedOut: .interrupted
+        case .failed, .refused, .skipped, nil: .failed
+        }
+    }
+
+    fileprivate func kind(of step: StepMachine) -> NodeChanges.Entry.Kind {
+        let state = step.planned.state
+        if state.action.file != nil {
+            return self.report?.value.standardOutput.contains("changed=false") == true ? .other : .file
+        }
+        if state.isSafeInService || state.action.effect == .stops || state.reloads {
+            return .transient
+        }
+        return state.action.effect == .changes && self.target != nil ? .content : .other
+    }
+}

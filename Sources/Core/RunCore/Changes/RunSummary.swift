@@ -1,0 +1,203 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+package import RunVocabulary
+
+/// The result of a run on each node, and the things that it leaves behind, for the terminal, the console and messages.
+package struct RunSummary: Hashable, Sendable {
+    /// The cases are in the order in which they are shown.
+    package enum Status: String, Hashable, Sendable, CaseIterable {
+        case halfDone = "left half done"
+        case failed = "failed"
+        case tolerated = "failed and tolerated"
+        case handled = "changed by on_failure"
+        case undone = "undone"
+        case done = "done"
+        case notTried = "not tried"
+    }
+
+    package struct Result: Hashable, Sendable {
+        /// `nil` for local work that is about no node.
+        package let node: NodeName?
+        package let status: Status
+        /// The steps that explain the status.
+        var detail = ""
+
+        fileprivate var name: String {
+            self.node?.text ?? "the engine's machine"
+        }
+    }
+
+    package var results: [Result]
+    package var leftovers: Leftovers
+
+    /// Whether it says more than that nodes are done.
+    package var isRemarkable: Bool {
+        !self.leftovers.isEmpty || self.results.contains { $0.status != .done }
+    }
+
+    /// One line for each status, such as `undone: web1, web2`.
+    package var nodeLines: [String] {
+        Status.allCases.compactMap { status in
+            let groups = Dictionary(grouping: self.results.filter { $0.status == status }, by: \.detail)
+            let texts = groups.map { detail, results in
+                Leftovers.limited(results.map(\.name)).joined(separator: ", ") + (detail.isEmpty ? "" : " (\(detail))")
+            }
+            return texts.isEmpty
+                ? nil : "\(status.rawValue): \(Leftovers.limited(texts.sorted()).joined(separator: "; "))"
+        }
+    }
+
+    package var lines: [String] {
+        self.nodeLines + self.leftovers.lines.map { "left behind: \($0)" }
+    }
+
+    /// The same as sentences, without the last full stop.
+    var text: String {
+        (self.nodeLines + (self.leftovers.isEmpty ? [] : ["left behind: \(self.leftovers.text)"]))
+            .map(\.capitalizingFirstLetter).joined(separator: ". ")
+    }
+}
+
+extension RunContext {
+    /// Returns the summary for the run's own effects; those of a released version have no results, as then.
+    func reportedSummary(after outcome: RunOutcome) -> RunSummary {
+        self.binding.followsFourthRules && self.obligations != nil
+            ? self.summary(after: outcome) : RunSummary(results: [], leftovers: self.leftovers(after: outcome))
+    }
+
+    func summary(after outcome: RunOutcome) -> RunSummary {
+        let (log, leftovers) = (self.changes?.value ?? ChangeLog(), self.leftovers(after: outcome))
+        let out = Set<NodeName?>(leftovers.stopped.map(\.node) + leftovers.drained.map(\.node) + leftovers.down)
+        var results = log.nodes.keys.compactMap { node in
+            outcome.isEarly
+                ? self.result(ofEarlyEndOn: node, isOut: out.contains(node), log) : self.result(ofSuccessOn: node, log)
+        }
+        if outcome.isEarly {
+            let unreached = self.plannedNodes.subtracting(results.compactMap(\.node))
+            results += unreached.map { RunSummary.Result(node: $0, status: .notTried) }
+        }
+        // The outcome and its reason already describe local work, and finished elements that are no nodes.
+        results.removeAll { result in
+            guard let node = result.node else { return result.status != .tolerated }
+            return result.status == .done && self.inventory[node] == nil
+        }
+        return RunSummary(results: results.sorted { $0.name < $1.name }, leftovers: leftovers)
+    }
+
+    private func result(ofSuccessOn node: NodeName?, _ log: ChangeLog) -> RunSummary.Result? {
+        let changes = log[node]
+        let status: RunSummary.Status
+        if !changes.failures.isEmpty {
+            status = .tolerated
+        } else if changes.entries.contains(where: { $0.state == .undone }) {
+            return self.result(ofEarlyEndOn: node, isOut: node.map(self.stopped.holds) == true, log)
+        } else if !changes.untried.isEmpty {
+            status = changes.entries.isEmpty ? .notTried : .halfDone
+        } else if !changes.entries.isEmpty {
+            status = .done
+        } else {
+            return nil
+        }
+        let untried = status == .notTried ? [] : changes.untried
+        let undone = changes.entries.filter { $0.state == .undone }.map(\.key)
+        let detail = self.detail(["failed at": changes.failures, "undid": undone, "did not finish": untried])
+        return RunSummary.Result(node: node, status: status, detail: detail)
+    }
+
+    private func result(ofEarlyEndOn node: NodeName?, isOut: Bool, _ log: ChangeLog) -> RunSummary.Result? {
+        let changes = log[node]
+        let hasUndo = changes.entries.contains { $0.state == .undone }
+        let left = changes.entries.filter { $0.mayBeInEffect && !(hasUndo && $0.kind == .transient) }
+        let isCutShort = log.isCutShort.contains { list, isCut in isCut && left.contains { $0.key.text.hasPrefix(list) }
+        }
+        let status: RunSummary.Status
+        if isOut || !changes.stale.isEmpty {
+            status = .halfDone
+        } else if changes.isChangedByOnFailure {
+            status = .handled
+        } else if !left.isEmpty {
+            let isWhole = !hasUndo && !isCutShort && changes.failures.isEmpty && changes.untried.isEmpty
+            status = isWhole && !log.hasRolledBack ? .done : .halfDone
+        } else if hasUndo {
+            status = .undone
+        } else if !changes.failures.isEmpty {
+            status = .failed
+        } else if !changes.untried.isEmpty {
+            status = .notTried
+        } else {
+            return changes.entries.isEmpty ? nil : RunSummary.Result(node: node, status: .done)
+        }
+        let shown = status == .halfDone ? left : []
+        let detail = self.detail([
+            "changed by": shown.filter { $0.state == .done }.map(\.key),
+            "may be changed by": shown.filter { $0.state != .done }.map(\.key), "failed at": changes.failures,
+        ])
+        return RunSummary.Result(node: node, status: status, detail: detail)
+    }
+
+    /// The nodes of the selections that the main list would change as a whole.
+    private var plannedNodes: Set<NodeName> {
+        let plan = self.plan
+        let lists = plan[Plan.main].states.filter { plan.changesSomething(in: $0) }.compactMap { state -> Expression? in
+            switch state.action {
+            case .run(let action) where state.drains == nil && state.returns == nil: action.targets?.nodes
+            case .forEach(let loop): loop.elements
+            default: nil
+            }
+        }
+        return Set(lists.flatMap { self.nodes(selectedBy: $0.text) })
+    }
+
+    private func detail(_ lists: KeyValuePairs<String, [StepKey]>) -> String {
+        lists.filter { !$0.value.isEmpty }.map { "\($0.key) \(self.titles(of: $0.value))" }.joined(separator: "; ")
+    }
+
+    /// Names steps without their iterations.
+    func titles(of steps: [StepKey]) -> String {
+        var seen: Set<String> = []
+        let names = steps.map { key in
+            let reversal = ["undo", "cleanup"].first { key.text.hasPrefix("\($0)/") }
+            return "\(reversal.map { "the \($0) of " } ?? "")'\(self.title(of: key) ?? key.stepName.text)'"
+        }
+        return Leftovers.limited(names.filter { seen.insert($0).inserted }).joined(separator: ", ")
+    }
+
+    /// Adds the tolerated failures to the first line of a successful run's reason.
+    mutating func reportToleratedFailures() {
+        let nodes = self.reportedSummary(after: .succeeded).results.filter { $0.status == .tolerated }.map(\.name)
+        guard !nodes.isEmpty else {
+            return
+        }
+        let remark = "a failure on \(Leftovers.limited(nodes).joined(separator: ", ")) was tolerated"
+        let end = self.reason.firstIndex(where: \.isNewline) ?? self.reason.endIndex
+        self.reason.insert(contentsOf: self.reason.isEmpty ? remark : " (\(remark))", at: end)
+    }
+
+    mutating func noteSummary(after outcome: RunOutcome) {
+        let summary = self.reportedSummary(after: outcome)
+        if !summary.results.isEmpty || !summary.leftovers.isEmpty {
+            self.note(.summary(summary))
+        }
+    }
+}
+
+extension RunMachine {
+    /// The summary of a run that has ended.
+    package var summary: RunSummary? {
+        self.outcome.map { self.knowledge.summary(after: $0) }
+    }
+}
+
+extension [RunEffect] {
+    /// Returns the sentences that sum up a run that ends with these effects, or an empty text.
+    package func summaryText(of run: RunID, _ outcome: RunOutcome) -> String {
+        for case .note(.summary(let summary)) in self {
+            let canContinue = outcome.isEarly && !summary.leftovers.isEmpty
+            return ". \(summary.text)" + (canContinue ? ". To continue: selfheal retry \(run)" : "")
+        }
+        return ""
+    }
+}
