@@ -52,6 +52,7 @@ import Testing
         469: "tasks.❶all❶",
         470: "❶if_failed❶",
         471: "❶if_failed❶",
+        499: "id: ❶restart❶\n",
     ]
 
     static let codes: [Diagnostic.Code] = {

@@ -235,6 +235,7 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0477.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0480.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0481.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0499.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0500.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0501.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0502.md" suffix(, 0,)
