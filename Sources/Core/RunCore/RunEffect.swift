@@ -93,7 +93,7 @@ package enum RunNote: Hashable, Sendable {
     /// The run no longer has this node out of service.
     case returned(NodeName)
     /// The run ends with these results on its nodes.
-    indirect case summary(RunSummary)
+    indirect case summary(EndingSummary)
     indirect case paused(PauseReport)
     case unpaused
     /// A retry skips a command, an iteration or a call that the earlier run completed.

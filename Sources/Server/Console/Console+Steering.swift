@@ -27,7 +27,7 @@ extension Console {
                 && run.pause?.causes.allSatisfy { $0 == "freeze" } ?? true,
             "mayRetry": hasEndedEarly && run.retriedBy == nil && run.isAdHoc == nil && may(.start),
             "canUndo": run.canUndo ?? false,
-            "nodeResults": (run.nodeResults ?? []).map(\.capitalizingFirstLetter.printableLines),
+            "nodeResults": (run.nodeResults ?? []).map { $0.prefix(1).uppercased() + $0.dropFirst().printableLines },
             "leftBehind": (run.leftBehind ?? []).map(\.printableLines), "retryOf": run.retryOf,
             "retriedBy": run.retriedBy,
         ]

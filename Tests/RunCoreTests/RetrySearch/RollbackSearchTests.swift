@@ -69,7 +69,7 @@ import Testing
     private static func problem(
         with state: ModelHost.State,
         of node: NodeName,
-        _ summary: RunSummary,
+        _ summary: EndingSummary,
         finished: ModelHost.State?
     ) -> String? {
         func isNamed(_ words: String...) -> Bool {

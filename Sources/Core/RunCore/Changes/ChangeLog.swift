@@ -6,7 +6,7 @@ import RunActions
 import RunPlan
 import RunVocabulary
 
-/// The work of a run by node, from which its rollback takes its precautions and its ending the ``RunSummary``.
+/// The work of a run by node, from which its rollback takes its precautions and its ending the ``EndingSummary``.
 struct ChangeLog: Hashable, Sendable {
     /// A drain belongs to the drained node, and a local command to the element of its loop, or else to `nil`.
     var nodes: [NodeName?: NodeChanges] = [:]
@@ -136,8 +136,9 @@ extension RunContext {
         }
         // A probe or a wait with a route of its own is a decision, and a lost notice is reported elsewhere.
         let isWork = state.action.acting != nil || !state.action.regions.isEmpty
+        let endsIteration = step.key.iteration != nil && state.routes.destination(of: done.outcome) == .fail
         guard hasFailed, done.outcome != .cancelled,
-            isWork || isIgnored && ["probe", "wait"].contains(step.planned.verb),
+            isWork || endsIteration || isIgnored && ["probe", "wait"].contains(step.planned.verb),
             state.action.acting == nil || done.results.isEmpty,
             self.changes?.value.nodes.values.contains(where: { $0.failures.contains { $0.isPart(of: step.key) } })
                 == false

@@ -7,7 +7,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-@Suite struct RunSummaryTests {
+@Suite struct EndingSummaryTests {
     private static let rotate = "id: rotate, run: { targets: ensemble, command: [rotate], effect: changes }"
 
     /// Returns the report of a run whose second command fails.

@@ -6,7 +6,7 @@ import RunPlan
 package import RunVocabulary
 
 /// The result of a run on each node, and the things that it leaves behind, for the terminal, the console and messages.
-package struct RunSummary: Hashable, Sendable {
+package struct EndingSummary: Hashable, Sendable {
     /// The cases are in the order in which they are shown.
     package enum Status: String, Hashable, Sendable, CaseIterable {
         case halfDone = "left half done"
@@ -19,14 +19,14 @@ package struct RunSummary: Hashable, Sendable {
     }
 
     package struct Result: Hashable, Sendable {
-        /// `nil` for local work that is about no node.
+        /// `nil` for a step that is about no node.
         package let node: NodeName?
         package let status: Status
         /// The steps that explain the status.
         var detail = ""
 
         fileprivate var name: String {
-            self.node?.text ?? "the engine's machine"
+            self.node?.text ?? "the run"
         }
     }
 
@@ -63,12 +63,12 @@ package struct RunSummary: Hashable, Sendable {
 
 extension RunContext {
     /// Returns the summary for the run's own effects; those of a released version have no results, as then.
-    func reportedSummary(after outcome: RunOutcome) -> RunSummary {
+    func reportedSummary(after outcome: RunOutcome) -> EndingSummary {
         self.binding.followsFourthRules && self.obligations != nil
-            ? self.summary(after: outcome) : RunSummary(results: [], leftovers: self.leftovers(after: outcome))
+            ? self.summary(after: outcome) : EndingSummary(results: [], leftovers: self.leftovers(after: outcome))
     }
 
-    func summary(after outcome: RunOutcome) -> RunSummary {
+    func summary(after outcome: RunOutcome) -> EndingSummary {
         let (log, leftovers) = (self.changes?.value ?? ChangeLog(), self.leftovers(after: outcome))
         let out = Set<NodeName?>(leftovers.stopped.map(\.node) + leftovers.drained.map(\.node) + leftovers.down)
         var results = log.nodes.keys.compactMap { node in
@@ -77,19 +77,19 @@ extension RunContext {
         }
         if outcome.isEarly {
             let unreached = self.plannedNodes.subtracting(results.compactMap(\.node))
-            results += unreached.map { RunSummary.Result(node: $0, status: .notTried) }
+            results += unreached.map { EndingSummary.Result(node: $0, status: .notTried) }
         }
         // The outcome and its reason already describe local work, and finished elements that are no nodes.
         results.removeAll { result in
             guard let node = result.node else { return result.status != .tolerated }
             return result.status == .done && self.inventory[node] == nil
         }
-        return RunSummary(results: results.sorted { $0.name < $1.name }, leftovers: leftovers)
+        return EndingSummary(results: results.sorted { $0.name < $1.name }, leftovers: leftovers)
     }
 
-    private func result(ofSuccessOn node: NodeName?, _ log: ChangeLog) -> RunSummary.Result? {
+    private func result(ofSuccessOn node: NodeName?, _ log: ChangeLog) -> EndingSummary.Result? {
         let changes = log[node]
-        let status: RunSummary.Status
+        let status: EndingSummary.Status
         if !changes.failures.isEmpty {
             status = .tolerated
         } else if changes.entries.contains(where: { $0.state == .undone }) {
@@ -104,16 +104,16 @@ extension RunContext {
         let untried = status == .notTried ? [] : changes.untried
         let undone = changes.entries.filter { $0.state == .undone }.map(\.key)
         let detail = self.detail(["failed at": changes.failures, "undid": undone, "did not finish": untried])
-        return RunSummary.Result(node: node, status: status, detail: detail)
+        return EndingSummary.Result(node: node, status: status, detail: detail)
     }
 
-    private func result(ofEarlyEndOn node: NodeName?, isOut: Bool, _ log: ChangeLog) -> RunSummary.Result? {
+    private func result(ofEarlyEndOn node: NodeName?, isOut: Bool, _ log: ChangeLog) -> EndingSummary.Result? {
         let changes = log[node]
         let hasUndo = changes.entries.contains { $0.state == .undone }
         let left = changes.entries.filter { $0.mayBeInEffect && !(hasUndo && $0.kind == .transient) }
         let isCutShort = log.isCutShort.contains { list, isCut in isCut && left.contains { $0.key.text.hasPrefix(list) }
         }
-        let status: RunSummary.Status
+        let status: EndingSummary.Status
         if isOut || !changes.stale.isEmpty {
             status = .halfDone
         } else if changes.isChangedByOnFailure {
@@ -128,14 +128,14 @@ extension RunContext {
         } else if !changes.untried.isEmpty {
             status = .notTried
         } else {
-            return changes.entries.isEmpty ? nil : RunSummary.Result(node: node, status: .done)
+            return changes.entries.isEmpty ? nil : EndingSummary.Result(node: node, status: .done)
         }
         let shown = status == .halfDone ? left : []
         let detail = self.detail([
             "changed by": shown.filter { $0.state == .done }.map(\.key),
             "may be changed by": shown.filter { $0.state != .done }.map(\.key), "failed at": changes.failures,
         ])
-        return RunSummary.Result(node: node, status: status, detail: detail)
+        return EndingSummary.Result(node: node, status: status, detail: detail)
     }
 
     /// The nodes of the selections that the main list would change as a whole.
@@ -167,11 +167,12 @@ extension RunContext {
 
     /// Adds the tolerated failures to the first line of a successful run's reason.
     mutating func reportToleratedFailures() {
-        let nodes = self.reportedSummary(after: .succeeded).results.filter { $0.status == .tolerated }.map(\.name)
-        guard !nodes.isEmpty else {
+        let tolerated = self.reportedSummary(after: .succeeded).results.filter { $0.status == .tolerated }
+        guard !tolerated.isEmpty else {
             return
         }
-        let remark = "a failure on \(Leftovers.limited(nodes).joined(separator: ", ")) was tolerated"
+        let nodes = tolerated.compactMap(\.node)
+        let remark = "a failure \(nodes.isEmpty ? "" : "on \(nodes.abbreviatedList) ")was tolerated"
         let end = self.reason.firstIndex(where: \.isNewline) ?? self.reason.endIndex
         self.reason.insert(contentsOf: self.reason.isEmpty ? remark : " (\(remark))", at: end)
     }
@@ -186,7 +187,7 @@ extension RunContext {
 
 extension RunMachine {
     /// The summary of a run that has ended.
-    package var summary: RunSummary? {
+    package var summary: EndingSummary? {
         self.outcome.map { self.knowledge.summary(after: $0) }
     }
 }
