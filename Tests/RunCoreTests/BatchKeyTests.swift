@@ -39,7 +39,7 @@ import Testing
         try run.execute(.exited(status: 1))
         #expect(try run.execute() == [] && run.machine.wakeAt == run.now + .seconds(30))
         #expect(try run.wake() == ["act go on zk3"])
-        #expect(try run.execute() == ["finish succeeded"])
+        #expect(try run.execute() == ["finish succeeded: a failure on zk1 was tolerated"])
         let step = PlanPreview(of: run.binding).steps[0]
         #expect(step.batch?.summary == "2 at once, 30s between batches, stops when more than 1 have failed")
         #expect(step.best == .seconds(30))

@@ -444,7 +444,7 @@ import Testing
         try run.start()
         try run.execute(.exited(status: 1))
         try run.execute()
-        #expect(try run.execute() == ["finish succeeded"])
+        #expect(try run.execute() == ["finish succeeded: a failure on zk1 was tolerated"])
     }
 
     @Test func `the running targets of a batch finish after a failure`() throws {

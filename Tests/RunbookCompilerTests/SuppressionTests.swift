@@ -36,14 +36,14 @@ import Testing
         #expect(found.first?.span == source["❶"])
     }
 
-    @Test(arguments: ["440", "RB0499", "RB0201", "rules"])
+    @Test(arguments: ["440", "RB0498", "RB0201", "rules"])
     func `a suppression of an unknown code or an error is reported at the code`(word: String) {
         let source = MarkedSource(Self.stop("    # selfheal: allow ❶\(word)❶ because of it\n", ""))
         let found = compile(source).diagnostics
         #expect(found.map(\.code.number) == [458, 440], "\(found)")
         #expect(found.first?.span == source["❶"])
         // An unassigned code is probably a typo, but the code of an error is not.
-        #expect((found.first?.typo != nil) == (word == "RB0499"), "\(found)")
+        #expect((found.first?.typo != nil) == (word == "RB0498"), "\(found)")
     }
 
     @Test func `an unused suppression is reported`() {
