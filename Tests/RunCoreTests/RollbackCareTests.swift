@@ -86,7 +86,10 @@ import Testing
         try run.execute()
         try run.execute(.notSent(reason: "no route"))
         let results = run.machine.summary?.results.map(\.status)
-        #expect(run.finish?.outcome == .escalated && results == [.halfDone, .halfDone] && run.machine.drainedNodes.map(\.node) == ["b2"])
+        #expect(
+            run.finish?.outcome == .escalated && results == [.halfDone, .halfDone]
+                && run.machine.drainedNodes.map(\.node) == ["b2"]
+        )
     }
 
     @Test(arguments: [("reload", "unlink restore reload"), ("restart", "restore restart unlink")])
