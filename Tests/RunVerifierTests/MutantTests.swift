@@ -29,10 +29,10 @@ import Testing
 
     static let mutants: [Mutant] = [
         Mutant(
-            name: "the wrong list of the summary is started",
+            name: "two lists of the summary are confused",
             runbook: zookeeper,
-            old: "holders: found.with_data",
-            new: "holders: found.empty",
+            old: "holders: found.with_data\n      empty: found.empty",
+            new: "holders: found.empty\n      empty: found.with_data",
             breaks: "the run never loses or forks data"
         ),
         Mutant(

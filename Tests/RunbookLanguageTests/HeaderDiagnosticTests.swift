@@ -31,7 +31,7 @@ import Testing
         expectProblem(
             102,
             "unknown key 'colour' in a lock",
-            help: "valid keys: 'name', 'wait'",
+            help: "valid keys: 'name', 'sharing', 'wait'",
             in: runbook(withHead: "locks: [{ name: cluster, ❶colour❶: red }]")
         )
     }

@@ -145,11 +145,13 @@ struct SimulatedReplay {
         switch order.question {
         case .ssh, .http, .generic: return said
         case .tcp, .zookeeper, .kafka:
-            // Neither model covers consumers or reassignments.
+            // Neither model covers consumers or reassignments, and only the search knows which nodes have crashed.
             let facts = self.clusterState.facts(of: node, asking: order.question)
             let chosen = said.facts.filter {
                 $0.key.hasPrefix("lag_") || self.setting.oracle.opaqueFields.contains($0.key)
                     || $0.key == "reassigning" && facts[$0.key] != nil
+                    || ["finding", "objection"].contains($0.key) && facts["finding"] == .string("down")
+                        && self.setting.binding.onEvidence != nil
             }
             return ProbeReport(target: node, facts: facts.merging(chosen) { $1 })
         }

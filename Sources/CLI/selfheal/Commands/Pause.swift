@@ -15,7 +15,8 @@ struct PauseCommand: AsyncParsableCommand {
         commandName: "pause",
         abstract: "Pause a run before its next command.",
         discussion: """
-            A running command ends normally. The run keeps its locks and holds, and its deadlines stop. \
+            A running command ends normally. The run keeps its holds and the locks that it does not yield, and its \
+            deadlines stop. \
             'selfheal resume RUN' continues it.
             """
     )
