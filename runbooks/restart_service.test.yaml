@@ -397,4 +397,4 @@ cannot_be_walked:
     on: unknown
     because: a simulated broker that serves also reports its partitions
   - { step: look_at_member, on: refused, because: two nodes cannot have one name }
-  - { step: is_a_zookeeper_member_to_be_repaired, on: unknown, because: an earlier step has decided the same condition }
+  - { step: is_a_zookeeper_member_to_be_repaired, on: if_unknown, because: an earlier step has decided the same condition }

@@ -147,7 +147,11 @@ package struct KafkaResponses: Sendable {
             answer.add(text: resource.name)
             let own = isMe ? self.scene.serverSettings[self.id] ?? [:] : [:]
             let values =
-                resource.kind == 2 ? ["min.insync.replicas": "\(self.scene.minInSync[resource.name] ?? 1)"] : own
+                resource.kind == 2
+                ? [
+                    "min.insync.replicas": "\(self.scene.minInSync[resource.name] ?? 1)",
+                    "unclean.leader.election.enable": "false",
+                ] : own
             answer.add(list: values.sorted { $0.key < $1.key }) { answer, setting in
                 answer.add(text: setting.key)
                 answer.add(text: setting.value)
