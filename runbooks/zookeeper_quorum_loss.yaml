@@ -110,6 +110,7 @@ steps:
       - title: Select the stopped members that are not held
         set:
           stopped: confirmed.to_start.filter(n, !(n.name in run.left_out))
+          newest: confirmed.with_data[0]
           all_have_data: size(confirmed.empty + confirmed.unreadable) == 0
       - id: start_members
         title: Start the stopped members, newest data first
@@ -119,7 +120,7 @@ steps:
             title: Start the member
             run: { targets: node, service: zookeeper, do: start }
             # Without the newest copy, an older one and an empty member could form the quorum.
-            require: all_have_data || node == stopped[0] || stopped[0].answered
+            require: all_have_data || !node.voter || node == newest || newest.answered
             timeout: 1m
             retry: &patiently { attempts: 3, backoff: exponential, initial: 2s, max: 30s, jitter: true }
             verify: &responds { zookeeper: { ask: [srvr] }, expect: result.answered }

@@ -167,7 +167,9 @@ struct TriggerView: Hashable, Sendable {
                 $0
             }
             let isDown = facts["health"].map { $0 == .string("down") } ?? (facts["serving"] == .bool(false))
-            let symptoms = snapshot.symptoms.filter { trigger.condition.text.contains($0.name) }.compactMap(\.text)
+            let symptoms = snapshot.symptoms.filter {
+                trigger.condition.text.contains($0.name) || trigger.reads(symptom: $0.name)
+            }.compactMap(\.text)
             let parts =
                 (isDown ? ["is down"] : []) + (symptoms.isEmpty ? [] : ["reports \(symptoms.joined(separator: ", "))"])
             return parts.isEmpty ? nil : "\(snapshot.node.name) \(parts.joined(separator: " and "))"
