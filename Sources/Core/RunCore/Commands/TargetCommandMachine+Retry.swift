@@ -45,7 +45,7 @@ extension TargetCommandMachine {
         }
         guard context.isCompared(step) else {
             let role = context.plan[step.state.region].role
-            if role != .undo, role != .onFailure {
+            if !context.isUndoing, role != .onFailure {
                 let text = "\(role == .cleanup ? "the cleanup of " : "")\(command.lane.text): \(act.brief)"
                 context.predict(.sent, text, at: step.key)
             }

@@ -126,6 +126,7 @@ package struct RetryPlan: Sendable {
             return
         }
         let (lane, isUndo) = (reversal.command.lane, reversal.key.text.hasPrefix("undo/"))
+        let hasSucceeded = reversal.undoCall.map { self.log.finished[$0] != nil } ?? (reversal.result == .succeeded)
         // The reversal may run elsewhere, as on a load balancer. It then covers all targets of its step.
         let isPerTarget = self.times[lane] != nil
         let reversed = self.commands.indices.filter {
@@ -133,8 +134,8 @@ package struct RetryPlan: Sendable {
         }
         for index in reversed where self.commands[index].state.isCompleted {
             let kind = isUndo ? "undo" : "cleanup"
-            self.commands[index].doubt = reversal.result == .succeeded ? nil : "its failed \(kind) may have reversed it"
-            if reversal.result == .succeeded {
+            self.commands[index].doubt = hasSucceeded ? nil : "its failed \(kind) may have reversed it"
+            if hasSucceeded {
                 self.commands[index].state = isUndo ? .undone : .cleanedUp
             }
         }
@@ -150,7 +151,7 @@ package struct RetryPlan: Sendable {
         let ending = self.commands.indices.dropFirst((reversed.last ?? self.commands.count) + 1).first {
             self.commands[$0].digest == reversal.command.digest && self.commands[$0].target == lane.target
         }
-        if let ending, reversal.result == .succeeded, self.commands[ending].state == .done {
+        if let ending, hasSucceeded, self.commands[ending].state == .done {
             self.commands[ending].state = .repeated
         }
     }

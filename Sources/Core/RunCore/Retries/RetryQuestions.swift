@@ -145,6 +145,7 @@ extension RunContext {
     /// Whether a step belongs to the work that a retry compares; an undo, a cleanup, `on_failure` and `finally` always run.
     func isCompared(_ step: StepMachine) -> Bool {
         !step.planned.isReversal(in: self.plan) && !step.key.isFailureHandling
+            && !(self.isUndoing && self.binding.followsFourthRules)
     }
 }
 

@@ -33,6 +33,8 @@ struct WorkLog: Hashable, Sendable {
         let role: Role
         /// Whether it is an undo or a cleanup, also in `on_failure` or `finally`.
         var isReversal = false
+        /// The place of the call that is the undo, if the command is one of that call's.
+        var undoCall: String?
         var result: Result
         /// The position in the run, which also orders the steps' entries.
         let time: Int
@@ -174,12 +176,13 @@ struct WorkLog: Hashable, Sendable {
         key: StepKey,
         _ role: Entry.Role,
         _ result: Result,
-        isReversal: Bool = false
+        isReversal: Bool = false,
+        undoCall: String? = nil
     ) {
         self.time += 1
-        self.entries.append(
-            Entry(command: command, key: key, role: role, isReversal: isReversal, result: result, time: self.time)
-        )
+        var entry = Entry(command: command, key: key, role: role, result: result, time: self.time)
+        (entry.isReversal, entry.undoCall) = (isReversal, undoCall)
+        self.entries.append(entry)
     }
 
     /// Records an operator's finding about a command that ended in doubt.
@@ -217,19 +220,29 @@ extension RunContext {
         self.work?.value.place(of: step.planned.isReversal(in: self.plan) ? step.key.reversedStep : step.key) ?? ""
     }
 
+    /// Whether the current step is an undo, or a step of a runbook that an undo calls.
+    var isUndoing: Bool {
+        self.changes?.value.undoing != nil
+    }
+
     mutating func recordEntry(of step: StepMachine) {
         if self.work != nil {
-            let role = self.plan[step.state.region].role
+            let role = self.isUndoing ? .undo : self.plan[step.state.region].role
             self.work?.value.enter(step.key, as: role)
             self.predictFacts(at: step)
         }
     }
 
     mutating func record(_ act: Action, of step: StepMachine, _ result: WorkLog.Result, report: CommandReport?) {
-        let (command, now) = (self.command(for: act, of: step, report: report), self.now)
-        let isReversal = step.planned.isReversal(in: self.plan)
-        let role: WorkLog.Entry.Role = step.key.isFailureHandling ? .failureHandling : isReversal ? .reversal : .step
-        self.work?.value.add(command, key: act.step, role, result, isReversal: isReversal)
+        var command = self.command(for: act, of: step, report: report)
+        let (key, now) = (self.changes?.value.undoing ?? step.key, self.now)
+        var call: String?
+        if self.isUndoing, !step.planned.isReversal(in: self.plan), let log = self.work?.value {
+            (command.place, call) = (log.place(of: key), log.place(of: StepKey("undo/\(key)")))
+        }
+        let isReversal = self.isUndoing || step.planned.isReversal(in: self.plan)
+        let role: WorkLog.Entry.Role = key.isFailureHandling ? .failureHandling : isReversal ? .reversal : .step
+        self.work?.value.add(command, key: act.step, role, result, isReversal: isReversal, undoCall: call)
         if !isReversal {
             self.work?.value.moments[command.lane] = now
         }
@@ -249,7 +262,7 @@ extension RunContext {
 
     mutating func recordReading(_ results: [EarlierWork.Reading.Result], of key: StepKey, nodeVariables: [String] = [])
     {
-        guard self.work?.value.isRecording == true, let place = self.work?.value.place(of: key) else {
+        guard self.work?.value.isRecording == true, !self.isUndoing, let place = self.work?.value.place(of: key) else {
             return
         }
         var reading = EarlierWork.Reading(run: self.binding.run, place: place)
