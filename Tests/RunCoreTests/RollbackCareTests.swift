@@ -94,7 +94,8 @@ import Testing
 
     @Test(arguments: [("reload", "unlink restore reload"), ("restart", "restore restart unlink")])
     func `only a reload waits for a change that may be an undeclared drain`(verb: String, order: String) throws {
-        var run = try Self.failed([Self.file, Self.step("link", undo: "unlink"), Self.step(verb, undo: verb)])
+        let steps = [Self.file, Self.step("link", undo: "unlink"), Self.step(verb, undo: verb), Self.step("unlink")]
+        var run = try Self.failed(steps)
         #expect(try Self.verbs(run.drain()) == "\(order) \(order)")
     }
 
@@ -112,5 +113,26 @@ import Testing
         try run.clock(after: .minutes(5))
         try run.undo()
         #expect(try run.look() == [] && run.machine.pause?.text.contains("web1 may be in service again") == true)
+    }
+
+    @Test(arguments: ["reload", "restart"])
+    func `a release is switched back first if no step could end a drain`(verb: String) throws {
+        var run = try Self.failed([Self.step("link", undo: "unlink"), Self.step(verb, undo: verb)])
+        #expect(try Self.verbs(run.drain()) == "unlink \(verb) unlink \(verb)")
+        #expect(run.machine.summary?.lines == ["undone: b1, b2"])
+    }
+
+    @Test(arguments: [["apply"], ["apply", "restart"], ["build", "apply"]])
+    func `a command that is its own undo follows the restored file`(verbs: [String]) throws {
+        var run = try Self.failed([Self.file] + verbs.map { Self.step($0, undo: $0) } + [Self.step("announce")])
+        let order = "restore \(verbs.joined(separator: " "))"
+        #expect(try Self.verbs(run.drain()) == "\(order) \(order)")
+    }
+
+    @Test(arguments: [("", "restore promote"), ("targets: 'ensemble[0]', ", "promote restore")])
+    func `the same command on another node keeps its place`(targets: String, order: String) throws {
+        let undo = "undo: { run: { \(targets)command: [promote], effect: changes } }"
+        var run = try Self.failed([Self.file, "{ \(Self.command("promote")), \(undo) }"])
+        #expect(try Self.verbs(run.drain()) == "\(order) \(order)")
     }
 }

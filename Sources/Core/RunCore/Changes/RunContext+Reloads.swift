@@ -12,9 +12,9 @@ extension RunContext {
             entry
             ?? UndoEntry(key: key, region: region, scopes: self.scopes, targets: [], doubts: [], hasHappened: false)
         var restores: Set<Int> = []
-        if self.binding.followsFourthRules, self.reloads(region), entry.doubts.isEmpty {
+        if self.binding.followsFourthRules, entry.doubts.isEmpty, self.reloads(region) || self.reapplies(step.state) {
             for (node, own) in self.changes(of: key) where own.state == .done || step.state.reloads {
-                let found = self.restores(before: key, on: node, isRestart: step.acting?.effect != .changes)
+                let found = self.restores(before: step, as: key, on: node)
                 restores.formUnion(found)
                 // A reload that has failed or was interrupted may have loaded the files, or have failed on them.
                 if !found.isEmpty, own.state != .done {
@@ -38,6 +38,23 @@ extension RunContext {
             && !states.contains { plan.holds(in: $0) { $0.action.file != nil } }
     }
 
+    /// Whether a step is its own undo, like `sysctl -p`, which has an effect only after the files are restored.
+    private func reapplies(_ state: PlanState) -> Bool {
+        guard let undo = state.undo, !state.isSafeInService, let texts = state.commandTexts else {
+            return false
+        }
+        let other = self.plan[undo].states[0]
+        return other.commandTexts == texts && ["undone", state.targetsText].contains(other.targetsText)
+    }
+
+    /// Whether no change follows a reload in its list or in `finally`, so that none returns its node to service.
+    private func isLastChange(_ step: PlannedStep) -> Bool {
+        let plan = self.plan
+        let later =
+            plan[step.id.region].states.dropFirst(step.id.index + 1) + (plan.finally.map { plan[$0].states } ?? [])
+        return step.state.reloads && !later.contains { plan.changesSomething(in: $0) }
+    }
+
     /// Returns a step's last change on each of its nodes.
     private func changes(of key: StepKey) -> [(node: NodeName?, entry: NodeChanges.Entry)] {
         (self.changes?.value.nodes ?? [:])
@@ -48,14 +65,17 @@ extension RunContext {
     /// Returns the indices of the undos that must run before a reload on a node.
     ///
     /// They are those of its files in the same iteration, and of its other changes inside a drain. Outside a drain,
-    /// such a change may itself be an undeclared drain, whose undo must follow a restart. A plain reload also waits
-    /// for the changes between a file and itself, such as the link that enables the file.
-    private func restores(before reload: StepKey, on node: NodeName?, isRestart: Bool) -> [Int] {
+    /// such a change may itself be an undeclared drain, whose undo must follow a restart, unless no step could end
+    /// that drain. A plain reload also waits for the changes between a file and itself, such as the link that enables it.
+    private func restores(before step: PlannedStep, as reload: StepKey, on node: NodeName?) -> [Int] {
+        let (isRestart, states) = (step.acting?.effect != .changes, self.plan[step.id.region].states)
+        var hasNoReturn = self.isLastChange(step)
         let (entries, iteration) = (self.changes?.value[node].entries ?? [], reload.iteration ?? "")
         var (found, between): ([Int], [Int]) = ([], [])
         for (index, undo) in self.undoable.enumerated().reversed() where undo.key.text.hasPrefix(iteration) {
             let own = entries.filter { $0.key.isPart(of: undo.key) }
             guard !own.isEmpty, !self.reloads(undo.region) else {
+                hasNoReturn = hasNoReturn && own.isEmpty
                 continue
             }
             let state = self.plan[undo.region].states[0]
@@ -65,12 +85,37 @@ extension RunContext {
             else {
                 break
             }
-            if own.allSatisfy({ $0.kind == .file || $0.kind == .content && !$0.precautions.isEmpty }) {
+            let isNoDrain = states.contains {
+                $0.undo == undo.region && (hasNoReturn && $0.cleanup == nil || self.reapplies($0))
+            }
+            if own.allSatisfy({ $0.kind == .file || $0.kind == .content && (isNoDrain || !$0.precautions.isEmpty) }) {
                 (found, between) = (found + between + [index], [])
             } else if !isRestart, own.allSatisfy({ $0.kind == .content }) {
                 between.append(index)
             }
         }
         return found
+    }
+}
+
+extension PlanState {
+    fileprivate var targetsText: String? {
+        if case .run(let action) = self.action { action.targets?.nodes.text } else { nil }
+    }
+
+    /// The source text of a plain change, without its position in the file.
+    fileprivate var commandTexts: [String?]? {
+        guard case .run(let action) = self.action, action.file == nil, action.effect == .changes,
+            action.scriptFile == nil
+        else {
+            return nil
+        }
+        let variables = (action.environment ?? []).map { "\($0.name)=\($0.value.text)" }
+        let setting: [String?] = [action.directory?.text, action.input?.text] + variables
+        switch action.command {
+        case .command(let words): return setting + words.map { $0.text }
+        case .script(let text, let variables): return setting + [text] + variables.map { "\($0.name)=\($0.value.text)" }
+        case .service: return nil
+        }
     }
 }
