@@ -97,13 +97,21 @@ struct HandlerRules {
         ]
     }
 
-    private func mayBeSeveral(_ list: CELExpression) -> Bool {
+    private func mayBeSeveral(_ list: CELExpression, followsVariables: Bool = true) -> Bool {
         switch list.root.kind {
         case .list(let elements): elements.count > 1
         case .literal(.list(let elements)): elements.count > 1
-        // A variable often holds one chosen node.
-        case .global(let name): self.rules.syntax.selections.contains { $0.name.value == name && $0.nodes?.count != 1 }
+        case .global(let name):
+            self.rules.syntax.selections.contains { $0.name.value == name && $0.nodes?.count != 1 }
+                || followsVariables && self.values(of: name).contains { self.mayBeSeveral($0, followsVariables: false) }
         default: true
+        }
+    }
+
+    private func values(of variable: String) -> [CELExpression] {
+        self.rules.plan.states.flatMap { _, state -> [CELExpression] in
+            guard case .set(let values) = state.action else { return [] }
+            return values.filter { $0.name == variable }.map(\.value.cel)
         }
     }
 
