@@ -85,6 +85,7 @@ import Testing
         var run = try Self.failed(Self.deployment)
         try run.execute()
         try run.execute(.notSent(reason: "no route"))
+        #expect(run.machine.leftovers.text.contains("b2 is drained (by the undo of 'undrain' for b2"))
         let results = run.machine.summary?.results.map(\.status)
         #expect(
             run.finish?.outcome == .escalated && results == [.halfDone, .halfDone]

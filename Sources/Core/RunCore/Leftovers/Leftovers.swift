@@ -87,7 +87,8 @@ extension RunContext {
         let keys =
             leftovers.stopped.map(\.step) + leftovers.drained.map(\.step) + leftovers.notUndone + leftovers.cleanup
         for key in keys where self.iteration(of: key) != nil {
-            leftovers.names[key] = self.name(of: key)
+            let isUndo = self.binding.followsFourthRules && self.wording == .values && key.text.hasPrefix("undo/")
+            leftovers.names[key] = (isUndo ? "the undo of " : "") + self.name(of: key)
         }
         return leftovers
     }
