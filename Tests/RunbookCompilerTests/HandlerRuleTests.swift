@@ -83,7 +83,10 @@ import Testing
         #expect(Self.codes("title: Prepare, steps: [\(mute)]", Self.release) == [])
     }
 
-    @Test(arguments: [("web", true), ("web.filter(n, n.name != 'a')", true), ("web[0]", false), ("[web[0]]", false)])
+    @Test(arguments: [
+        ("web", true), ("web.filter(n, n.name != 'a')", true), ("web[0]", false), ("[web[0]]", false),
+        ("web.filter(n, n.name == 'a')", false),
+    ])
     func `continue is reported for several targets in a variable`(value: String, isReported: Bool) {
         let step = "run: { command: [rotate], effect: changes, targets: chosen }, if_failed: continue"
         #expect(Self.codes("set: { chosen: \"\(value)\" }", step) == (isReported ? [409] : []))

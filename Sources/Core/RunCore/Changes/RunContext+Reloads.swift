@@ -66,7 +66,7 @@ extension RunContext {
     ///
     /// They are those of its files in the same iteration, and of its other changes inside a drain. Outside a drain,
     /// such a change may itself be an undeclared drain, whose undo must follow a restart, unless no step could end
-    /// that drain. A plain reload also waits for the changes between a file and itself, such as the link that enables it.
+    /// that drain. A plain reload also waits for the changes between a file and itself, such as a link to the file.
     private func restores(before step: PlannedStep, as reload: StepKey, on node: NodeName?) -> [Int] {
         let (isRestart, states) = (step.acting?.effect != .changes, self.plan[step.id.region].states)
         var hasNoReturn = self.isLastChange(step)

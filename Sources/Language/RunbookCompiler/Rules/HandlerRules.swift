@@ -104,7 +104,8 @@ struct HandlerRules {
         case .global(let name):
             self.rules.syntax.selections.contains { $0.name.value == name && $0.nodes?.count != 1 }
                 || followsVariables && self.values(of: name).contains { self.mayBeSeveral($0, followsVariables: false) }
-        default: true
+        // A filter by name chooses one node.
+        default: !list.text.holds(".name == ") || list.text.holds("||")
         }
     }
 
