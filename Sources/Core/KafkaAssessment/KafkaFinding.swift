@@ -40,7 +40,7 @@ package struct KafkaFinding: Hashable, Sendable {
     package var repair: Repair?
     /// The reasons that the repair needs an approval, the gravest first, or `nil` if its evidence is complete.
     package var objection: String?
-    /// The way in which its start can lose records. Equal risks have equal texts, also on different servers.
+    /// The way in which its start can lose records; equal risks have equal texts, also on different servers.
     package var dataRisk: String?
     /// Whether clients are refused, and this server's return would help them.
     package var restoresWrites = false
