@@ -154,7 +154,7 @@ let package = Package(
         module("Core/RunCore", ["CELExpressions", "RunActions", "RunPlan", "RunVocabulary"]),
         module(
             "Core/ProblemTracking",
-            ["Escalations", "RunActions", "RunCore", "RunPlan", "RunVocabulary", "WatchSettings"]
+            ["Escalations", "Outbox", "RunActions", "RunCore", "RunPlan", "RunVocabulary", "WatchSettings"]
         ),
         module(
             "Core/Monitoring",
@@ -301,11 +301,11 @@ let package = Package(
             "Runtime/ControlService",
             [
                 "AuditLog", "CELExpressions", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer",
-                "IncidentReports", "LocalPrograms", "Monitoring", "NodeDiagnosis", "OIDCClient", "ProblemTracking",
-                "RootCauses", "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReports",
-                "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookLanguage",
-                "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SecretMasking",
-                "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO", "WatchSettings",
+                "Escalations", "IncidentReports", "LocalPrograms", "Monitoring", "NodeDiagnosis", "OIDCClient",
+                "Outbox", "ProblemTracking", "RootCauses", "RunActions", "RunCore", "RunExecutor", "RunPlan",
+                "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
+                "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage",
+                "SecretMasking", "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO", "WatchSettings",
             ]
         ),
         module(

@@ -264,7 +264,7 @@ import WatchSettings
         watching.send(.alerted([Self.alert(1), Self.alert(2)], at: watching.now))
         watching.send(.runWaits(watching.run(1), true, at: watching.now))
         for _ in 0..<2 {
-            watching.send(.runInDoubt(watching.run(1), "in doubt", at: watching.now))
+            watching.send(.runInDoubt(watching.run(1), Briefing(error: "in doubt"), at: watching.now))
         }
         #expect(watching.launches.count == 2 && watching.notified.count { $0 == "in doubt" } == 1)
     }

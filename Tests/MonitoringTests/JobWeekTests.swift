@@ -29,7 +29,7 @@ import WatchSettings
         /// The launches of the present daemon that have ended.
         var endedCount = 0
         var closed: [ClosedProblem] = []
-        var notices: [MonitorNotice] = []
+        var notices: [IncidentNotice] = []
         /// The commands of each job.
         var commands: [String: [Action]] = [:]
 

@@ -26,7 +26,7 @@ struct MonitorFixture {
     var services: [NodeName: [String: Fact]] = [:]
     private(set) var now = Instant(milliseconds: 0)
     private(set) var launches: [Launch] = []
-    private(set) var notices: [MonitorNotice] = []
+    private(set) var notices: [IncidentNotice] = []
     private(set) var closed: [ClosedProblem] = []
     private(set) var resolved: [String] = []
     private(set) var endedEscalations: [RunID] = []

@@ -52,12 +52,24 @@ extension OutboxMessage {
 /// Drives one channel as the outbox does, passing its state from one attempt to the next.
 final class Sender {
     let channel: any Channel
+    private let directory: ChannelDirectory
     private var state: String?
 
     init(_ configuration: ChannelConfiguration, _ transfer: CurlTransfer, state: String? = nil) throws {
         let directory = try ChannelDirectory(["a": configuration], transfer: transfer) { 0 }
         self.channel = try #require(directory["a"]).channel
-        self.state = state
+        (self.directory, self.state) = (directory, state)
+    }
+
+    /// Sends a notice only if what was sent before makes it necessary.
+    @discardableResult func tell(_ notice: OutboxMessage) async -> DeliveryAttempt {
+        let attempt = await self.directory.attempt(
+            OutboxRow(notice, to: "a", origin: .run),
+            state: self.state,
+            timeout: .seconds(60)
+        )
+        self.state = attempt.state ?? self.state
+        return attempt
     }
 
     /// Returns the receiver's remark.

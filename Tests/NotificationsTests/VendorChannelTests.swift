@@ -33,7 +33,7 @@ import Testing
                 .followUp(.runEnded),
                 .followUp(.runHealed), .huge, .followUp(.resolved),
             ] {
-                try await sender.send(notice)
+                await sender.tell(notice)
             }
             #expect(await sender.passesCheck())
         }
@@ -62,7 +62,7 @@ import Testing
                 warning, .request(), .followUp(.approvalClosed), .sample(), failure, failure, .followUp(.resolved),
             ] {
                 notice.incident = "p"
-                try await sender.send(notice)
+                await sender.tell(notice)
             }
         }
         #expect(
@@ -124,6 +124,23 @@ import Testing
                 && text.hasSuffix("...\n" + OutboxMessage.approvalPage)
         )
         #expect(text.utf8.count <= 459 && text.contains("&to=1") && text.ranges(of: "://").count == 1)
+    }
+
+    @Test func `a phone that a page has missed is tried again, and the others are not`() async throws {
+        let mock = try VendorMock.twilio()
+        defer { mock.stop() }
+        try await withWorld { transfer, _ in
+            let sender = try Sender(Self.twilio(mock, to: ["+12025550101", "+12025550429"]), transfer)
+            for _ in 1...2 {
+                guard case .limited = await sender.tell(.sample()).outcome else {
+                    Issue.record("the deferred phone was not tried")
+                    return
+                }
+            }
+            #expect(await sender.tell(.followUp(.resolved)).outcome == .accepted)
+        }
+
+        #expect(mock.accepted.map { $0["Body"]?.stringValue?.prefix(8) } == ["Critical", "Resolved"])
     }
 
     @Test func `only the recipients that were deferred remain`() async throws {

@@ -13,8 +13,7 @@ protocol Channel: Sendable {
     ///
     /// `state` is the latest state that this channel returned for the notice's incident.
     func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
-    /// Whether the channel takes follow-ups, which update its earlier notices of an incident.
-    var wantsFollowUps: Bool { get }
+    var audience: Audience { get }
     /// The shortest time between two messages that the other side accepts.
     var interval: Duration { get }
     /// Tests as much as is possible without sending a message.
@@ -22,7 +21,7 @@ protocol Channel: Sendable {
 }
 
 extension Channel {
-    var wantsFollowUps: Bool { false }
+    var audience: Audience { .inbox }
 
     var interval: Duration { .zero }
 }

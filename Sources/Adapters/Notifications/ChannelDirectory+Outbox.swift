@@ -11,20 +11,33 @@ extension ChannelDirectory {
         self[name].map { entry in
             var policy = ChannelPolicy()
             policy.interval = Milliseconds(entry.channel.interval)
-            policy.wantsFollowUps = entry.channel.wantsFollowUps
+            policy.wantsFollowUps = entry.channel.audience.wantsFollowUps
             return policy
         }
     }
 
-    /// Makes one attempt to deliver a row; `state` is the channel's latest data about the row's incident.
+    /// Makes one attempt to deliver a row to those who need it; `state` has the ``SentMessages`` of its incident.
     package func attempt(
         _ row: OutboxRow,
         state: String?,
         timeout: Duration = OutboxLimits.attemptTimeout.duration
     ) async -> DeliveryAttempt {
         var message = row.message
-        message.recipients = row.remainingRecipients.isEmpty ? row.recipients : row.remainingRecipients
-        return await self.attempt(message, on: row.channel, state: state, timeout: timeout)
+        message.recipients = row.recipients
+        let (audience, earlier) = (self[row.channel]?.channel.audience ?? .inbox, SentMessages(state: state))
+        var sent = earlier
+        guard var told = sent.tell(message, as: audience) else {
+            return DeliveryAttempt(.skipped, state: sent == earlier ? nil : sent.state)
+        }
+        let addressed = told
+        told.recipients = row.remainingRecipients.isEmpty ? told.recipients : row.remainingRecipients
+        var attempt = await self.attempt(told, on: row.channel, state: sent.channelState, timeout: timeout)
+        if attempt.outcome != .accepted {
+            sent.forget(attempt, of: addressed, as: audience, back: earlier)
+        }
+        sent.channelState = attempt.state ?? sent.channelState
+        attempt.state = sent == earlier ? nil : sent.state
+        return attempt
     }
 
     func attempt(_ notice: OutboxMessage, on name: String, state: String?, timeout: Duration) async -> DeliveryAttempt {

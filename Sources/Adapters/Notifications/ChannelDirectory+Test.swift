@@ -35,7 +35,7 @@ extension ChannelDirectory {
         }
         let first = await attempt(notice)
         // An alert whose response was lost may be open, and must not keep paging.
-        guard channel.wantsFollowUps, first.problem == nil || first.mayHaveArrived else { return [first] }
+        guard channel.audience.wantsFollowUps, first.problem == nil || first.mayHaveArrived else { return [first] }
         try? await Task.sleep(for: channel.interval)
         var followUp = notice
         (followUp.id, followUp.kind, followUp.text) = (notice.id + "-resolved", .resolved, "The test is over.")

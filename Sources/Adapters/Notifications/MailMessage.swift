@@ -18,7 +18,7 @@ struct MailMessage: Hashable, Sendable {
         let severity = notice.severity.rawValue
         var head = "From: \(sender.headerText)\r\n"
         head += "To: \(recipients.map(\.headerText).joined(separator: ",\r\n "))\r\n"
-        let subject = if case .approvalRequest = notice.kind { summary.headline } else { notice.title }
+        let subject = notice.kind == .message ? notice.title : summary.headline
         head += MailText.header("Subject", "[\(severity)] \(subject)")
         head += "Date: \(notice.time.rfc5322)\r\n"
         head += "Message-ID: <\(Self.identifier("notice", noticeID))@\(sender.domain)>\r\n"

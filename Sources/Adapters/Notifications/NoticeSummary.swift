@@ -24,9 +24,18 @@ struct NoticeSummary {
             notice.kind == .approvalRequest && notice.answers == nil ? "Open the approval page" : "Open in Selfheal"
         self.notice = notice
         self.headline = "\(Self.lead(of: notice)): \(notice.title)"
-        self.body = notice.text + (notice.footer.map { "\n\($0)" } ?? "")
+        self.body =
+            String(notice.text.trimmingPrefix("\(Self.lead(of: notice)): ")) + (notice.footer.map { "\n\($0)" } ?? "")
         self.commands = notice.commands ?? []
         self.link = notice.link.flatMap { Self.isSafe(url: $0) ? (label, $0) : nil }
+    }
+
+    /// The headline and the message as one line, which names the subject only once.
+    var line: String {
+        let subject = self.notice.title.trimmingPrefix("\(self.notice.cluster ?? ""): ")
+        let body = self.body.trimmingPrefix("[\(self.notice.cluster ?? "")] ").split(whereSeparator: \.isNewline)
+            .joined(separator: " ")
+        return body.hasPrefix(subject) ? "\(self.headline.dropLast(subject.count))\(body)" : "\(self.headline). \(body)"
     }
 
     private static func lead(of notice: OutboxMessage) -> String {
@@ -48,12 +57,12 @@ struct NoticeSummary {
             && url.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F && !"<>|\"".utf8.contains($0) }
     }
 
-    /// The runbook, run and step, followed by the notice's facts.
+    /// The runbook and the run, followed by the notice's facts.
     var facts: [OutboxMessage.Fact] {
         let notice = self.notice
         let origin = [OutboxMessage.Fact("runbook", notice.runbook), OutboxMessage.Fact("run", notice.run)]
         return origin.filter { !$0.value.isEmpty && $0.value != "none" }
-            + (notice.step.map { [OutboxMessage.Fact("step", $0)] } ?? []) + notice.facts
+            + notice.facts
     }
 
     /// The facts as one line.

@@ -85,7 +85,6 @@ extension OutboxMessage {
         var lines = ["[\(self.severity.rawValue)] \(self.title)", "", self.fullText, ""]
         lines.append("runbook: \(self.runbook)")
         lines.append("run: \(self.run)")
-        if let step { lines.append("step: \(step)") }
         lines.append("at: \(self.time.rfc3339)")
         lines += self.facts.map { "\($0.name): \($0.value)" }
         return lines.joined(separator: "\n")

@@ -18,7 +18,7 @@ struct PagerDutyChannel: Channel {
 
     /// PagerDuty accepts about 120 events a minute for one routing key.
     var interval: Duration { .milliseconds(500) }
-    var wantsFollowUps: Bool { true }
+    var audience: Audience { .pager(threshold: self.configuration.threshold) }
 
     init(
         _ configuration: ChannelConfiguration.PagerDuty,
@@ -37,22 +37,12 @@ struct PagerDutyChannel: Channel {
 
     func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
     {
-        var alerts = PagerAlerts(state: state)
-        if notice.kind.isFollowUp {
-            for key in alerts.resolve(notice) {
-                try await self.send([JSONMember("event_action", "resolve")], about: key, timeout: timeout)
-            }
-        } else if notice.kind == .approvalRequest || self.triggers(notice.severity) && notice.isQuiet != true {
-            let key = alerts.trigger(notice)
-            do throws(ChannelFailure) {
-                try await self.send(Self.trigger(NoticeSummary(notice)), about: key, timeout: timeout)
-            } catch var failure {
-                // An alert that may have opened must be resolved.
-                failure.state = failure.mayHaveArrived ? alerts.state : nil
-                throw failure
-            }
+        let event =
+            notice.kind.isFollowUp ? [JSONMember("event_action", "resolve")] : Self.trigger(NoticeSummary(notice))
+        for key in notice.alerts ?? [notice.incident] {
+            try await self.send(event, about: key, timeout: timeout)
         }
-        return (nil, alerts.state)
+        return (nil, nil)
     }
 
     private func send(_ members: [JSONMember], about key: String, timeout: Duration) async throws(ChannelFailure) {
@@ -73,14 +63,6 @@ struct PagerDutyChannel: Channel {
         await self.endpoint.check(timeout: timeout)
     }
 
-    private func triggers(_ severity: Severity) -> Bool {
-        switch self.configuration.threshold {
-        case .info: true
-        case .warning: severity != .info
-        case .critical: severity == .critical
-        }
-    }
-
     private static func deduplicationKey(_ incident: String) -> String {
         (1...self.keyLimit).contains(incident.utf8.count)
             ? incident : ContentDigest(of: Array(incident.utf8)).hexadecimal
@@ -89,7 +71,7 @@ struct PagerDutyChannel: Channel {
     private static func trigger(_ summary: NoticeSummary) -> [JSONMember] {
         let notice = summary.notice
         // PagerDuty forwards the summary to phones and chats, which turn URLs into links.
-        let line = SanitizedText.line("\(summary.headline). \(summary.body)", limit: OutboxMessage.messageLimit)
+        let line = SanitizedText.line(summary.line, limit: OutboxMessage.messageLimit)
             .defanged
         let cluster = notice.cluster.flatMap { $0.isEmpty ? nil : $0 }
         let details: JSON = [

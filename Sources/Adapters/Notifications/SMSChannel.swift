@@ -18,6 +18,8 @@ struct SMSChannel: Channel {
     private let configuration: ChannelConfiguration.SMS
     private let endpoint: HTTPEndpoint
 
+    var audience: Audience { .phones(self.configuration.to) }
+
     init(
         _ configuration: ChannelConfiguration.SMS,
         transfer: CurlTransfer,
@@ -39,9 +41,6 @@ struct SMSChannel: Channel {
 
     func send(_ notice: OutboxMessage, state: String?, timeout: Duration) async throws(ChannelFailure) -> ChannelReceipt
     {
-        guard notice.isQuiet != true else {
-            return (nil, nil)
-        }
         let text = Self.text(of: NoticeSummary(notice))
         let recipients = try Recipients.of(notice, own: self.configuration.to, key: "to")
         let remark = try await Recipients.send(to: recipients, timeout: timeout) {
@@ -123,7 +122,7 @@ struct SMSChannel: Channel {
     /// Returns the headline and the start of the message, followed by the whole link or else the command to approve.
     private static func text(of summary: NoticeSummary) -> String {
         let end = (summary.link?.url ?? summary.commands.first?.defanged.shortened(to: 1_000)).map { "\n" + $0 } ?? ""
-        let words = "\(summary.headline). \(summary.body)".split(whereSeparator: \.isWhitespace)
+        let words = summary.line.split(whereSeparator: \.isWhitespace)
         return words.joined(separator: " ").defanged.shortened(
             to: max(self.minTextLength, self.textLimit - end.utf8.count)
         ) + end

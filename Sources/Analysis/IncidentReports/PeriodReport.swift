@@ -14,12 +14,14 @@ package struct PeriodReport {
         /// The number of runs by outcome, with `nil` for the unfinished ones.
         var counts: [RunOutcome?: Int] = [:]
         var recoveries: [Milliseconds] = []
+        /// The number of failed and escalated runs that only an approver's denial has ended.
+        var denied = 0
 
         var total: Int { self.counts.values.reduce(0, +) }
 
-        /// The share of successes among the runs that attempted a repair and were not cancelled.
+        /// The share of successes among the runs that attempted a repair and were neither cancelled nor denied.
         var successPercent: Int? {
-            let decided = self[.succeeded] + self[.failed] + self[.escalated]
+            let decided = self[.succeeded] + self[.failed] + self[.escalated] - self.denied
             return decided == 0 ? nil : self[.succeeded] * 100 / decided
         }
 
@@ -76,6 +78,14 @@ package struct PeriodReport {
             self.repairs[runbook, default: Runs()].add(outcome, took: took)
         }
         self.runbooks[runbook, default: Runs()].add(outcome, took: took)
+    }
+
+    /// Takes a failed or escalated run that was added before out of the success rates.
+    package mutating func addDenial(of runbook: String, isJob: Bool) {
+        self.all.denied += 1
+        self.runbooks[runbook]?.denied += 1
+        self.jobs[runbook]?.denied += isJob ? 1 : 0
+        self.repairs[runbook]?.denied += isJob ? 0 : 1
     }
 
     /// Counts the nodes that were failing when a run began, according to its diagnosis and its probes before any command.

@@ -14,6 +14,8 @@ package struct Page: Hashable, Sendable {
     /// The reminder's number, or 0 for the level's first page.
     package var reminder: Int
     package var destination: Destination
+    /// Whether the policy sends it with the event, and not because an answer is late.
+    package var isFirst = false
 
     /// The page's place in its policy, such as `policy sre, level 2, reminder 1`.
     package var stage: String {
@@ -33,6 +35,10 @@ package struct EscalationRules: Hashable, Sendable {
 
     package var policies: [EscalationPolicy]
     package var directory: ContactDirectory
+    /// The pagers and the SMS channels.
+    package var wakingChannels: Set<String> = []
+    /// The time for which a person's own question wakes no one.
+    package var patience = Milliseconds.zero
 
     package init(policies: [EscalationPolicy] = [], directory: ContactDirectory = ContactDirectory()) {
         self.policies = policies
@@ -66,7 +72,14 @@ package struct EscalationRules: Hashable, Sendable {
                 let destinations = self.directory.destinations(of: level, approvers: approvers)
                 for (reminder, time) in level.times.enumerated() {
                     pages += destinations.map {
-                        Page(after: time, policy: policy.name, level: index + 1, reminder: reminder, destination: $0)
+                        Page(
+                            after: time,
+                            policy: policy.name,
+                            level: index + 1,
+                            reminder: reminder,
+                            destination: $0,
+                            isFirst: time == .zero
+                        )
                     }
                 }
             }

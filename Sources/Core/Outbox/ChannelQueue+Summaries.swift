@@ -57,7 +57,7 @@ extension ChannelQueue {
             lines.append("- and \(rows.count - OutboxLimits.summaryLines) more")
         }
         let severities = Set(rows.map(\.message.severity))
-        let message = OutboxMessage(
+        var message = OutboxMessage(
             id: id,
             incident: id,
             runbook: "summary",
@@ -66,6 +66,8 @@ extension ChannelQueue {
             text: lines.joined(separator: "\n"),
             at: now
         )
+        message.isQuiet = rows.allSatisfy { $0.message.isQuiet == true } ? true : nil
+        message.purpose = rows.contains { $0.message.purpose == .requested } ? .requested : nil
         let summary = OutboxRow(message, to: self.name, origin: .summary)
         out.changes.added.append(summary)
         for index in members {

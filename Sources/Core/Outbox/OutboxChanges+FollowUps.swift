@@ -10,14 +10,15 @@ extension OutboxChanges {
     ///
     /// - Parameters:
     ///   - rows: The rows of one incident, oldest first.
-    ///   - channels: The channels that take follow-ups.
+    ///   - channels: The channels that take all follow-ups; the others take only those that may end a page.
     ///   - now: The current time.
     package mutating func addressFollowUps(in rows: [OutboxRow], to channels: Set<String>, at now: Instant) {
-        let messages = rows.filter { !$0.message.kind.isFollowUp && channels.contains($0.channel) }
+        let messages = rows.filter { !$0.message.kind.isFollowUp }
         var lastResolved: OutboxRow?
         for var followUp in rows where followUp.channel.isEmpty {
             let earlier = messages.filter { row in
-                row.precedes(followUp) && lastResolved.map(row.precedes) != true
+                (channels.contains(row.channel) || row.mayHavePaged && followUp.message.kind != .runEnded)
+                    && row.precedes(followUp) && lastResolved.map(row.precedes) != true
                     && (followUp.state == .pending || row.fallbackOf != nil && row.state == .pending)
             }
             var seen: Set<[String]> = []
@@ -44,6 +45,10 @@ extension OutboxChanges {
 }
 
 extension OutboxRow {
+    fileprivate var mayHavePaged: Bool {
+        self.message.isPage && ([.pending, .delivered, .cancelled].contains(self.state) || self.mayHaveArrived)
+    }
+
     /// Whether the row was due when a follow-up was written.
     ///
     /// Times decide only for rows that can be stored out of order, because the clock may have been set back.

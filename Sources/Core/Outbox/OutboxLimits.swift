@@ -59,7 +59,7 @@ package struct DeliveryAttempt: Hashable, Sendable {
         case limited(String, retryAfter: Milliseconds?)
         /// A later attempt would fail in the same way.
         case rejected(String)
-        /// It was not sent, because the channel does not select it, or it follows up on nothing that the channel got.
+        /// It was not sent, because the channel does not select it, or its recipients do not need it.
         case skipped
     }
 

@@ -21,6 +21,20 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
         package var isFollowUp: Bool { self != .message && self != .approvalRequest }
     }
 
+    /// The part that a message plays in its incident, by which ``SentMessages`` decides who gets it.
+    package enum Purpose: String, Hashable, Sendable, Codable {
+        /// An author or a site has asked for this very message.
+        case requested = "requested"
+        /// The work on the incident has failed, or cannot go on.
+        case failure = "failure"
+        /// A question that each of its recipients must get once.
+        case question = "question"
+        /// A person has answered a question, and believes that the incident is being handled.
+        case answer = "answer"
+        /// A subject of the incident works again.
+        case recovery = "recovery"
+    }
+
     /// The value of `run` in a message that concerns no run.
     package static let noRun = "none"
 
@@ -58,6 +72,9 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
     package var worsening: String?
     /// Whether it must wake no one; `nil` means `false`.
     package var isQuiet: Bool?
+    package var purpose: Purpose?
+    /// The keys of the alerts that one attempt triggers or resolves in a pager, or `nil` for the incident's own key.
+    package var alerts: [String]?
     /// The addresses of one attempt, which replace the channel's own unless empty; the row stores them.
     package var recipients: [String] = []
 
@@ -77,6 +94,11 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
         self.severity = severity
         self.text = String(decoding: text.utf8.prefix(OutboxLimits.textBytes), as: UTF8.self)
         self.at = at
+    }
+
+    /// Whether it asks for attention, so that its recipients must also hear of its end.
+    var isPage: Bool {
+        !self.kind.isFollowUp && self.severity != .info && self.isQuiet != true
     }
 
     /// The text with the commands, the approval page and the footer, for channels that have no place for them.
@@ -114,5 +136,6 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
         case source = "source"
         case worsening = "worsening"
         case isQuiet = "is_quiet"
+        case purpose = "purpose"
     }
 }

@@ -34,6 +34,9 @@ package struct Gate: Hashable, Sendable {
         case failure = "failure"
     }
 
+    /// The first words of the reason with which a denied step ends.
+    package static let denialLead = "denied by "
+
     package var kind = Kind.approval
     /// The decisions that a vote may carry.
     package var answers: [Vote.Decision] = [.granted, .denied]

@@ -162,6 +162,8 @@ package struct EarlierWork: Hashable, Sendable, Codable {
     package var answers: [String: Bool]?
     /// `nil` in a retry that version 0.2.0 started, which keeps the rules of that version.
     package var trace: Trace?
+    /// The incident of the earlier run, which the retry continues.
+    package var incident: String?
 
     package init(run: RunID) {
         self.run = run
@@ -176,6 +178,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         case cleanups = "cleanups"
         case isUnattended = "isUnattended"
         case answers = "answers"
+        case incident = "incident"
         case trace = "trace"
     }
 }

@@ -399,7 +399,8 @@ package final class Engine: Sendable {
             probes: probes,
             yielding: yielding
         )
-        let notices = self.notices(of: binding, source: observer as? any RunNoticeSource)
+        let incident = RunIncident(binding, remarks: isFresh ? RunRemarks() : await self.remarks(of: run))
+        let notices = self.notices(of: incident, source: observer as? any RunNoticeSource)
         #if DEBUG
         let log = CrashingLog.around(log.notifying(notices).holding(in: self.holds, for: binding))
         #else

@@ -81,6 +81,7 @@ extension History {
                 self.pager.open[message.incident, default: []].append(page)
             }
         case .resolved, .runHealed:
+            guard row.channel == "pager" else { break }
             for page in self.pager.open.removeValue(forKey: message.incident) ?? [] {
                 if let reason = self.reasonToStayOpen(page, at: message.at) {
                     self.violation = "\(message.incident) is resolved, but \(reason)"

@@ -3,6 +3,7 @@
 
 import Monitoring
 import Outbox
+import ProblemTracking
 import RunActions
 import RunCore
 import RunPlan
@@ -105,6 +106,7 @@ extension History {
             }
             var binding = self.binding(of: self.site.upgrade, run.machine.binding.parameters, by: "lin")
             binding.retry = plan.work(for: binding)
+            binding.retry?.incident = plan.machine.binding.incidentKey
             binding.retry?.isUnattended = true
             self.request(binding)
         }

@@ -13,8 +13,7 @@ import RunVocabulary
 final class SimulatedRun {
     var machine: RunMachine
     var journal: [RunEvent] = []
-    var messages: RunMessages
-    var failures: FailureWatch
+    var incident: RunIncident
     var remarks = RunRemarks()
     /// The nodes that it has really stopped, until it starts them or they are up anyway.
     var stoppedNodes: Set<NodeName> = []
@@ -35,11 +34,10 @@ final class SimulatedRun {
     /// The time at which an operator closed the problem that it left.
     var closedAt: Instant?
 
-    init(_ binding: RunBinding, alert: Alert?, subject: String?, routes: NoticeRoutes, at moment: Instant) {
+    init(_ binding: RunBinding, alert: Alert?, subject: String?, at moment: Instant) {
         self.machine = RunMachine(binding: binding, digest: "digest")
         self.admission = Admission(binding, isUnattended: binding.requestedBy == "selfheal", panicThreshold: 100)
-        self.messages = RunMessages(of: binding, routes: routes)
-        self.failures = FailureWatch(run: binding.run, runbook: binding.plan.runbook)
+        self.incident = RunIncident(binding)
         (self.began, self.alert, self.subject) = (moment, alert, subject)
     }
 
@@ -69,7 +67,7 @@ final class SimulatedRun {
             ended: self.ended,
             outcome: self.machine.outcome
         )
-        (run.subject, run.alert, run.incident) = (self.subject, self.alert, binding.incident)
+        (run.subject, run.alert, run.incident) = (self.subject, self.alert, binding.incident ?? binding.retry?.incident)
         (run.remarks, run.parameters) = (self.remarks, binding.parameters)
         run.person = self.isManual ? binding.requestedBy : nil
         run.isForCondition = !self.isManual && self.alert == nil
@@ -128,13 +126,14 @@ extension History {
                 by: binding.requestedBy,
                 isAnyway: isAnyway,
                 parameters: binding.parameters,
+                incident: binding.retry?.incident,
                 at: self.now
             )
         )
     }
 
     mutating func begin(_ binding: RunBinding, answering alert: Alert?, subject: String?) {
-        let run = SimulatedRun(binding, alert: alert, subject: subject, routes: self.site.routes, at: self.now)
+        let run = SimulatedRun(binding, alert: alert, subject: subject, at: self.now)
         // The trigger of `report` needs a database that is down, which an unreachable one is not.
         run.concerns =
             run.runbook == "report"
@@ -152,7 +151,6 @@ extension History {
 
     mutating func resumeRuns() {
         for run in self.runs where run.ended == nil {
-            run.messages = RunMessages(of: run.machine.binding, routes: self.site.routes)
             run.alarm = nil
             self.advance(run.id, .resumed(at: self.now))
         }
@@ -168,12 +166,7 @@ extension History {
             effects.removeAll { if case .note(.summary) = $0 { true } else { false } }
         }
         var changes = OutboxChanges()
-        run.messages.add(
-            event,
-            causing: effects,
-            failure: run.failures.notice(after: event, causing: effects),
-            to: &changes
-        )
+        self.site.routes.add(event, causing: effects, of: &run.incident, daemon: .init(), to: &changes)
         for effect in effects {
             run.remarks.add(effect)
             self.perform(effect, of: run)

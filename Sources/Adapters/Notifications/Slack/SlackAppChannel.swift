@@ -15,7 +15,7 @@ struct SlackAppChannel: Channel {
 
     /// Slack accepts about one message per second in a channel.
     var interval: Duration { .milliseconds(1_100) }
-    var wantsFollowUps: Bool { true }
+    var audience: Audience { .thread }
 
     init(
         _ configuration: ChannelConfiguration.SlackApp,

@@ -3,6 +3,7 @@
 
 import Escalations
 import Monitoring
+import ProblemTracking
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -19,9 +20,11 @@ struct SimulatedEscalations {
     }
 
     private var scheduled: [Scheduled] = []
+    private var remarks: [RunID: RunRemarks] = [:]
 
     mutating func apply(_ effect: RunEffect, of binding: RunBinding, at moment: Instant, _ rules: EscalationRules) {
-        switch rules.change(for: effect, of: binding, at: moment) {
+        self.remarks[binding.run, default: RunRemarks()].add(effect)
+        switch rules.change(for: effect, of: binding, self.remarks[binding.run, default: RunRemarks()], at: moment) {
         case .start(let gate, let pages):
             self.scheduled += pages.map { Scheduled(at: moment + $0.after, step: gate?.step, page: $0) }
         case .stop(let step, let person):

@@ -143,7 +143,10 @@ extension Simulation {
         case .store: break
         case .record(let update):
             for notice in update.notices {
-                self.note(.notice, "\(notice.severity.rawValue) from the daemon: \(notice.message)")
+                self.note(
+                    .notice,
+                    "\(notice.severity.rawValue) from the daemon: \(notice.message.replacing("\n", with: " "))"
+                )
             }
         case .note(let note): self.record(note)
         case .decided(let decision): self.record(decision)

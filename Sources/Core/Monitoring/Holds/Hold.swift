@@ -25,6 +25,8 @@ package struct Hold: Hashable, Sendable, Codable {
 
     /// Whether its run declares that it stops a whole role on purpose; `nil` means `false`.
     var isFullStop: Bool?
+    /// Whether its run has succeeded, and so meant to leave its nodes stopped; `nil` means `false`.
+    package internal(set) var isIntended: Bool?
     /// The time at which an unfinished run has claimed each of its nodes, by name.
     var claimTimes: [String: Instant]?
     /// The `deadline` of its run's runbook, after which it no longer excuses a node.
@@ -80,6 +82,7 @@ package struct Hold: Hashable, Sendable, Codable {
         case until = "until"
         case identities = "identities"
         case isFullStop = "is_full_stop"
+        case isIntended = "is_intended"
         case claimTimes = "claim_times"
         case runDeadline = "run_deadline"
     }

@@ -261,8 +261,11 @@ package struct NodeClaims: Sendable {
                 self.claim(node, for: binding, at: event.moment)
             }
         }
+        var stopped: [NodeName] = []
         for effect in effects {
             switch effect {
+            case .note(.summary(let summary)):
+                stopped = summary.leftovers.stopped.map { self.name(of: $0.node, in: binding) }
             case .note(.tookDown(let node, _)): self.claim(node, for: binding, at: event.moment)
             case .note(.returned(let node)):
                 let name = self.name(of: node, in: binding)
@@ -277,7 +280,8 @@ package struct NodeClaims: Sendable {
                 }
                 self.withdrawClaim(of: binding.run, on: name)
             case .note(.unpaused): self.waiting[binding.run] = nil
-            case .finish: self.lapse(binding.run, at: event.moment)
+            case .finish(let outcome, _):
+                self.lapse(binding.run, at: event.moment, intending: outcome == .succeeded ? stopped : [])
             default: break
             }
         }
@@ -292,8 +296,8 @@ package struct NodeClaims: Sendable {
         }
     }
 
-    /// Ends the hold of a run that will start no more nodes.
-    package mutating func lapse(_ run: RunID, at moment: Instant) {
+    /// Ends the hold of a run that will start no more nodes, and means to leave the `stopped` ones down.
+    package mutating func lapse(_ run: RunID, at moment: Instant, intending stopped: [NodeName] = []) {
         self.waiting[run] = nil
         guard var hold = self.holds(at: moment).first(where: { $0.run == run && $0.until == nil }) else {
             return
@@ -302,6 +306,7 @@ package struct NodeClaims: Sendable {
             self.withdrawClaim(of: run, on: node)
         }
         (hold.until, hold.claimTimes, hold.runDeadline) = (moment, nil, nil)
+        hold.isIntended = hold.nodes.isSubset(of: stopped) ? true : nil
         self.stored = self.stored(without: hold.nodes) { $0.run != nil } + [self.identifying(hold)]
         while !Self.fits(self.stored), let oldest = self.stored.firstIndex(where: { !$0.isActive(at: moment) }) {
             self.stored.remove(at: oldest)

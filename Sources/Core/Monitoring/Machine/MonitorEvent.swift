@@ -4,6 +4,7 @@
 import Escalations
 package import ProblemTracking
 package import RunActions
+package import RunCore
 package import RunPlan
 package import RunVocabulary
 
@@ -31,7 +32,7 @@ package enum MonitorEvent: Hashable, Sendable {
     /// These are now the locks that the run has yielded.
     case runYields(RunID, locks: [String], at: Instant)
     /// The run waits for an operator to resolve a command in doubt, described by the message.
-    case runInDoubt(RunID, String, at: Instant)
+    indirect case runInDoubt(RunID, Briefing, at: Instant)
     /// The run ended.
     ///
     /// A `nil` outcome means that it was interrupted and needs an operator.
@@ -52,6 +53,7 @@ package enum MonitorEvent: Hashable, Sendable {
         isAnyway: Bool,
         locks: [String] = [],
         parameters: [String: Fact] = [:],
+        incident: String? = nil,
         at: Instant
     )
     /// The load queries returned.
@@ -72,7 +74,7 @@ package enum MonitorEvent: Hashable, Sendable {
             .runEnded(_, _, _, _, let at), .runSettled(_, let at), .clockWasSet(_, let at),
             .holdsChanged(_, let at), .inspected(_, _, let at), .runChanged(_, _, let at), .raised(_, _, _, _, let at),
             .cleared(_, _, let at),
-            .asked(_, _, _, _, _, _, let at), .froze(_, let at),
+            .asked(_, _, _, _, _, _, _, let at), .froze(_, let at),
             .thawed(_, let at):
             at
         case .loadRead(let reading): reading.at
@@ -183,7 +185,7 @@ package enum MonitorLogEvent: Hashable, Sendable {
     case frozen(Freeze)
     case thawed(by: PersonName)
     /// The rate limit suppressed this notification.
-    case notificationSuppressed(MonitorNotice)
+    case notificationSuppressed(IncidentNotice)
 }
 
 /// A freeze, which blocks all starts and actions until an operator lifts it.
@@ -296,7 +298,7 @@ package struct KnownRun: Hashable, Sendable {
     package var isWaiting = false
     /// The remarks of an ended run; after a restart, only those that a rule needs are known.
     package var remarks = RunRemarks()
-    /// The incident of a triggered run, if it is not the run's id.
+    /// The incident of a triggered run or a retry, if it is not the run's id.
     package var incident: String?
     /// Whether the run ended with a command in doubt, and whether an operator has resolved it since.
     package var hasLeftDoubt = false

@@ -286,8 +286,8 @@ extension MonitorMachine {
             isForRun: wait.end == .soon,
             hasKnownEnd: wait.time != nil
         ) {
-            let severity = self.severity(ofObstacleTo: key, runbook, isBrief: self.isBrief(wait))
-            self.problems.report(key, severity, "'\(name)' is delayed: \(self.reason(waiting)); \(wait.reason)")
+            let start = self.facts(ofStartFor: key, runbook, self.reason(waiting), namesNodes: false)
+            self.problems.record(.startWaits(start, reason: wait.reason, isBrief: self.isBrief(wait)), of: key)
         }
     }
 
@@ -305,11 +305,13 @@ extension MonitorMachine {
             {
                 _ = self.problem(of: waiting)
                 self.problems.obstruct(key, .delayed, "it waits behind earlier alerts")
-                self.problems.report(
-                    key,
-                    key.source == .schedule ? .info : head.severity,
-                    "'\(name)' is delayed: \(self.reason(waiting)); \(why)"
+                let start = self.facts(
+                    ofStartFor: key,
+                    self.runbooks[self.position(of: name)],
+                    self.reason(waiting),
+                    namesNodes: false
                 )
+                self.problems.record(.startWaits(start, reason: why, isBrief: true), of: key)
             }
         }
     }

@@ -57,17 +57,22 @@ extension MonitorMachine {
         return troubles.isEmpty ? "Serving again: \(problem.nodes.abbreviatedList)" : troubles.droppingFinalPeriod
     }
 
-    /// Returns the severity of a notice that no run starts for a problem now.
-    ///
-    /// A node that is down makes it critical, unless the start is near.
-    func severity(ofObstacleTo key: Problem.Key, _ runbook: WatchedRunbook, isBrief: Bool = false) -> Severity {
-        guard key.source != .schedule else {
-            return .info
-        }
-        let isOutage =
-            self.problems.open[key].map(self.hasDownNode) == true
-
-        return isOutage && !isBrief ? .critical : runbook.plan.severity
+    /// Returns the facts about a start that does not happen now.
+    func facts(
+        ofStartFor key: Problem.Key,
+        _ runbook: WatchedRunbook,
+        _ trigger: String,
+        namesNodes: Bool = true
+    ) -> IncidentEvent.Start {
+        var start = IncidentEvent.Start(
+            of: runbook.name,
+            runbook.plan.severity,
+            troubles: namesNodes ? self.troubles(of: runbook) : "",
+            trigger: trigger
+        )
+        start.isJob = key.source == .schedule
+        start.hasDownNode = self.problems.open[key].map(self.hasDownNode) == true
+        return start
     }
 
     /// Whether a start waits only for other runs, or no longer than a report would.
@@ -148,12 +153,12 @@ extension MonitorMachine {
         !self.isFailing(node) && !self.nodes.all(.flapping).contains(node)
     }
 
-    /// Notifies operators of a run that has ended without ending its condition.
+    /// Records that a run has ended without ending its condition.
     mutating func checkEffect(on problem: Problem) {
         guard let last = problem.endedRuns.last, problem.work.runs.isEmpty, problem.obstacle == nil else {
             return
         }
-        let ending = "ended as \(last.outcome.rawValue)"
+        let ending = "ended as \(last.outcome.rawValue)" + (last.error.map { " (\($0))" } ?? "")
         guard problem.key.source == .trigger,
             let runbook = self.runbooks.first(where: { $0.name == problem.key.runbook })
         else {
@@ -174,11 +179,16 @@ extension MonitorMachine {
             .unfixed,
             "run \(last.run) \(ending), and the trigger has not cleared; see 'selfheal show \(last.run)'"
         )
-        self.problems.report(
-            problem.key,
-            .critical,
-            "Run \(last.run) of '\(runbook.name)' \(text). \(self.troubles(of: runbook))The runbook \(outlook). For details: selfheal show \(last.run)"
-        )
+        // After a denial, an outage pages by its own rules.
+        if last.isDismissed != true {
+            let event = IncidentEvent.unhelped(
+                last,
+                runbook: runbook.name,
+                state: state,
+                troubles: self.troubles(of: runbook)
+            )
+            self.problems.record(event, of: problem.key)
+        }
         guard firing != nil else {
             return
         }

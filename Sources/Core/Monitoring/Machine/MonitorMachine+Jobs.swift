@@ -124,7 +124,7 @@ extension MonitorMachine {
             count,
             of: key,
             text,
-            isCovered || self.silence(of: name) != nil ? .info : .warning,
+            isCovered: isCovered || self.silence(of: name) != nil,
             digest: parameters.map { Work.digest(name, $0) }
         )
     }

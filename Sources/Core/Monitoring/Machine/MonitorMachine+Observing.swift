@@ -19,14 +19,13 @@ extension MonitorMachine {
         _ parameters: [String: Fact],
         _ reason: String
     ) {
-        var text = "'\(runbook.name)' would start, but it has 'autonomy: observe'. "
-        text += "\(self.troubles(of: runbook))Trigger: \(reason)."
+        var plan: String?
         if self.plannedAt[runbook.name].map({ $0 + Self.planningPause <= self.now }) ?? true {
             self.plannedAt[runbook.name] = self.now
-            text += " \(self.plan(runbook, parameters))"
+            plan = self.plan(runbook, parameters)
         }
         self.problems.abandon(key, .observed, "the runbook has 'autonomy: observe'", lifetime: Self.alertLifetime)
-        self.problems.report(key, self.severity(ofObstacleTo: key, runbook), text)
+        self.problems.record(.startObserved(self.facts(ofStartFor: key, runbook, reason), plan: plan), of: key)
     }
 
     private func plan(_ runbook: WatchedRunbook, _ parameters: [String: Fact]) -> String {
@@ -47,7 +46,7 @@ extension MonitorMachine {
 }
 
 extension PlanPreview.Step {
-    /// A description such as `'stop_them' (stops) on kafka1 and kafka2`, or `nil` for a step that changes nothing.
+    /// A description such as `'stop them' (stops) on kafka1 and kafka2`, or `nil` for a step that changes nothing.
     fileprivate var change: String? {
         guard let effect = self.state.action.acting?.effect, effect.isMutating, !self.isUndo else {
             return nil
@@ -58,6 +57,7 @@ extension PlanPreview.Step {
             case .computed(_, let most, let nodes): " on at most \(most) of \(nodes.abbreviatedList)"
             case nil: ""
             }
-        return "\(self.isCleanup ? "the cleanup of " : "")'\(self.state.step)' (\(effect.rawValue))\(place)"
+        let name = self.state.title ?? self.state.step.text.replacing("_", with: " ")
+        return "\(self.isCleanup ? "the cleanup of " : "")'\(name)' (\(effect.rawValue))\(place)"
     }
 }

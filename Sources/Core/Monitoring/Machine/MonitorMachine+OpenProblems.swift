@@ -64,7 +64,7 @@ extension MonitorMachine {
         _ sighting: Sighting
     ) -> (ProblemStatus.State, String)? {
         if let excuse = sighting.excuse {
-            return (.delayed, excuse)
+            return sighting.isIntended ? nil : (.delayed, excuse)
         }
         if let attempt = sighting.attempt {
             // The problem of our own connectivity stands for the nodes that do not answer.
@@ -107,7 +107,7 @@ extension MonitorMachine {
         // The sender of an alert takes minutes to notice a recovery.
         let awaitsSender = problem.key.source == .alert && problem.obstacle?.kind == .unfixed && !problem.isReported
         if let last = problem.endedRuns.last, awaitsSender || problem.obstacle == nil && problem.work.checkAt != nil {
-            let ending = "run \(last.run) ended as \(last.outcome.rawValue)"
+            let ending = last.text
             return last.isUnremarkable
                 ? (.pending, "\(ending); waiting to see the recovery")
                 : (.needsOperator, "\(ending); see 'selfheal show \(last.run)'")

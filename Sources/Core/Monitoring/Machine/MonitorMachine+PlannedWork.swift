@@ -46,7 +46,7 @@ extension MonitorMachine {
         }
         if isDue {
             self.applyPlannedWork()
-        } else if !self.nodes.all(.held).isEmpty {
+        } else if !self.nodes.all(.held).isEmpty || !self.nodes.all(.leftDown).isEmpty {
             self.excuseHeldNodes()
         }
         if case let recovered = self.nodes.takeRecovered(), !recovered.isEmpty, !self.isPassive {
@@ -60,6 +60,9 @@ extension MonitorMachine {
     /// have cleared its own trigger.
     mutating func excuseHeldNodes() {
         let held = self.nodes.all(.held).map { (node: $0, run: self.nodes[$0].hold?.claim?.run) }
+        let retired = self.nodes.all(.leftDown).filter {
+            self.nodes[$0].leftDownBy?.intends(failureSince: self.nodes[$0].failureStart(at: self.now)) == true
+        }
         let fired = held.isEmpty ? [] : self.problems.problems(of: .trigger)
         for index in self.runbooks.indices {
             let (name, scope) = (self.runbooks[index].name, self.runbooks[index].scope)
@@ -69,7 +72,9 @@ extension MonitorMachine {
             let nodes = held.filter { node, run in
                 scope.contains(node) && run.map { failed.contains(node) || runs.contains($0) } != true
             }
-            self.runbooks[index].excuse(Set(nodes.map(\.node)), at: self.now)
+            // The repair of a mass failure may need a node that was stopped on purpose, and then asks for it.
+            let stopped = self.runbooks[index].plan.isForMassFailure ? [] : retired.intersection(scope)
+            self.runbooks[index].excuse(stopped.union(nodes.map(\.node)), at: self.now)
         }
     }
 

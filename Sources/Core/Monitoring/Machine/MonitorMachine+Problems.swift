@@ -148,9 +148,9 @@ extension MonitorMachine {
                         : "no run of this cluster alone starts until more nodes respond. A watched failover can still start.")
             )
         } else if !isSuspect, isOpen, self.hasProbedAllNodes {
-            let message = "More than half of the nodes are reachable again."
-            self.problems.notify(MonitorNotice(severity: .info, runbook: nil, message: message, incident: name))
-            self.problems.clear(name, message)
+            let observation = "More than half of the nodes are reachable again"
+            self.problems.record(.recovered(observation), in: name)
+            self.problems.clear(name, "\(observation).")
         }
     }
 }

@@ -57,7 +57,8 @@ extension MonitorMachine {
         by person: PersonName,
         isAnyway: Bool,
         locking locks: [String],
-        with parameters: [String: Fact]
+        with parameters: [String: Fact],
+        in incident: String?
     ) {
         var start = RunStart(.manual)
         var others = self.unended(of: runbook)
@@ -80,7 +81,7 @@ extension MonitorMachine {
         known.locks = locks
         known.parameters = parameters
         self.remember(known)
-        self.problems.track(run, of: runbook, incident: run.text, digest: Work.digest(runbook, parameters))
+        self.problems.track(run, of: runbook, incident: incident ?? run.text, digest: Work.digest(runbook, parameters))
         if self.watchedRunbooks.contains(runbook) {
             let reason = "\(person) requested run \(run)"
             self.decide(Decision(runbook: runbook, kind: .started, at: self.now, reason: reason))
@@ -145,18 +146,18 @@ extension MonitorMachine {
         let runbook = start.runbook
         for key in keys {
             self.problems.obstruct(key, .refused, "the run could not start: \(reason)")
-            self.problems.report(key, .critical, "'\(runbook)' was triggered but could not start: \(reason)")
+            self.problems.record(.startFailed(runbook: runbook, reason: reason), of: key)
         }
         self.problems.release(keys)
         self.decide(Decision(runbook: runbook, kind: .refused, at: self.now, reason: reason))
     }
 
-    /// Notifies operators that a run is in doubt, once per wait, because many commands of a batch may be in doubt
+    /// Records that a run is in doubt, once per wait, because many commands of a batch may be in doubt
     /// together.
-    mutating func notifyOfDoubt(_ run: RunID, _ message: String) {
+    mutating func recordDoubt(of run: RunID, _ parts: Briefing) {
         if let known = self.runs.last(where: { $0.run == run }), !known.isDoubtNotified {
             self.update(run) { $0.isDoubtNotified = true }
-            self.notify(.critical, of: known, message)
+            self.record(.inDoubt(run, parts), of: known)
         }
     }
 
@@ -168,10 +169,9 @@ extension MonitorMachine {
         }
         self.offerSlot()
         if let known = self.runs.last(where: { $0.run == run }), let reason = known.remarks.interruption {
-            self.notify(.critical, of: known, "Run \(run) was interrupted and needs an operator: \(reason)")
+            self.record(.interrupted(run, reason: reason), of: known)
         }
-        guard let known = self.runs.last(where: { $0.run == run }), let outcome, outcome != .cancelled
-        else {
+        guard let known = self.runs.last(where: { $0.run == run }), known.remarks.isFailure(outcome) else {
             return
         }
         var next = self.start(of: known)
@@ -179,10 +179,8 @@ extension MonitorMachine {
         if known.origin == .manual, next?.runbook.plan.hasRepairTriggers == true {
             next?.cause = TriggeredStart.Cause(.repair, given: [:])
         }
-        if outcome != .succeeded, outcome != .notNeeded,
-            let why = next?.obstacle(among: { $0 is Rules.RepeatedFailures })?.reason
-        {
-            self.notify(.critical, of: known, "Automatic starts of '\(known.runbook)' are suspended: \(why).")
+        if let why = next?.obstacle(among: { $0 is Rules.RepeatedFailures })?.reason {
+            self.record(.startsSuspended(runbook: known.runbook, reason: why), of: known)
         }
     }
 
@@ -196,11 +194,7 @@ extension MonitorMachine {
         self.runs[index].needsSlot = false
         self.runs[index].slotOfferedUntil = self.now + Self.placeOffer
         let run = self.runs[index]
-        self.notify(
-            .warning,
-            of: run,
-            "A run slot is now free, and is reserved for \(Self.placeOffer). Approve run \(run.run) again."
-        )
+        self.record(.slotFree(run.run, reservedFor: Self.placeOffer), of: run)
     }
 
     private static let placeOffer = Milliseconds.minutes(2)

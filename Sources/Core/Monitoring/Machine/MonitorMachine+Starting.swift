@@ -80,24 +80,19 @@ extension MonitorMachine {
             return
         }
         let summary = self.summary(of: firing, of: runbook) ?? problem.summary
-        let message = "'\(runbook.name)' is delayed: \(wait.reason). \(self.troubles(of: runbook))Trigger: \(summary)"
+        let start = self.facts(ofStartFor: key, runbook, summary)
         let down = runbook.scope.filter { self.health(of: $0) == .down }
-        self.problems.reportWait(
-            key,
-            self.severity(ofObstacleTo: key, runbook, isBrief: self.isBrief(wait)),
-            message,
+        self.problems.record(
+            .startWaits(start, reason: wait.reason, isBrief: self.isBrief(wait)),
+            of: key,
             naming: down
         )
     }
 
-    /// Records that a problem gets no run, and notifies operators.
+    /// Records that a problem gets no run.
     mutating func refuse(_ key: Problem.Key, of runbook: WatchedRunbook, _ reason: String, _ why: String) {
         self.problems.obstruct(key, .refused, why)
-        self.problems.report(
-            key,
-            .critical,
-            "'\(runbook.name)' was not started: \(why). \(self.troubles(of: runbook))Trigger: \(reason)"
-        )
+        self.problems.record(.startRefused(self.facts(ofStartFor: key, runbook, reason), reason: why), of: key)
     }
 
     private mutating func follow(

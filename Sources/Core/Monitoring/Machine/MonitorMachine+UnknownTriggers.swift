@@ -70,12 +70,8 @@ extension MonitorMachine {
         }
         let more = texts.count > Self.maxUnknownListed ? " and \(texts.count - Self.maxUnknownListed) more" : ""
         let list = texts.prefix(Self.maxUnknownListed).joined(separator: ", ")
-        let troubles = nodes.isEmpty ? "" : " \(self.nodes.troubles(among: nodes).droppingFinalPeriod)."
-        self.problems.report(
-            all: keys,
-            severity,
-            "These runbooks cannot start because their triggers cannot be evaluated: \(list)\(more).\(troubles)"
-        )
+        let troubles = self.nodes.troubles(among: nodes)
+        self.problems.record(.triggersUnknown(list: list + more, troubles: troubles, severity), ofAll: keys)
     }
 
     /// Whether the reason that a runbook's conditions are unknown has its own problem, or needs none.

@@ -23,11 +23,11 @@ extension MonitorMachine {
                 + "\(self.now.elapsed(since: first.lastSeen).rounded) ago"
             self.effects.append(.note(.expired(expired.map(\.accepted.number), runbook: first.runbook, text)))
             self.decide(Decision(runbook: first.runbook, kind: .refused, at: self.now, reason: text))
-            let message =
-                "'\(first.runbook)' was not started: \(text). The alert is accepted again if the sender repeats it."
             let incident = self.problems.open[Problem.Key(of: first.alert, for: first.runbook)]?.incident
-            self.problems.notify(
-                MonitorNotice(severity: .info, runbook: first.runbook, message: message, incident: incident)
+            self.problems.record(
+                .alertExpired(runbook: first.runbook, reason: text),
+                in: incident,
+                runbook: first.runbook
             )
             for waiting in expired {
                 self.dropProblem(of: waiting.accepted, "\(waiting.accepted.alert.text) is no longer sent")
@@ -57,7 +57,7 @@ extension MonitorMachine {
             if awaitsApproval {
                 let reason = "\(observation), and the run was not approved yet"
                 self.effects.append(.note(.withdrawn(run, reason)))
-                self.notify(.info, of: known, "Run \(run) of '\(known.runbook)' is cancelled: \(reason).")
+                self.record(.withdrawn(run, runbook: known.runbook, reason: reason), of: known)
                 continue
             }
             guard !known.isCauseOver else {
@@ -66,24 +66,13 @@ extension MonitorMachine {
             self.effects.append(.note(.cleared(run, observation)))
             // It is normal for a run to end its own trigger.
             if known.isWaiting {
-                self.notify(
-                    .info,
-                    of: known,
-                    "The trigger of run \(run) of '\(known.runbook)' has resolved: \(observation). The run ends if it "
-                        + "has changed nothing and depends on its trigger. Otherwise 'selfheal cancel \(run)' stops it."
-                )
+                self.record(.causeOver(run, runbook: known.runbook, observation: observation), of: known)
             }
         }
     }
 
-    /// Sends a notice about an unfinished run, under the incident of its problem.
-    mutating func notify(_ severity: Severity, of run: KnownRun, _ message: String) {
-        let incident = self.problems.incident(of: run.run) ?? run.run.text
-        var notice = MonitorNotice(severity: severity, runbook: run.runbook, message: message, incident: incident)
-        notice.run = run.run
-        notice.source = run.isScheduled ? .job : run.person == nil ? .outage : .manual
-        notice.cluster = self.isPassive ? nil : self.problems.settings.cluster
-        notice.title = "run of \(run.runbook)\(severity == .info ? "" : " needs an operator")"
-        self.problems.notify(notice)
+    mutating func record(_ event: IncidentEvent, of run: KnownRun) {
+        let source: NoticeSource = run.isScheduled ? .job : run.person == nil ? .outage : .manual
+        self.problems.record(event, ofRun: run.run, run.runbook, from: source)
     }
 }

@@ -351,7 +351,7 @@ package struct MonitorMachine: Hashable, Sendable {
             }
             self.offerSlot()
         case .runYields(let run, let locks, _): self.update(run) { $0.yielded = locks }
-        case .runInDoubt(let run, let message, _): self.notifyOfDoubt(run, message)
+        case .runInDoubt(let run, let parts, _): self.recordDoubt(of: run, parts)
         case .runEnded(let run, let outcome, let remarks, let hasLeftDoubt, _):
             self.update(run) { ($0.remarks, $0.hasLeftDoubt) = (remarks, hasLeftDoubt) }
             self.runEnded(run, outcome)
@@ -368,8 +368,16 @@ package struct MonitorMachine: Hashable, Sendable {
         case .runSettled(let run, _):
             self.update(run) { $0.isSettled = true }
             self.problems.runSettled(run)
-        case .asked(let run, let runbook, let person, let isAnyway, let locks, let parameters, _):
-            self.asked(for: run, of: runbook, by: person, isAnyway: isAnyway, locking: locks, with: parameters)
+        case .asked(let run, let runbook, let person, let isAnyway, let locks, let parameters, let incident, _):
+            self.asked(
+                for: run,
+                of: runbook,
+                by: person,
+                isAnyway: isAnyway,
+                locking: locks,
+                with: parameters,
+                in: incident
+            )
         case .loadRead(let reading): self.load = reading
         case .froze(let freeze, _):
             self.freeze = freeze
@@ -469,9 +477,9 @@ package struct MonitorMachine: Hashable, Sendable {
         let counts = "\(self.nodes.count(.up)) up, \(self.nodes.count(.down)) down, \(unknown) unknown"
         let began = self.runs.count { $0.person == nil && self.now.elapsed(since: $0.began) <= pause }
         let message =
-            "Heartbeat: monitoring \(self.schedule.nodes.count.counted("node")) (\(counts)). Triggered runs "
+            "monitoring \(self.schedule.nodes.count.counted("node")) (\(counts)). Triggered runs "
             + "since the last heartbeat: \(began). Next heartbeat in \(pause)."
-        self.problems.notify(MonitorNotice(severity: .info, runbook: nil, message: message))
+        self.problems.record(.heartbeat(message))
     }
 
     /// The time at which the last round of probes completed.

@@ -82,7 +82,7 @@ struct NodeState: Hashable, Sendable {
     /// The text of the symptom `finding`.
     private(set) var finding: String?
     /// The lapsed hold that has left the node down, in words; no hold is active then.
-    private(set) var leftDownBy: String?
+    private(set) var leftDownBy: LapsedHold?
     /// The latest answer of the `service` probe during this failure, and the time of the latest question.
     private var service: [String: Fact] = [:]
     private var inspectedAt: Instant?
@@ -320,7 +320,7 @@ struct NodeState: Hashable, Sendable {
     /// Takes the work that is active now; other work gets its grace period, if probes can show the node's health.
     mutating func plan(
         _ active: [PlannedWork],
-        lapse: String?,
+        lapse: LapsedHold?,
         on node: Node,
         at moment: Instant,
         _ settings: MonitorSettings

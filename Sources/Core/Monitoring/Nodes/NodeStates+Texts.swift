@@ -20,7 +20,9 @@ extension NodeStates {
 
     /// Describes a node's lapsed hold and its effect.
     func lapse(on node: NodeName) -> String? {
-        self[node].leftDownBy.map { "\($0), so an automatic start needs approval until '\(Hold.release(of: node))'" }
+        self[node].leftDownBy.map {
+            "\($0.text), so an automatic start needs approval until '\(Hold.release(of: node))'"
+        }
     }
 
     /// Returns a sentence, without its period, with the first findings or else the service manager's first cause.

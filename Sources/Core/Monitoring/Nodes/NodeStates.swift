@@ -259,7 +259,7 @@ struct NodeStates: Hashable, Sendable {
             self.update(name) { record, settings in
                 record.plan(
                     active[name, default: []],
-                    lapse: lapsed[name]?.text(for: name, at: moment),
+                    lapse: lapsed[name].map { LapsedHold($0, on: name, at: moment) },
                     on: node,
                     at: moment,
                     settings

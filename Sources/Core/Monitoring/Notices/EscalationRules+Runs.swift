@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Escalations
+package import ProblemTracking
 package import RunCore
 package import RunPlan
 package import RunVocabulary
@@ -16,12 +17,17 @@ extension EscalationRules {
     }
 
     /// Returns the change to the schedule that a run's effect causes.
-    package func change(for effect: RunEffect, of binding: RunBinding, at moment: Instant) -> Change? {
+    package func change(
+        for effect: RunEffect,
+        of binding: RunBinding,
+        _ remarks: RunRemarks,
+        at moment: Instant
+    ) -> Change? {
         switch effect {
         case .openGate(let gate): .start(gate, self.pages(for: gate, openedAt: moment, in: binding))
         case .note(.voteCounted(let step, let vote, _, _)): .stop(step, vote.person)
         case .closeGate(let step): .stop(step, nil)
-        case .finish(.failed, _), .finish(.escalated, _):
+        case .finish(let outcome, _) where remarks.isFailure(outcome) && !remarks.concernsOnlyItsStarter:
             .start(nil, self.pages(of: self.policies.filter { $0.covers(.failure, .init(of: binding)) }))
         default: nil
         }
@@ -38,7 +44,31 @@ extension EscalationRules {
                 && (contact.name != binding.requestedBy || binding.requesterMayApprove || gate.kind != .approval)
         }
         let policies = self.policies.filter { $0.covers(.approval, .init(of: binding)) }
-        return self.pages(of: policies, approvers: approvers, notified: gate.channels)
-            .filter { moment + $0.after < gate.deadline }
+        let delay = self.delay(of: gate, openedAt: moment, in: binding)
+        let explicit = Set(policies.filter { $0.selector.sources != nil }.map(\.name))
+        return self.pages(of: policies, approvers: approvers, notified: gate.channels).map { page in
+            var page = page
+            if page.isFirst, self.wakingChannels.contains(page.destination.channel), !explicit.contains(page.policy) {
+                page.after = delay
+            }
+            return page
+        }
+        .filter { moment + $0.after < gate.deadline }
+    }
+
+    /// Whether a message on these channels reaches people only by waking them.
+    func mustWake(_ channels: [String]) -> Bool {
+        channels.allSatisfy(self.wakingChannels.contains)
+    }
+
+    /// Returns the time after which an unanswered question wakes its recipients, which leaves them time to answer.
+    func patience(with gate: Gate, openedAt moment: Instant) -> Milliseconds {
+        min(self.patience, Milliseconds(gate.deadline.elapsed(since: moment).count / 2))
+    }
+
+    /// Returns the time for which a question wakes no one, because a person has caused it and other channels show it.
+    func delay(of gate: Gate, openedAt moment: Instant, in binding: RunBinding) -> Milliseconds {
+        NoticeSource(of: binding) == .manual && !self.mustWake(gate.channels)
+            ? self.patience(with: gate, openedAt: moment) : .zero
     }
 }

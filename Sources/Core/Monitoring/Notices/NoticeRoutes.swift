@@ -18,7 +18,7 @@ package struct NoticeRoutes: Sendable {
     package var escalation: EscalationRules
     /// The address of the console.
     package var publicURL: String?
-    /// Whether any channel takes follow-ups.
+    /// Whether there is any channel that a follow-up could reach.
     package var hasFollowUps = true
 
     package init(title: String, channels: [String], escalation: EscalationRules, publicURL: String? = nil) {
@@ -32,7 +32,7 @@ package struct NoticeRoutes: Sendable {
         cluster.flatMap { self.channelsByCluster[$0] } ?? self.channels
     }
 
-    package func message(of notice: MonitorNotice, at moment: Instant) -> OutboxMessage {
+    package func message(of notice: IncidentNotice, at moment: Instant) -> OutboxMessage {
         let digest = ContentDigest(of: Array((notice.message + (notice.incident ?? "")).utf8))
         let name = "watch-\(digest.description.suffix(16))"
         var message = OutboxMessage(
@@ -48,6 +48,8 @@ package struct NoticeRoutes: Sendable {
         (message.source, message.cluster) = (notice.source.rawValue, notice.cluster)
         message.worsening = notice.escalation?.worsening
         message.isQuiet = notice.isQuiet ? true : nil
+        // The daemon's own problems reuse their keys, and are raised again only with news.
+        message.purpose = notice.source == .daemon && notice.severity != .info ? .requested : notice.purpose
         let page =
             notice.run.map { "runs/\($0)" } ?? notice.node.map {
                 "nodes/\(WebURL.escaped($0.text))?cluster=\(WebURL.escaped(notice.cluster ?? ""))"
@@ -67,8 +69,12 @@ package struct NoticeRoutes: Sendable {
     }
 
     /// Replaces the escalation of a notice's incident, if the notice starts one.
-    private func escalate(_ notice: MonitorNotice, at moment: Instant, cluster: String?, _ changes: inout OutboxChanges)
-    {
+    private func escalate(
+        _ notice: IncidentNotice,
+        at moment: Instant,
+        cluster: String?,
+        _ changes: inout OutboxChanges
+    ) {
         guard let escalation = notice.escalation, let incident = notice.incident, !self.escalation.policies.isEmpty
         else {
             return
@@ -96,7 +102,7 @@ package struct NoticeRoutes: Sendable {
 
     /// Returns the rows of one of the daemon's notices.
     package func rows(
-        of notice: MonitorNotice,
+        of notice: IncidentNotice,
         as origin: OutboxRow.Origin = .daemon,
         at moment: Instant,
         cluster: String? = nil
@@ -140,11 +146,12 @@ package struct NoticeRoutes: Sendable {
             }
         }
         for run in update.endedEscalations {
-            changes.cancel(RunMessages.pageKey(run, nil, nil), at: moment)
+            changes.cancel(Self.pageKey(run, nil, nil), at: moment)
         }
         for resolution in update.resolutions where self.hasFollowUps {
+            changes.cancel(Self.jobKey(of: resolution.incident), at: moment)
             let text = prefix + resolution.text
-            let notice = MonitorNotice(severity: .info, runbook: nil, message: text, incident: resolution.incident)
+            let notice = IncidentNotice(severity: .info, runbook: nil, message: text, incident: resolution.incident)
             var message = self.message(of: notice, at: moment)
             message.id += "-resolved"
             message.kind = .resolved
@@ -159,6 +166,7 @@ extension Page {
         var message = message
         message.id += "-\(self.policy)-\(self.level)-\(self.reminder)"
         message.at = start + self.after
+        message.purpose = self.isFirst ? message.purpose : .requested
         message.text = (self.after == .zero ? "" : "No answer for \(self.after). ") + message.text
         return OutboxRow(
             message,

@@ -79,6 +79,10 @@ struct OutageSurvey {
         }
         sighting.excuse =
             record.excuse(ofFailureSince: problem.since, losingQuorum: loss?.isQuorum == true, at: self.now)?.text
+        sighting.leftBy = record.leftDownBy?.run
+        if let lapse = record.leftDownBy, lapse.intends(failureSince: problem.since), loss == nil {
+            (sighting.excuse, sighting.isIntended) = (lapse.text, true)
+        }
         if record.leftDownBy != nil || record.hold?.claim.map({ $0.until <= self.now }) == true {
             sighting.deadline = .immediate
         }

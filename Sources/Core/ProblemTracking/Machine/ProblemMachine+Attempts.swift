@@ -65,9 +65,10 @@ extension ProblemMachine {
             !problem.isReported,
             last.at + Self.alertSettleTime <= self.now
         {
-            let text =
-                "Run \(last.run) of '\(runbook)' ended as \(last.outcome.rawValue), but \(problem.summary) still fires."
-            self.report(key, .critical, "\(text) No run starts until it has resolved.")
+            self.record(
+                .unhelped(last, runbook: runbook, state: "\(problem.summary) still fires", troubles: ""),
+                of: key
+            )
         }
     }
 
@@ -76,14 +77,14 @@ extension ProblemMachine {
         _ count: Int,
         of key: Problem.Key,
         _ text: String,
-        _ severity: Severity,
+        isCovered: Bool,
         digest: String?
     ) {
         guard let problem = self.open[key] else {
             return
         }
         let earlier = problem.work.drops
-        let isLoss = severity != .info || earlier?.isLoss == true
+        let isLoss = !isCovered || earlier?.isLoss == true
         let recent = earlier.flatMap {
             self.now < $0.reportedAt + Self.reminderInterval && $0.isLoss == isLoss ? $0.reportedAt : nil
         }
@@ -99,13 +100,8 @@ extension ProblemMachine {
         self.usedIncidents.insert(problem.incident)
         self.storing = .now
         if recent == nil {
-            var notice = MonitorNotice(
-                severity: severity,
-                runbook: key.runbook,
-                message: "\(problem.summary): \(drops.text).",
-                incident: problem.incident
-            )
-            (notice.title, notice.source) = ("\(problem.summary) has skipped a run", .job)
+            var notice = IncidentNotice(.jobSkipped(job: problem.summary, reason: drops.text, isLoss: !isCovered))
+            (notice.runbook, notice.incident, notice.source) = (key.runbook, problem.incident, .job)
             notice.cluster = self.settings.isSpanning ? nil : self.settings.cluster
             // Each job has its own limit, so that none is lost behind the others.
             self.update.notices.append(notice)

@@ -22,7 +22,7 @@ extension ProblemMachine {
         }
         self.observe(key, as: .daemon, severity, message, since: self.now, incident: name)
         self.obstruct(key, .unhandled, "")
-        self.report(key, severity, message, avoiding: channels)
+        self.record(.trouble(message, severity), of: key, avoiding: channels)
     }
 
     package mutating func clear(_ name: String, _ message: String) {

@@ -94,11 +94,15 @@ extension ProblemMachine {
         }
         var outage = before
         outage.see(sighting, at: self.now)
-        if mayRegroup, outage.isExcused || before.isExcused {
+        if let incident = sighting.leftBy.flatMap(self.incident(leftBy:)), !sighting.isIntended {
+            self.move(key, to: incident)
+        } else if mayRegroup, outage.isExcused || before.isExcused {
             self.regroup(key, isExcused: outage.isExcused)
         }
         if outage.harm != before.harm || outage.excuse != before.excuse {
-            outage.hasWorsened = outage.harm == .lostService && before.harm != nil
+            outage.hasWorsened =
+                outage.harm == .lostService && before.harm != nil
+                && self.open[key].map { self.usedIncidents.contains($0.incident) } == true
             self.storing = max(self.storing, .nextTick)
         }
         self.open[key]?.outage = outage

@@ -12,7 +12,7 @@ extension ProblemMachine {
     }
 
     /// Adds the title, the source and the start of an escalation to a notice about some problems.
-    func describe(_ notice: inout MonitorNotice, about group: [Problem]) {
+    func describe(_ notice: inout IncidentNotice, about group: [Problem]) {
         guard let first = group.first else {
             return
         }
@@ -39,8 +39,12 @@ extension ProblemMachine {
             && news.contains {
                 earlier == Severity.critical.rank || $0.pages.wasCritical || $0.outage?.hasWorsened == true
             }
-        let hasFailedRun = group.contains { [.failed, .escalated].contains($0.endedRuns.last?.outcome) }
-        notice.escalation = MonitorNotice.Escalation(
+        let hasFailedRun =
+            group.contains { $0.endedRuns.last?.hasFailed == true }
+            || self.problems(of: .run).contains {
+                $0.incident == first.incident && $0.endedRuns.last?.hasFailed == true
+            }
+        notice.escalation = IncidentNotice.Escalation(
             problem: self.id(of: self.host(of: first) ?? first.key),
             worsening: isWorse ? "at \(self.now.milliseconds)" : nil,
             paging: isWorse ? nil : asking != nil ? .approval : hasFailedRun ? .failure : nil
@@ -56,7 +60,7 @@ extension ProblemMachine {
     }
 
     /// Records that operators have got a notice about some problems.
-    mutating func noteSent(_ notice: MonitorNotice, about group: [Problem]) {
+    mutating func noteSent(_ notice: IncidentNotice, about group: [Problem]) {
         guard notice.severity != .info, let incident = group.first?.incident else {
             return
         }

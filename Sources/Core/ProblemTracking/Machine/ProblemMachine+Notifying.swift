@@ -1,7 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Escalations
+package import Escalations
+import Outbox
 import RunPlan
 package import RunVocabulary
 import WatchSettings
@@ -55,43 +56,61 @@ extension ProblemMachine {
         return false
     }
 
-    /// Notifies operators of a problem's obstacle, as soon as the rate limit allows.
-    package mutating func report(_ key: Problem.Key, _ severity: Severity, _ message: String, avoiding: [String] = []) {
+    /// Records an event that explains a problem's obstacle; it is announced as soon as the rate limit allows.
+    package mutating func record(_ event: IncidentEvent, of key: Problem.Key, avoiding: [String] = []) {
         guard self.open[key] != nil else {
             return
         }
-        let message = String(message.prefix(Self.textLimit))
+        let notice = IncidentNotice(event)
         self.open[key]?.obstacle?.reportedAt = self.now
-        self.open[key]?.pages.unsent = Problem.UnsentNotice(severity: severity, message: message, avoiding: avoiding)
+        self.open[key]?.pages.unsent = Problem.UnsentNotice(
+            severity: notice.severity,
+            message: String(notice.message.prefix(Self.textLimit)),
+            avoiding: avoiding,
+            purpose: notice.purpose
+        )
         self.unsent.insert(key)
         self.retryAt = nil
     }
 
-    /// Notifies operators of a wait; the waits of the other `nodes` that the message names then need no notification.
-    package mutating func reportWait(
-        _ key: Problem.Key,
-        _ severity: Severity,
-        _ message: String,
-        naming nodes: Set<NodeName>
-    ) {
-        self.report(key, severity, message)
+    /// Records a wait; the waits of the other `nodes` that the event names then need no notification.
+    package mutating func record(_ event: IncidentEvent, of key: Problem.Key, naming nodes: Set<NodeName>) {
+        self.record(event, of: key)
         if let problem = self.open[key], let obstacle = problem.obstacle {
             self.named[problem.incident, default: [:]][obstacle.kind] = nodes
         }
     }
 
-    /// Sends one notification about the obstacles of several problems.
-    package mutating func report(all keys: [Problem.Key], _ severity: Severity, _ message: String) {
+    /// Records one event that explains the obstacles of several problems.
+    package mutating func record(_ event: IncidentEvent, ofAll keys: [Problem.Key]) {
         for key in keys {
             self.open[key]?.obstacle?.reportedAt = self.now
         }
         if let first = keys.first {
-            self.report(first, severity, message)
+            self.record(event, of: first)
         }
     }
 
+    /// Records an event of a run, under the incident of its problem.
+    package mutating func record(_ event: IncidentEvent, ofRun run: RunID, _ runbook: String, from source: NoticeSource)
+    {
+        var notice = IncidentNotice(event)
+        (notice.incident, notice.run) = (self.incident(of: run) ?? run.text, run)
+        (notice.runbook, notice.source) = (runbook, source)
+        notice.cluster = self.settings.isSpanning ? nil : self.settings.cluster
+        notice.title = "run of \(runbook)\(notice.severity == .info ? "" : " needs an operator")"
+        self.notify(notice)
+    }
+
+    /// Records an event that changes no problem.
+    package mutating func record(_ event: IncidentEvent, in incident: String? = nil, runbook: String? = nil) {
+        var notice = IncidentNotice(event)
+        (notice.incident, notice.runbook) = (incident, runbook)
+        self.notify(notice)
+    }
+
     /// Sends a notice that is lost if it exceeds the rate limit, unless it is critical.
-    package mutating func notify(_ notice: MonitorNotice) {
+    mutating func notify(_ notice: IncidentNotice) {
         if !self.send(notice, notice.severity == .critical ? .critical : .usual, on: nil) {
             self.update.suppressed.append(notice)
         }
@@ -99,7 +118,7 @@ extension ProblemMachine {
 
     /// Sends a notice unless it exceeds the rate limit, from which a `nil` weight exempts it.
     private mutating func send(
-        _ notice: MonitorNotice,
+        _ notice: IncidentNotice,
         _ weight: NotificationRateLimiter.Weight?,
         on topic: String?
     ) -> Bool {
@@ -124,7 +143,7 @@ extension ProblemMachine {
     }
 
     /// Sends one notice for each incident with unsent ones, and returns those that the rate limit has newly delayed.
-    package mutating func sendUnsentNotices() -> [MonitorNotice] {
+    package mutating func sendUnsentNotices() -> [IncidentNotice] {
         guard !self.unsent.isEmpty, self.retryAt.map({ self.now < $0 }) != true else {
             return []
         }
@@ -132,7 +151,7 @@ extension ProblemMachine {
             ($0.since, $0.key.text) < ($1.since, $1.key.text)
         }
         var groups = Dictionary(grouping: waiting) { [$0.incident, $0.key.runbook ?? ""] }
-        var delayed: [MonitorNotice] = []
+        var delayed: [IncidentNotice] = []
         for problem in waiting {
             guard let group = groups.removeValue(forKey: [problem.incident, problem.key.runbook ?? ""]),
                 let first = problem.pages.unsent
@@ -171,20 +190,21 @@ extension ProblemMachine {
     /// The maximum number of messages that one notice combines.
     private static let messagesListed = 5
 
-    private func notice(for group: [Problem], beginningWith first: Problem.UnsentNotice) -> MonitorNotice {
+    private func notice(for group: [Problem], beginningWith first: Problem.UnsentNotice) -> IncidentNotice {
         var seen: Set<String> = []
         let notices = group.compactMap(\.pages.unsent).filter { seen.insert($0.message).inserted }
         var lines = notices.prefix(Self.messagesListed).map(\.message)
         if notices.count > Self.messagesListed {
             lines.append("For \(notices.count - Self.messagesListed) more problems, see 'selfheal status'.")
         }
-        var notice = MonitorNotice(
+        var notice = IncidentNotice(
             severity: notices.map(\.severity).min { $0.rank < $1.rank } ?? first.severity,
             runbook: group.first?.key.runbook,
             message: lines.joined(separator: "\n"),
             incident: group.first?.incident
         )
         notice.avoiding = first.avoiding
+        notice.purpose = notices.lazy.compactMap(\.purpose).first
         return notice
     }
 

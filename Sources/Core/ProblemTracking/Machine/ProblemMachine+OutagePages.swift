@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunCore
 import RunPlan
 import RunVocabulary
 
@@ -17,7 +18,14 @@ extension ProblemMachine {
         guard let first = group.min(by: { $0.since < $1.since }) else {
             return
         }
-        var sentences = Self.sentences(about: group, lasting: self.now.elapsed(since: first.since).rounded, details)
+        let span = self.now.elapsed(since: first.since).rounded
+        let situation = Self.sentences(about: group, lasting: span, details).joined(separator: ". ")
+        let last = self.open.values.filter { $0.incident == first.incident }.flatMap(\.endedRuns).max {
+            ($0.at, $0.run) < ($1.at, $1.run)
+        }
+        var errors = [details.cause].compactMap { $0 }.filter { !situation.contains($0.trimmingPrefix("Cause: ")) }
+        errors += last.map { ["Earlier, \($0.text)"] } ?? []
+        var parts = Briefing(situation, error: errors.joined(separator: ". "))
         // The repair of any node may restore a service that only a symptom shows to be lost.
         let isLost = group.contains { $0.outage?.finding != nil && $0.outage?.harm == .lostService }
         let keys = group.map(\.key) + (isLost ? self.keys(of: .node) : [])
@@ -25,25 +33,18 @@ extension ProblemMachine {
         let reason: String
         if let attempt = working?.attempt {
             reason = attempt
-            sentences.append("Now: \(reason)")
+            parts.action = "Now: \(reason)"
         } else {
             reason = self.reasonForNoRun(on: group, details.inaction)
             let isBlind = group.allSatisfy { $0.outage?.subject == .blindness }
-            sentences.append(
+            parts.action =
                 isBlind
-                    ? "Until this is fixed, \(reason)"
-                    : "Nothing is healing \(group.count == 1 ? "it" : "them"): \(reason)"
-            )
+                ? "Until this is fixed, \(reason)" : "Nothing is healing \(group.count == 1 ? "it" : "them"): \(reason)"
         }
-        if let last = self.open.values.filter({ $0.incident == first.incident }).flatMap(\.endedRuns)
-            .max(by: { ($0.at, $0.run) < ($1.at, $1.run) })
-        {
-            sentences.append("Tried: run \(last.run), which ended as \(last.outcome.rawValue)")
-        }
-        let message = sentences.joined(separator: ". ") + "."
+        let isOverdue = working == nil || first.clockStart + self.settings.deadline <= self.now
         for problem in group {
             self.obstruct(problem.key, .unhandled, reason)
-            self.report(problem.key, severity, message)
+            self.record(.outage(parts, severity, isOverdue: isOverdue), of: problem.key)
             self.open[problem.key]?.pages.unsent?.askingRun = working?.askingRun
         }
     }
@@ -77,9 +78,6 @@ extension ProblemMachine {
         }
         if let loss = details.loss {
             sentences.append("Lost service: \(loss)")
-        }
-        if let cause = details.cause, !sentences.joined().contains(cause.trimmingPrefix("Cause: ")) {
-            sentences.append(cause)
         }
         return sentences
     }

@@ -69,7 +69,7 @@ extension ProblemMachine {
         let key = Problem.Key(node: node)
         self.open[key]?.outage?.headline = "\(node) is flapping"
         self.obstruct(key, .flapping, "it triggers no runs until it is stable")
-        self.report(key, .warning, "\(text). Its health counts as unknown until it is stable, so it triggers no runs.")
+        self.record(.flapping(text), of: key)
     }
 
     /// Opens the outage of the monitors that one cause blinds, or updates its nodes and words.
@@ -81,16 +81,11 @@ extension ProblemMachine {
         }
     }
 
-    /// Closes an outage, and tells the channels that cannot resolve a page.
+    /// Closes an outage, and says so at once, because its incident may stay open.
     package mutating func observeRecovery(_ key: Problem.Key, _ observation: String) {
         if let problem = self.open[key], problem.isReported, !problem.pages.isUnsent {
-            var notice = MonitorNotice(
-                severity: .info,
-                runbook: nil,
-                message: "\(observation).",
-                incident: problem.incident
-            )
-            (notice.title, notice.source, notice.cluster) = (observation, .outage, self.settings.cluster)
+            var notice = IncidentNotice(.recovered(observation))
+            (notice.incident, notice.source, notice.cluster) = (problem.incident, .outage, self.settings.cluster)
             self.notify(notice)
         }
         self.resolve(key, observation)

@@ -92,6 +92,12 @@ extension ProblemMachine {
         self.owners[run]?.first.flatMap { self.open[$0]?.incident }
     }
 
+    /// Returns the incident that an ended run has left open.
+    func incident(leftBy run: RunID) -> String? {
+        let problems = [Problem.Source.run, .schedule, .webhook, .trigger, .alert].lazy.flatMap(self.problems(of:))
+        return problems.first { $0.endedRuns.contains { $0.run == run && !$0.isUnremarkable } }?.incident
+    }
+
     /// Handles the end of a run; a `nil` outcome means that it was interrupted.
     package mutating func runEnded(_ run: RunID, _ outcome: RunOutcome?, _ remarks: RunRemarks, hasLeftDoubt: Bool) {
         let keys = self.owners.removeValue(forKey: run) ?? []
@@ -105,7 +111,10 @@ extension ProblemMachine {
         }
         let task = outcome.map(remarks.task) ?? "it was interrupted; see 'selfheal show \(run)'"
         if let task {
-            self.leave(.task, task, after: run, of: first)
+            let parts = outcome.flatMap {
+                $0.isEarly && remarks.reason != nil ? remarks.briefing("it ended as \($0.rawValue)", of: run, $0) : nil
+            }
+            self.leave(.task, parts?.line ?? task, after: run, of: first)
         } else if hasLeftDoubt {
             self.leave(.doubt, "it left a command in doubt; see 'selfheal show \(run)'", after: run, of: first)
         } else if let outcome, remarks.isUnremarkable(outcome) {
@@ -140,7 +149,10 @@ extension ProblemMachine {
             hasActed: remarks.hasActed && !remarks.wasBlocked,
             isUnremarkable: remarks.isUnremarkable(outcome),
             hasAsked: remarks.hasAsked ? true : nil,
-            leftBehind: remarks.leftBehind.map { String($0.prefix(500)) }
+            leftBehind: remarks.leftBehind.map { String($0.prefix(500)) },
+            error: outcome.isEarly
+                ? remarks.reason.map { String(Briefing(String($0.prefix(500))).line.droppingFullStop) } : nil,
+            isDismissed: remarks.isDismissed(outcome) ? true : nil
         )
         self.open[key]?.work.ended = known.suffix(Self.endedRunLimit - 1) + [ended]
         self.check(key, at: self.now + self.settings.settleTime)
@@ -156,13 +168,10 @@ extension ProblemMachine {
             // A reading command such as `grep` often fails, and its requester has seen the result.
             let isQuery = key.runbook == Plan.adHocRunbook && !remarks.hasActed
             if !hasOwnProblem, !isQuery, remarks.needsOperator(outcome) {
-                let left = remarks.leftBehind.map { "; left behind: \($0)" } ?? ""
-                self.leave(
-                    .unfixed,
-                    (remarks.lastPage ?? "it ended as \(outcome.rawValue)") + left,
-                    after: run,
-                    of: problem
-                )
+                var parts = remarks.briefing("it ended as \(outcome.rawValue)", of: run, outcome)
+                parts.error = remarks.lastPage ?? parts.error
+                parts.command = remarks.leftBehind == nil ? nil : parts.command
+                self.leave(.unfixed, parts.line, after: run, of: problem)
             } else if !hasOwnProblem {
                 self.close(key, "Run \(run) ended as \(outcome.rawValue).")
             }
@@ -171,10 +180,16 @@ extension ProblemMachine {
         } else if problem.isObservable {
             // The next probes, or the alert's sender, decide.
             self.limitHealedAlerts()
-        } else if hasOwnProblem || remarks.isUnremarkable(outcome) {
+        } else if hasOwnProblem || remarks.isUnremarkable(outcome)
+            || problem.endedRuns.allSatisfy({ $0.isDismissed == true })
+        {
             self.close(key, "Run \(run) ended as \(outcome.rawValue).")
         } else {
-            self.obstruct(key, .unfixed, remarks.lastPage.map { "\(ending): \($0)" } ?? ending)
+            self.obstruct(
+                key,
+                .unfixed,
+                remarks.lastPage.map { "\(ending): \($0)" } ?? problem.endedRuns.last?.text ?? ending
+            )
             self.open[key]?.work.checkAt = nil
             if outcome != .cancelled {
                 self.closeAttempts(like: problem, "Run \(run) replaces it.")
@@ -256,4 +271,8 @@ extension ProblemMachine {
             self.close(key, "The commands of run \(run) are settled.")
         }
     }
+}
+
+extension String {
+    fileprivate var droppingFullStop: Substring { self.dropLast(self.last == "." ? 1 : 0) }
 }

@@ -220,6 +220,18 @@ package struct ProblemMachine: Hashable, Sendable {
         self.insert(problem)
     }
 
+    /// Moves an outage that no notification has named to the incident of the run that has left its node down.
+    mutating func move(_ key: Problem.Key, to incident: String) {
+        guard var problem = self.open[key], problem.incident != incident, !self.usedIncidents.contains(problem.incident)
+        else {
+            return
+        }
+        self.remove(problem)
+        problem.incident = incident
+        self.insert(problem)
+        self.storing = .now
+    }
+
     /// Lets no further outage join an incident, because its page would wake no one for that one.
     mutating func seal(_ incident: String) {
         if self.latest[Problem.Key(.node, "")]?.key == incident {

@@ -12,9 +12,9 @@ package struct ProblemUpdate: Hashable, Sendable {
 
     /// The problems to store, or `nil` to keep the stored ones.
     package var snapshot: ProblemSnapshot?
-    package var notices: [MonitorNotice] = []
+    package var notices: [IncidentNotice] = []
     /// The notices over the rate limit; a summary lists the critical ones.
-    package var suppressed: [MonitorNotice] = []
+    package var suppressed: [IncidentNotice] = []
     /// The incidents whose last problem has closed.
     package var resolutions: [Resolution] = []
     /// The failed runs whose escalations end.

@@ -71,7 +71,7 @@ package struct Outage: Hashable, Sendable {
     var report = Report.unreported
     /// Whether it has ever lasted without an excuse.
     var isUnplanned = false
-    /// Whether it has lost its service some time after it began.
+    /// Whether it has lost its service after a run or a notification of its incident.
     var hasWorsened = false
     /// The subject and the harm in a few words, and the service that is lost with it.
     var headline: String

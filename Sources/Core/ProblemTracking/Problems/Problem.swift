@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Outbox
 import RunPlan
 package import RunVocabulary
 
@@ -63,6 +64,7 @@ package struct Problem: Hashable, Sendable {
         var wasSuppressed = false
         /// The run whose request to start is already paging for the same problem.
         var askingRun: RunID?
+        var purpose: OutboxMessage.Purpose?
 
         private enum CodingKeys: String, CodingKey {
             case severity = "severity"
@@ -70,6 +72,7 @@ package struct Problem: Hashable, Sendable {
             case avoiding = "avoiding"
             case wasSuppressed = "was_suppressed"
             case askingRun = "asking_run"
+            case purpose = "purpose"
         }
     }
 
@@ -157,7 +160,7 @@ package struct Problem: Hashable, Sendable {
         }
         let failure =
             self.obstacle?.kind == .unfixed
-            ? self.obstacle?.text : self.endedRuns.last.map { "run \($0.run) ended as \($0.outcome.rawValue)" }
+            ? self.obstacle?.text : self.endedRuns.last?.text
         let texts = [failure, self.work.drops?.text].compactMap { $0 }
         return texts.isEmpty ? nil : texts.joined(separator: "; ")
     }

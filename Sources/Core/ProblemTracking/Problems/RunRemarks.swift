@@ -30,24 +30,100 @@ package struct RunRemarks: Hashable, Sendable {
     private var hasPaged = false
     /// Whether only the cleanup remains.
     private var isFinishing = false
+    /// Whether one of its questions has closed.
+    package private(set) var hasClosedGate = false
+    /// Whether a `notify` step has delivered a notice since the last step that did any work.
+    package private(set) var hasNotified = false
+    /// Whether its latest question was denied.
+    private var hasDenial = false
+    /// Whether a command or a wait has failed since its first change.
+    private var hasFailed = false
+    /// Whether it has sent an undo.
+    private var hasUndone = false
+    /// The reason of its ending, which begins with the first error.
+    private(set) var reason: String?
+    /// The result on each node as sentences, and the states that occur in it.
+    private var results: String?
+    private var statuses: Set<EndingSummary.Status> = []
+
+    private static let textLimit = 2_000
 
     package init() {}
 
+    package mutating func add(_ event: RunEvent, causing effects: [RunEffect] = []) {
+        if case .notified(let notice, let deliveries, _) = event, !notice.isApprovalRequest {
+            self.hasNotified = deliveries.contains { $0.failure == nil && $0.warning == nil }
+        }
+        for effect in effects {
+            self.add(effect)
+        }
+    }
+
     package mutating func add(_ effect: RunEffect) {
         switch effect {
-        case .act(let action): self.hasActed = self.hasActed || action.effectClass.isMutating
+        case .act(let action):
+            self.hasActed = self.hasActed || action.effectClass.isMutating
+            self.hasUndone = self.hasUndone || action.step.text.hasPrefix("undo/")
         case .notify(let notice) where notice.severity != .info:
             self.lastPage = notice.message
             self.hasPaged = self.hasPaged || !notice.reportsEnding
-        case .openGate: self.hasAsked = true
-        case .note(.summary(let summary)) where !summary.leftovers.isEmpty: self.leftBehind = summary.leftovers.text
-        case .note(.cleanupStopped(_, let reason, _)): self.stoppedCleanup = reason
-        case .note(.entered(let step, "finish", _)): self.isFinishing = self.isFinishing || !step.text.contains("/")
-        case .note(.entered(_, let verb, _))
-        where !self.isFinishing && verb != "notify" && !PlanAction.evaluatingVerbs.contains(verb):
-            self.lastPage = nil
+        case .openGate: (self.hasAsked, self.hasDenial) = (true, false)
+        case .closeGate: self.hasClosedGate = true
+        case .finish(_, let reason): self.reason = reason.isEmpty ? nil : String(reason.prefix(Self.textLimit))
+        case .note(let note): self.add(note)
+        case .notify, .observe, .probe, .inquire, .stop: break
+        }
+    }
+
+    private mutating func add(_ note: RunNote) {
+        switch note {
+        case .summary(let summary):
+            self.leftBehind = summary.leftovers.isEmpty ? self.leftBehind : summary.leftovers.text
+            (self.results, self.statuses) = (summary.text, Set(summary.results.map(\.status)))
+        case .cleanupStopped(_, let reason, _): (self.stoppedCleanup, self.hasNotified) = (reason, true)
+        case .entered(let step, "finish", _): self.isFinishing = self.isFinishing || !step.text.contains("/")
+        case .entered(_, let verb, _):
+            self.hasNotified = false
+            if !self.isFinishing, verb != "notify", !PlanAction.evaluatingVerbs.contains(verb) {
+                self.lastPage = nil
+            }
+        case .left(_, .refused, let reason?) where reason.hasPrefix(Gate.denialLead): self.hasDenial = true
+        case .left(_, .timedOut, _): (self.hasNotified, self.hasFailed) = (false, self.hasActed)
+        case .targetEnded(_, _, let outcome, _) where [.failed, .timedOut, .inDoubt].contains(outcome):
+            self.hasFailed = self.hasActed
         default: break
         }
+    }
+
+    /// Whether an approver has said no to a run in which nothing had failed.
+    package var isDenied: Bool {
+        self.hasDenial && !self.hasFailed && self.stoppedCleanup == nil
+    }
+
+    /// Whether a person has ended it early and it has left no harm: a denial, or a completed rollback on request.
+    package func isDismissed(_ outcome: RunOutcome?) -> Bool {
+        guard self.leftBehind == nil, self.stoppedCleanup == nil, !self.statuses.contains(.halfDone) else {
+            return false
+        }
+        guard outcome == .cancelled, !self.isDenied else {
+            return outcome?.isEarly == true && self.isDenied
+        }
+        return self.hasUndone && !self.statuses.contains(.done)
+    }
+
+    package func isFailure(_ outcome: RunOutcome?) -> Bool {
+        (outcome == .failed || outcome == .escalated) && !self.isDismissed(outcome)
+    }
+
+    /// Returns the parts that describe its ending, for messages, `status`, the console and reports.
+    func briefing(_ situation: String, of run: RunID, _ outcome: RunOutcome) -> Briefing {
+        let canContinue = outcome.isEarly && self.leftBehind != nil
+        return Briefing(
+            error: [situation, self.reason].compactMap { $0 }.joined(separator: ": "),
+            action: self.results ?? self.leftBehind.map { "Left behind: \($0)" },
+            command: canContinue
+                ? "To continue: selfheal retry \(run)" : self.isFailure(outcome) ? run.showCommand : nil
+        )
     }
 
     /// Returns the work that only an operator can confirm, such as pointing clients at a new primary.
@@ -67,6 +143,9 @@ package struct RunRemarks: Hashable, Sendable {
 
     /// Whether the pages of a manual run must stay open after its end.
     package func needsOperator(_ outcome: RunOutcome) -> Bool {
+        guard !self.isDismissed(outcome) else {
+            return false
+        }
         guard outcome != .cancelled else {
             return self.hasActed || self.stoppedCleanup != nil
         }

@@ -26,6 +26,10 @@ package struct Sighting {
     package var lostService: String?
     /// The planned work that excuses it.
     package var excuse: String?
+    /// The ended run that has left its node down.
+    package var leftBy: RunID?
+    /// Whether that was the purpose of the run, which is then its excuse.
+    package var isIntended = false
     /// The repair that is under way or about to start, which delays the report up to the deadline.
     package var attempt: String?
     /// The run of that attempt, if it waits for its approval to start.

@@ -17,9 +17,24 @@ package struct Work: Hashable, Sendable {
         /// Whether it asked a person; `nil` means `false`.
         package internal(set) var hasAsked: Bool?
         package internal(set) var leftBehind: String?
+        /// The reason of an early ending.
+        package internal(set) var error: String?
+        /// Whether a person has ended it without harm; `nil` means `false`.
+        package internal(set) var isDismissed: Bool?
 
         /// Whether it may have left a change half done.
-        package var hasFailedHalfway: Bool { self.hasActed && (self.outcome == .failed || self.outcome == .escalated) }
+        package var hasFailedHalfway: Bool {
+            self.hasActed && self.hasFailed
+        }
+
+        var hasFailed: Bool {
+            (self.outcome == .failed || self.outcome == .escalated) && self.isDismissed != true
+        }
+
+        /// The run, its outcome and its first error.
+        package var text: String {
+            "run \(self.run) ended as \(self.outcome.rawValue)" + (self.error.map { ": \($0)" } ?? "")
+        }
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -29,6 +44,8 @@ package struct Work: Hashable, Sendable {
             case isUnremarkable = "is_unremarkable"
             case hasAsked = "has_asked"
             case leftBehind = "left_behind"
+            case error = "error"
+            case isDismissed = "is_dismissed"
         }
     }
 

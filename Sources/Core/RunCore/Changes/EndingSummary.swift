@@ -55,7 +55,7 @@ package struct EndingSummary: Hashable, Sendable {
     }
 
     /// The same as sentences, without the last full stop.
-    var text: String {
+    package var text: String {
         (self.nodeLines + (self.leftovers.isEmpty ? [] : ["left behind: \(self.leftovers.text)"]))
             .map(\.capitalizingFirstLetter).joined(separator: ". ")
     }

@@ -99,7 +99,7 @@ extension StepMachine {
             return completion
         case .denied(let person, let comment):
             let why = comment.isEmpty ? "" : ": \(comment)"
-            return StepCompletion(.refused, reason: "denied by \(person)\(why)")
+            return StepCompletion(.refused, reason: "\(Gate.denialLead)\(person)\(why)")
         case .silence:
             guard case .asking(let gate) = self.phase else {
                 return nil

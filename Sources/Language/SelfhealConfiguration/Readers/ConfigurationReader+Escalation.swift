@@ -34,6 +34,11 @@ extension ConfigurationReader {
     }
 
     func escalation(_ notifications: YAMLNode?, _ configuration: inout SelfhealConfiguration) {
+        let channels = notifications.map(self.writtenChannels) ?? []
+        configuration.escalation.wakingChannels = Set(
+            channels.filter { ["pagerduty", "sms"].contains($0.kind) }.map(\.name)
+        )
+        configuration.escalation.patience = configuration.watch.reportAfter
         guard let notifications, let pair = notifications.pair("escalation"), !pair.value.isNull,
             let reader = MappingReader(pair.value, what: "'escalation'", keys: .escalation, sink: self.sink)
         else {
@@ -44,7 +49,6 @@ extension ConfigurationReader {
             return
         }
         defer { reader.finish() }
-        let channels = self.writtenChannels(notifications)
         let directory = ContactDirectory(
             contacts: configuration.people.map { Contact(name: $0.name, roles: $0.roles, addresses: $0.addresses) },
             routes: channels.compactMap { channel in channel.medium.map { .init(channel: channel.name, medium: $0) } }
@@ -71,7 +75,7 @@ extension ConfigurationReader {
         reader.section("datacenter_failure") { section, key in
             policies.append(self.datacenterPolicy(&section, key, site))
         }
-        configuration.escalation = EscalationRules(policies: policies, directory: directory)
+        (configuration.escalation.policies, configuration.escalation.directory) = (policies, directory)
     }
 
     private func writtenChannels(_ notifications: YAMLNode) -> [WrittenChannel] {

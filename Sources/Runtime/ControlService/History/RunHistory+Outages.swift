@@ -2,8 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import Escalations
 import IncidentReports
 import Monitoring
+import Outbox
 import ProblemTracking
 import RunPlan
 import RunStorage
@@ -33,9 +35,12 @@ extension RunHistory {
                 + open.map { Record(problem: ClosedProblem($0), isOpen: true) }
             for incident in Dictionary(grouping: records, by: \.problem.incident).values
             where incident.contains(where: { $0.isOpen || $0.problem.recoveredAt ?? $0.problem.since >= since }) {
-                report.outages.pages +=
-                    incident.contains { $0.problem.wasPaged == true || $0.problem.wasAsked == true } ? 1 : 0
-                report.outages.outages += Self.outage(of: incident, in: name ?? "-", at: now).map { [$0] } ?? []
+                let wasPaged = try await self.wasPaged(incident.map(\.problem))
+                report.outages.pages += wasPaged ? 1 : 0
+                if var outage = Self.outage(of: incident, in: name ?? "-", at: now) {
+                    outage.wasPaged = wasPaged
+                    report.outages.outages.append(outage)
+                }
             }
             let label = self.configuration.label(of: scope).map { "[\($0)] " } ?? ""
             report.outages.openWork += open.compactMap(\.openWork).map { label + $0 }
@@ -57,6 +62,22 @@ extension RunHistory {
             .map { "run \($0.id) of '\($0.runbook)': \($0.state.replacing("_", with: " "))" }
     }
 
+    /// Whether an incident has reached a pager, a phone or a policy's recipient.
+    ///
+    /// At a site without pagers and phones, and once the outbox is pruned, every critical notice and question counts.
+    private func wasPaged(_ problems: [ClosedProblem]) async throws -> Bool {
+        let waking = self.configuration.escalation.wakingChannels
+        guard !waking.isEmpty, let incident = problems.first?.incident,
+            case let rows = try await self.store.outbox(.incident(incident)), !rows.isEmpty
+        else {
+            return problems.contains { $0.wasPaged == true || $0.wasAsked == true }
+        }
+        return rows.contains {
+            $0.state == .delivered && $0.message.severity != .info
+                && (waking.contains($0.channel) || $0.origin == .escalation)
+        }
+    }
+
     private struct Record {
         let problem: ClosedProblem
         let isOpen: Bool
@@ -71,7 +92,6 @@ extension RunHistory {
         let all = incident.map(\.problem)
         let nodes = Set(own.flatMap(\.problem.nodes)).sorted()
         var outage = OutageSummary.Outage(cluster: cluster, summary: first.summary, nodes: nodes, since: first.since)
-        outage.wasPaged = all.contains { $0.wasPaged == true }
         outage.run = all.compactMap(\.run).max()
         let ends = own.compactMap(\.problem.recoveredAt)
         if own.contains(where: \.isOpen) {
@@ -80,7 +100,7 @@ extension RunHistory {
             outage.ending = .unobserved
         } else {
             outage.length = ends.max()?.elapsed(since: first.since)
-            let hadPerson = outage.wasPaged || all.contains { $0.wasAsked == true }
+            let hadPerson = all.contains { $0.wasPaged == true || $0.wasAsked == true }
             let wasRepaired = all.contains { $0.wasRepaired == true }
             outage.ending = !wasRepaired ? .recovered : hadPerson ? .healedWithPerson : .healedAlone
         }

@@ -4,6 +4,7 @@
 import ControlAPI
 import IncidentReports
 import Monitoring
+import ProblemTracking
 import RootCauses
 import RunCore
 import RunPlan
@@ -63,6 +64,21 @@ extension RunHistory {
         )
     }
 
+    /// Whether a run has failed or escalated only because an approver said no.
+    private func isDenial(_ run: RunSummary, _ events: [RunEvent]) async throws -> Bool {
+        let outcome = run.outcome.flatMap { RunOutcome(rawValue: $0) }
+        guard outcome == .failed || outcome == .escalated,
+            events.contains(where: { if case .voted(_, let vote, _) = $0 { vote.decision == .denied } else { false } })
+        else {
+            return false
+        }
+        var (machine, remarks) = (RunMachine(binding: try await self.store.binding(of: RunID(run.id))), RunRemarks())
+        for event in events {
+            remarks.add(event, causing: try machine.handle(event))
+        }
+        return remarks.isDismissed(outcome)
+    }
+
     func report(onPeriodOf text: String, isJSON: Bool) async throws -> Document {
         let now = SystemWallClock().now
         let since = try RunQuery.start(since: text, at: now)
@@ -84,6 +100,9 @@ extension RunHistory {
             guard let events = try? await self.store.events(of: id) else {
                 unreadable.append(run.id)
                 continue
+            }
+            if (try? await self.isDenial(run, events)) == true {
+                report.addDenial(of: run.runbook, isJob: try await self.isJob(run))
             }
             let diagnosis = try await self.store.diagnosis(ofRun: run.id)
             report.addFailures(in: id, at: start, events: events, diagnosis: diagnosis)

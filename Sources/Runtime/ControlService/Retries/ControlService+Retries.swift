@@ -3,6 +3,7 @@
 
 package import ControlAPI
 import Monitoring
+import ProblemTracking
 import RunCore
 import RunPlan
 import RunStorage
@@ -113,6 +114,7 @@ extension ControlService {
         let order = binding.order(running: current, options)
         var retry = try self.previewedBinding(of: order, for: principal)
         var work = isStartingOver ? plan.workToStartOver : try await self.engine.work(of: plan, for: retry)
+        work.incident = plan.machine.binding.incidentKey
         work.isUnattended = options.unattended ?? false
         let answers = (options.agree ?? []).map { ($0, true) } + (options.skip ?? []).map { ($0, false) }
         work.answers =

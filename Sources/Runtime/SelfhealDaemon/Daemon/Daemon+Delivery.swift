@@ -22,7 +22,7 @@ extension Daemon {
 
     private func observe(_ kind: OutboxEvent.Kind, of row: OutboxRow) {
         let fields = [JSONMember("channel", .string(row.channel)), JSONMember("id", .string(row.message.id))]
-        // A follow-up counts as delivered even if the channel had nothing to send, but then it has not failed before.
+        // A follow-up counts as delivered even if a thread had nothing to update, but then it has not failed before.
         if kind == .delivered, row.result.warning == nil, !row.message.kind.isFollowUp || row.attempts > 1 {
             self.problemReports.add(
                 .clear(DaemonProblem.channel(row.channel), "Channel '\(row.channel)' delivers again.")

@@ -57,6 +57,7 @@ extension ManualRun {
             isAnyway: self.isAnyway,
             locks: self.binding.locks.map(\.name),
             parameters: self.binding.parameters,
+            incident: self.binding.retry?.incident,
             at: moment
         )
     }

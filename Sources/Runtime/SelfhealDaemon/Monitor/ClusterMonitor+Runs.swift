@@ -64,7 +64,6 @@ extension ClusterMonitor {
                 self.nodeHealthTable.history.add(run, with: binding.parameters, in: binding.inventory, at: self.now)
             }
             await self.ended(run, of: name, outcome)
-            self.logFailure(observer)
         } catch  where !isPersisted.load(ordering: .relaxed) {
             let reason = EngineError(describing: error).message
             self.log(
@@ -97,7 +96,6 @@ extension ClusterMonitor {
                 waitsForLock: self.waits(of: run)
             )
             await self.ended(run, of: runbook, outcome, wasSeen: observer.isFollowed)
-            self.logFailure(observer)
             return .success(outcome)
         } catch {
             let reason = EngineError(describing: error)
@@ -106,20 +104,11 @@ extension ClusterMonitor {
         }
     }
 
-    /// Logs the notice of an unattended run that did not begin, or that failed without notifying anyone.
-    private func logFailure(_ observer: GateWatcher) {
-        if let notice = observer.failureNotice {
-            self.logQueued(notice)
-        }
-    }
-
     private func observer(of run: RunID, _ runbook: String, for follower: RunFollower? = nil) -> GateWatcher {
         self.metrics.expectRuns(of: runbook, cluster: self.label)
         return GateWatcher(
-            run: run,
-            runbook: runbook,
             follower: follower,
-            labelled: { self.labelled($0) },
+            reporter: self,
             base: self.dependencies.observer(run),
             metrics: self.metrics,
             changed: self.waits(of: run),
@@ -130,17 +119,17 @@ extension ClusterMonitor {
         )
     }
 
-    /// Notifies operators that a run waits in doubt, because none of its own steps can do so.
+    /// Reports to the monitor that a run waits in doubt.
     func notifyOfDoubts(of run: RunID) async {
         guard let doubt = await self.engine.openDoubts(of: run).first else {
             return
         }
         let place = doubt.target.map { " on \($0)" } ?? ""
-        let message =
-            "Run \(run) needs an operator: the result of '\(doubt.step)'\(place) is in doubt "
-            + "(\(doubt.reason)). Check whether the command took effect, then record that: "
-            + doubt.settleCommand(in: run)
-        self.inbox.yield(.event(.runInDoubt(run, message, at: self.now)))
+        let parts = Briefing(
+            error: "The result of a command\(place) is in doubt (\(doubt.reason))",
+            command: "Check whether the command took effect, then record that: \(doubt.settleCommand(in: run))"
+        )
+        self.inbox.yield(.event(.runInDoubt(run, parts, at: self.now)))
     }
 
     /// Returns a callback that reports when a run starts and stops waiting for operators or a lock.

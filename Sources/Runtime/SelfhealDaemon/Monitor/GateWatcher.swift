@@ -12,7 +12,7 @@ import RunVocabulary
 import SelfhealEngine
 import Synchronization
 
-/// Observes a run for the daemon: its waits for operators at gates or in doubt, any refusal to start, and its metrics.
+/// Observes a run for the daemon: its waits for operators at gates or in doubt, and its metrics.
 final class GateWatcher: RunObserver, RunNoticeSource, YieldObserver {
     private struct Lane: Hashable {
         let step: StepKey
@@ -27,12 +27,9 @@ final class GateWatcher: RunObserver, RunNoticeSource, YieldObserver {
         var acts: [EffectID: Action] = [:]
         /// The nodes that the run has changed.
         var changed: Set<NodeName> = []
-        var failures: FailureWatch
-        var failureNotice: MonitorNotice?
     }
 
-    /// Returns a message with the cluster's name in front, if there are several.
-    private let labelled: @Sendable (String) -> String
+    private let reporter: any Reporter
     private let base: any RunObserver
     private let metrics: DaemonMetrics
     private let changed: @Sendable (Bool) -> Void
@@ -42,15 +39,13 @@ final class GateWatcher: RunObserver, RunNoticeSource, YieldObserver {
     /// Called when a command is in doubt, even if the run has a route for that.
     private let doubted: @Sendable () -> Void
     private let delivered: @Sendable (NoticeID, [Delivery]) -> Void
-    private let state: Mutex<State>
+    private let state = Mutex(State())
     /// The requester of a manual run.
     private let follower: RunFollower?
 
     init(
-        run: RunID,
-        runbook: String,
         follower: RunFollower? = nil,
-        labelled: @escaping @Sendable (String) -> String,
+        reporter: any Reporter,
         base: any RunObserver,
         metrics: DaemonMetrics,
         changed: @escaping @Sendable (Bool) -> Void,
@@ -59,10 +54,9 @@ final class GateWatcher: RunObserver, RunNoticeSource, YieldObserver {
         doubted: @escaping @Sendable () -> Void,
         delivered: @escaping @Sendable (NoticeID, [Delivery]) -> Void
     ) {
-        self.state = Mutex(State(failures: FailureWatch(run: run, runbook: runbook)))
         self.acted = acted
         self.follower = follower
-        self.labelled = labelled
+        self.reporter = reporter
         self.delivered = delivered
         self.doubted = doubted
         self.base = base
@@ -71,23 +65,12 @@ final class GateWatcher: RunObserver, RunNoticeSource, YieldObserver {
         self.yields = yields
     }
 
-    /// The notice that was stored with the run's refusal or failure, if any.
-    var failureNotice: MonitorNotice? {
-        self.state.withLock { $0.failureNotice }
-    }
-
     var isFollowed: Bool { self.follower?.isFollowed ?? false }
 
-    func notice(after event: RunEvent, causing effects: [RunEffect]) -> MonitorNotice? {
-        let notice = self.state.withLock { state in
-            let found = state.failures.notice(after: event, causing: effects)
-            let notice = self.isFollowed ? nil : found
-            state.failureNotice = notice ?? state.failureNotice
-            return notice
-        }
-        return notice.map {
-            MonitorNotice(severity: $0.severity, runbook: $0.runbook, message: self.labelled($0.message))
-        }
+    var driver: NoticeRoutes.Driver { NoticeRoutes.Driver(isFollowed: self.isFollowed, label: self.reporter.label) }
+
+    func didQueue(_ notice: IncidentNotice) {
+        self.reporter.logQueued(notice)
     }
 
     func happened(_ event: RunEvent, in run: RunID) {

@@ -37,12 +37,17 @@ extension Reporter {
         self.logger.log(level, event: event, self.labelled(message), fields: subject + cluster)
     }
 
-    func log(_ notice: MonitorNotice) {
-        self.log(.warning, "notice", notice.message, notice.runbook.map { [JSONMember("runbook", .string($0))] } ?? [])
+    func log(_ notice: IncidentNotice) {
+        self.log(
+            .warning,
+            "notice",
+            notice.message.replacing("\n", with: " "),
+            notice.runbook.map { [JSONMember("runbook", .string($0))] } ?? []
+        )
     }
 
     /// Logs and counts a notice that was queued together with its cause.
-    func logQueued(_ notice: MonitorNotice) {
+    func logQueued(_ notice: IncidentNotice) {
         self.log(notice)
         self.metrics.notified()
     }

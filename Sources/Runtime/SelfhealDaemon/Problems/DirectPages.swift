@@ -93,7 +93,7 @@ final class DirectPages: Sendable {
             return []
         }
         let text = "The daemon cannot start: \(reason). For all errors, run 'selfheal config check'."
-        let notice = MonitorNotice(severity: .critical, runbook: nil, message: text, incident: Kind.start.rawValue)
+        let notice = IncidentNotice(severity: .critical, runbook: nil, message: text, incident: Kind.start.rawValue)
         let delivery = Task { await configuration.sendDirectly(notice, on: channels, isResolution: false) }
         let failures = await self.finish(delivery)
         if failures.count < channels.count {
@@ -114,10 +114,10 @@ final class DirectPages: Sendable {
         return await delivery.value
     }
 
-    func notice(_ kind: Kind, _ text: String, severity: Severity = .critical) -> MonitorNotice {
+    func notice(_ kind: Kind, _ text: String, severity: Severity = .critical) -> IncidentNotice {
         // A daemon that cannot start does not know its instance.
         let incident = (kind == .start ? nil : self.instance).map { "\(kind.rawValue)-\($0)" } ?? kind.rawValue
-        return MonitorNotice(severity: severity, runbook: nil, message: text, incident: incident)
+        return IncidentNotice(severity: severity, runbook: nil, message: text, incident: incident)
     }
 
     /// Makes the next process resolve a page; an empty file can usually be created even on a full disk.
@@ -140,7 +140,7 @@ final class DirectPages: Sendable {
         "\(directory)/paged-\(kind.rawValue)"
     }
 
-    private func send(_ notice: MonitorNotice, as kind: Kind, isResolution: Bool) {
+    private func send(_ notice: IncidentNotice, as kind: Kind, isResolution: Bool) {
         let configuration = self.configuration()
         let channels = kind == .takeover ? configuration.takeoverChannels : configuration.watch.channels
         self.state.withLock { state in

@@ -63,7 +63,7 @@ extension Engine {
         let (policy, now) = (self.auditTrail.policy, self.clock.now)
         var changes = OutboxChanges()
         _ = try await self.auditTrail.signCheckpoint { note in
-            let message = OutboxMessage(
+            var message = OutboxMessage(
                 id: "audit-\(ContentDigest(of: note.utf8).short)",
                 incident: "audit",
                 runbook: "audit",
@@ -72,6 +72,7 @@ extension Engine {
                 text: "\(note)\nKey: \(try policy.keys.signer().key.text)",
                 at: now
             )
+            message.purpose = .requested
             changes.added = policy.settings.channels.map {
                 OutboxRow(message, to: $0, origin: .audit, escalation: "audit checkpoint")
             }

@@ -32,18 +32,18 @@ extension Engine {
     /// The current routes of notifications.
     package var noticeRoutes: NoticeRoutes {
         var routes = self.configuration.noticeRoutes
-        routes.hasFollowUps = !self.outbox.channels.withFollowUps.isEmpty
+        routes.hasFollowUps = !self.outbox.channels.policies.isEmpty
         return routes
     }
 
-    func notices(of binding: RunBinding, source: (any RunNoticeSource)? = nil) -> RunNotices {
-        RunNotices(binding: binding, configuration: { self.configuration }, dispatcher: self.outbox, source: source)
+    func notices(of run: RunIncident, source: (any RunNoticeSource)? = nil) -> RunNotices {
+        RunNotices(of: run, configuration: { self.configuration }, dispatcher: self.outbox, source: source)
     }
 
     /// Queues a notice that concerns no run for `watch.channels`, and returns once it is durable.
     ///
     /// If the store has failed, the notice is sent without being stored.
-    package func announce(_ notice: MonitorNotice) async {
+    package func announce(_ notice: IncidentNotice) async {
         await self.outbox.submit(OutboxChanges(added: self.noticeRoutes.rows(of: notice, at: self.clock.now)))
     }
 

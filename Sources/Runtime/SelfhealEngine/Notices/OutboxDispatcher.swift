@@ -248,7 +248,7 @@ package final class OutboxDispatcher: Sendable {
         }
         let rows = try await self.store.pendingRows(after: lastNumber)
         let addressees = channels.withFollowUps
-        let incidents = rows.filter { $0.channel.isEmpty || $0.fallbackOf != nil && addressees.contains($0.channel) }
+        let incidents = rows.filter { $0.channel.isEmpty || $0.fallbackOf != nil }
         var followUps = OutboxChanges()
         for incident in Set(incidents.map(\.message.incident)) {
             let history = try await self.store.outbox(.incident(incident))

@@ -5,6 +5,7 @@ import AuditLog
 import ControlAPI
 package import Monitoring
 import Outbox
+import ProblemTracking
 import RunPlan
 import RunStorage
 package import RunVocabulary
@@ -34,7 +35,7 @@ package struct PendingPages: Sendable {
         because reason: String,
         onlyIfPaged: Bool
     ) async throws -> Bool {
-        let incident = try await self.audit.store.binding(of: run).incident
+        let incident = try await self.audit.store.binding(of: run).incidentKey
         let refusal =
             "\(person) cannot acknowledge run \(run): that needs an approver of its open gate, a person whom it pages, or the permission 'cancel'"
         let event = AuditEvent(

@@ -1,20 +1,20 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
+package import Monitoring
 import Outbox
 package import ProblemTracking
-package import RunCore
+import RunCore
 import RunPlan
 import SelfhealConfiguration
 import Synchronization
 
-/// An observer of a run that adds notices for `watch.channels` to the run's transactions.
+/// The daemon's observer of a run.
 package protocol RunNoticeSource: Sendable {
-    /// Returns the notice that an event causes; it is called before the event is journaled.
-    func notice(after event: RunEvent, causing effects: [RunEffect]) -> MonitorNotice?
-    /// Whether the operator who started the run sees its progress now.
-    var isFollowed: Bool { get }
+    var driver: NoticeRoutes.Driver { get }
+
+    /// Takes a notice for `watch.channels` that is being stored with the run's journal.
+    func didQueue(_ notice: IncidentNotice)
 }
 
 /// Adds the notifications of one run to its transactions, under the current configuration.
@@ -23,10 +23,10 @@ final class RunNotices: Sendable {
     let dispatcher: OutboxDispatcher?
     private let configuration: @Sendable () -> SelfhealConfiguration
     private let source: (any RunNoticeSource)?
-    private let messages: Mutex<RunMessages>
+    private let state: Mutex<(run: RunIncident, routes: NoticeRoutes)>
 
     init(
-        binding: RunBinding,
+        of run: RunIncident,
         configuration: @escaping @Sendable () -> SelfhealConfiguration,
         dispatcher: OutboxDispatcher?,
         source: (any RunNoticeSource)? = nil
@@ -34,19 +34,20 @@ final class RunNotices: Sendable {
         self.configuration = configuration
         self.dispatcher = dispatcher
         self.source = source
-        self.messages = Mutex(RunMessages(of: binding, routes: configuration().noticeRoutes))
+        self.state = Mutex((run, configuration().noticeRoutes))
     }
 
     func add(_ event: RunEvent, causing effects: [RunEffect], to changes: inout OutboxChanges) {
-        let failure = self.source?.notice(after: event, causing: effects)
-        self.messages.withLock { messages in
-            if failure != nil || effects.contains(where: \.mayNotify) {
-                messages.routes = self.configuration().noticeRoutes
-                messages.routes.hasFollowUps = self.dispatcher?.channels.withFollowUps.isEmpty != true
+        let notices = self.state.withLock { state in
+            if effects.contains(where: \.mayNotify) {
+                state.routes = self.configuration().noticeRoutes
+                state.routes.hasFollowUps = self.dispatcher?.channels.policies.isEmpty != true
             }
-            // Without a daemon, the command that drives a run shows it.
-            let isFollowed = self.source?.isFollowed ?? true
-            messages.add(event, causing: effects, failure: failure, isFollowed: isFollowed, to: &changes)
+            let routes = state.routes
+            return routes.add(event, causing: effects, of: &state.run, daemon: self.source?.driver, to: &changes)
+        }
+        for notice in notices {
+            self.source?.didQueue(notice)
         }
     }
 }

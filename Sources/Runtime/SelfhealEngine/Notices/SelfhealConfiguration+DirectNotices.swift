@@ -23,7 +23,7 @@ extension SelfhealConfiguration {
 
     /// Sends a notice on each channel, and returns a description of each failure.
     package func sendDirectly(
-        _ notice: MonitorNotice,
+        _ notice: IncidentNotice,
         on names: [String],
         isResolution: Bool,
         clock: any WallClock = SystemWallClock()
@@ -35,7 +35,7 @@ extension SelfhealConfiguration {
         do {
             let channels = try self.outboxChannels(over: transfer)
             await withTaskGroup(of: String?.self) { [message] group in
-                for name in names where !isResolution || channels.withFollowUps.contains(name) {
+                for name in names {
                     group.addTask {
                         await Self.send(OutboxRow(message, to: name, origin: .daemon), through: channels, clock: clock)
                     }

@@ -76,7 +76,7 @@ extension Engine {
     package func announceTakeover(_ text: String, severity: Severity) async {
         var configuration = self.configuration
         configuration.watch.channels = configuration.takeoverChannels
-        let notice = MonitorNotice(severity: severity, runbook: nil, message: text, incident: "takeover")
+        let notice = IncidentNotice(severity: severity, runbook: nil, message: text, incident: "takeover")
         await self.outbox.submit(OutboxChanges(added: configuration.noticeRoutes.rows(of: notice, at: self.clock.now)))
     }
 

@@ -117,7 +117,7 @@ extension Engine {
             "All automation is frozen: \(reason). Unfinished runs take the results of earlier commands from the "
             + "hosts' receipts, and pause before their next change. Check the cluster and 'selfheal runs', then run "
             + "'selfheal unfreeze'."
-        let notice = MonitorNotice(severity: .critical, runbook: nil, message: text, incident: "history-loss")
+        let notice = IncidentNotice(severity: .critical, runbook: nil, message: text, incident: "history-loss")
         let changes = OutboxChanges(added: self.configuration.noticeRoutes.rows(of: notice, at: self.clock.now))
         _ = try await HistoryLoss.record(self.auditTrail, self.freezes, reason: reason, outbox: changes)
         self.outbox.didStore(changes)

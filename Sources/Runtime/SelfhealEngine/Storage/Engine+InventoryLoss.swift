@@ -49,8 +49,8 @@ extension Engine {
 
 extension Freeze {
     /// The notice of a freeze that lost nodes have caused.
-    package var inventoryLossNotice: MonitorNotice {
+    package var inventoryLossNotice: IncidentNotice {
         let text = "All automation is frozen: \(self.because). Run 'selfheal unfreeze' to lift the freeze."
-        return MonitorNotice(severity: .critical, runbook: nil, message: text, incident: DaemonProblem.inventoryLoss)
+        return IncidentNotice(severity: .critical, runbook: nil, message: text, incident: DaemonProblem.inventoryLoss)
     }
 }

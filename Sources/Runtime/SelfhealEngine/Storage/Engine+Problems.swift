@@ -11,9 +11,13 @@ import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
+import WatchSettings
 
 /// Stores the problems and node records of the monitors, and reads what they need to know about runs.
 extension Engine {
+    /// The number of unsuccessful runs whose journals a starting daemon reads.
+    private static let countedRunLimit = 50
+
     package func problems(in scope: MonitorScope) async throws -> ProblemSnapshot? {
         try await self.store.value(for: StateKeys.problems(scope))
     }
@@ -73,11 +77,16 @@ extension Engine {
 
     /// Adds what the journals say to the runs that are unfinished, or whose end the stored problems do not know.
     ///
-    /// The same goes for the runs of open problems that may have been blocked, whose triggers then fire again.
+    /// The same goes for the runs of open problems that may have been blocked, whose triggers then fire again,
+    /// and for the latest runs that the circuit breaker would count, which may have been denied.
     package func replay(_ runs: [KnownRun], for stored: ProblemSnapshot?, watchedUntil: Instant?) async -> [KnownRun] {
         let unfinished = Set(stored?.problems.flatMap(\.work.runs) ?? [])
         let ended = stored?.problems.flatMap(\.endedRuns) ?? []
-        let needed = unfinished.union(ended.filter { !$0.hasActed && $0.outcome.isEarly }.map(\.run))
+        let (now, window) = (self.clock.now, self.configuration.watch.breakerWindow)
+        let counted = runs.filter { !$0.isScheduled && $0.outcome?.isEarly == true && now < ($0.ended ?? now) + window }
+        let needed = unfinished.union(counted.suffix(Self.countedRunLimit).map(\.run)).union(
+            ended.filter { !$0.hasActed && $0.outcome.isEarly }.map(\.run)
+        )
         var runs = runs
         for index in runs.indices
         where runs[index].ended == nil || needed.contains(runs[index].run)
@@ -91,7 +100,7 @@ extension Engine {
     private func replay(_ run: inout KnownRun) async {
         do {
             var machine = RunMachine(binding: try await self.store.binding(of: run.run))
-            run.incident = machine.binding.incident
+            run.incident = machine.binding.incident ?? machine.binding.retry?.incident
             run.remarks.retried = machine.binding.retry?.run
             let events = try await self.store.events(of: run.run)
             var wasRefused = false
@@ -101,9 +110,7 @@ extension Engine {
                 case .ended(_, let report, _): wasRefused = wasRefused || report.isRefusedByGuardRail
                 default: break
                 }
-                for effect in try machine.handle(event) {
-                    run.remarks.add(effect)
-                }
+                run.remarks.add(event, causing: try machine.handle(event))
             }
             run.remarks.wasBlocked =
                 wasRefused && machine.outcome?.isEarly == true && machine.binding.changes(in: events).isEmpty

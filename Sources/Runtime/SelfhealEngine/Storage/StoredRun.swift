@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ProblemTracking
 package import RunCore
 import RunExecutor
 import RunPlan
@@ -14,12 +15,12 @@ package struct StoredRun: ReachableRun {
     package let id: RunID
     private let store: any Store
     private let audit: AuditTrail?
-    private let notices: (@Sendable (RunBinding) -> RunNotices)?
+    private let notices: (@Sendable (RunIncident) -> RunNotices)?
     /// The engine's holds, if there is an engine.
     var holds: HoldStore?
 
     /// Creates a run; `audit` and `notices` are needed only to submit events.
-    init(id: RunID, store: any Store, audit: AuditTrail? = nil, notices: (@Sendable (RunBinding) -> RunNotices)? = nil)
+    init(id: RunID, store: any Store, audit: AuditTrail? = nil, notices: (@Sendable (RunIncident) -> RunNotices)? = nil)
     {
         self.notices = notices
         self.audit = audit
@@ -30,7 +31,7 @@ package struct StoredRun: ReachableRun {
     /// Creates a run of a store that no engine holds; its notifications wait for the next engine.
     package init(id: RunID, audit: AuditTrail, configuration: SelfhealConfiguration) {
         self.init(id: id, store: audit.store, audit: audit) {
-            RunNotices(binding: $0, configuration: { configuration }, dispatcher: nil)
+            RunNotices(of: $0, configuration: { configuration }, dispatcher: nil)
         }
     }
 
@@ -42,7 +43,8 @@ package struct StoredRun: ReachableRun {
         try await self.store.awaitsResume(self.id)
     }
 
-    private func replayed() async throws -> (machine: RunMachine, count: Int) {
+    private func replayed() async throws -> (machine: RunMachine, count: Int, remarks: RunRemarks) {
+        var remarks = RunRemarks()
         var machine = RunMachine(binding: try await self.store.binding(of: self.id))
         let events = try await self.store.events(of: self.id)
         if let mismatch = VoteMismatch.first(in: events, of: machine.binding) {
@@ -50,19 +52,19 @@ package struct StoredRun: ReachableRun {
         }
         for (index, event) in events.enumerated() {
             do {
-                _ = try machine.handle(event)
+                remarks.add(event, causing: try machine.handle(event))
             } catch {
                 throw ReplayError("record \(index + 1) of run \(self.id): \(error.message)")
             }
         }
-        return (machine, events.count)
+        return (machine, events.count, remarks)
     }
 
     /// Appends the event to the journal.
     ///
     /// Its effects start when an engine resumes the run.
     package func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) async throws -> Bool {
-        let (machine, count) = try await self.replayed()
+        let (machine, count, remarks) = try await self.replayed()
         let event = event(SystemWallClock().now)
         var endedAt: Instant?
         if machine.outcome != nil {
@@ -77,8 +79,10 @@ package struct StoredRun: ReachableRun {
         }
         var copy = machine
         let effects = try copy.handle(event)
-        let log = StoreLog(store: self.store, audit: self.audit).notifying(self.notices?(machine.binding))
-            .holding(in: self.holds ?? HoldStore(store: self.store), for: machine.binding)
+        let log = StoreLog(store: self.store, audit: self.audit).notifying(
+            self.notices?(RunIncident(machine.binding, remarks: remarks))
+        )
+        .holding(in: self.holds ?? HoldStore(store: self.store), for: machine.binding)
         try await log.append(
             [event],
             causing: [effects],

@@ -23,7 +23,7 @@ extension Rules {
             switch self {
             case .refusing:
                 "A trigger is refused after `brake.refuse_after` runs for the same subject within `brake.within`."
-                    + " Cancelled and unneeded runs that changed nothing do not count."
+                    + " Cancelled, denied and unneeded runs that changed nothing do not count."
             case .asking: "A trigger needs an approval after `brake.ask_after` runs for the same subject."
             }
         }
@@ -40,7 +40,7 @@ extension Rules {
             }
             .filter {
                 $0.person == nil
-                    && ($0.hasActed || ![.notNeeded, .cancelled].contains($0.outcome))
+                    && ($0.hasActed || ![.notNeeded, .cancelled].contains($0.outcome) && !$0.remarks.isDenied)
             }
         }
 
@@ -96,7 +96,10 @@ extension Rules {
             )
             let lastSuccess = start.runs.lastIndex { $0.outcome == .succeeded && $0.runbook == name } ?? -1
             let ended = start.runs { $0 > lastSuccess && start.runs[$0].ended != nil && start.runs[$0].runbook == name }
-            let failed = Array(ended.filter { ![.cancelled, .notNeeded].contains($0.outcome) }.suffix(most))
+            let failed = Array(
+                ended.filter { ![.cancelled, .notNeeded].contains($0.outcome) && !$0.remarks.isDismissed($0.outcome) }
+                    .suffix(most)
+            )
             guard failed.count == most, let end = failed.map({ $0.last + window }).min(), start.now < end else {
                 return .pass
             }

@@ -2,11 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Escalations
+package import Outbox
 import RunPlan
 package import RunVocabulary
 
-/// A notification of the daemon.
-package struct MonitorNotice: Hashable, Sendable {
+/// A notification that has not been given its channels yet.
+package struct IncidentNotice: Hashable, Sendable {
     /// The start of an incident's escalation, which replaces any earlier one.
     package struct Escalation: Hashable, Sendable {
         /// The id with which operators acknowledge it.
@@ -34,6 +35,7 @@ package struct MonitorNotice: Hashable, Sendable {
     package var escalation: Escalation?
     /// Whether it must wake no one.
     package var isQuiet = false
+    package var purpose: OutboxMessage.Purpose?
 
     package init(severity: Severity, runbook: String?, message: String, incident: String? = nil) {
         self.incident = incident

@@ -1,0 +1,22 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunVocabulary
+
+/// A hold that has ended and left a node down.
+struct LapsedHold: Hashable, Sendable {
+    let text: String
+    let run: RunID?
+    /// The start of the hold, if its run meant to leave the node stopped.
+    private let intendedSince: Instant?
+
+    init(_ hold: Hold, on node: NodeName, at moment: Instant) {
+        (self.text, self.run) = (hold.text(for: node, at: moment), hold.run)
+        self.intendedSince = hold.isIntended == true ? hold.since : nil
+    }
+
+    /// Whether a failure is the stop that the run intended, and not an outage that the run found.
+    func intends(failureSince start: Instant) -> Bool {
+        self.intendedSince.map { $0 <= start } ?? false
+    }
+}

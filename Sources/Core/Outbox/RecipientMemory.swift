@@ -1,0 +1,133 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunVocabulary
+
+/// The pages that one recipient has got about an incident since its last end.
+struct RecipientMemory: Hashable, Codable {
+    private static let alertLimit = 10
+
+    /// The number of open alerts, which all end together; `nil` if nothing is stored, so that one may be open.
+    private var count: Int?
+    /// The highest severity that they have.
+    private var severity = Severity.info
+    /// The turns for the worse that have had their alert.
+    private var worsenings: [String] = []
+    /// The steps of a manual run's open questions, or `nil` once any other page has been sent.
+    private var questions: [String]? = []
+    /// The title of the latest alert.
+    private(set) var title: String?
+    /// Whether a person has answered a question since the latest alert opened.
+    private var isAnswered: Bool?
+    /// The ``OutboxMessage/topic`` of the latest message.
+    private var topic: String?
+
+    static let untold = Self(count: 0)
+    static let unknown = Self(count: nil)
+
+    /// Decides whether this recipient gets a message, and remembers it.
+    ///
+    /// - Returns: `nil` if the message is left out, and otherwise the numbers of the alerts that it concerns.
+    mutating func tell(_ message: OutboxMessage, as audience: Audience) -> [Int]? {
+        guard !message.kind.isFollowUp else {
+            let hasHeardEnd = audience == .inbox && self.topic == OutboxMessage.recoveryTopic
+            let ended = self.end(with: message)
+            return audience == .thread || !ended.isEmpty && !hasHeardEnd ? ended : nil
+        }
+        let isRepeat = message.topic != nil && message.topic == self.topic
+        var isPage = message.isPage
+        switch audience {
+        case .inbox, .thread: break
+        case .pager(let threshold):
+            isPage =
+                message.isQuiet != true && (message.kind == .approvalRequest || !threshold.exceeds(message.severity))
+            // The update of an open alert wakes no one.
+            guard isPage, self.isNews(message) || !isRepeat || message.purpose == .requested else { return nil }
+        case .phones:
+            let isDue = message.purpose == .requested || message.purpose == .question && !isRepeat
+            guard isPage && self.isNews(message) || isDue && message.isQuiet != true else {
+                // The open alert now stands for this page too.
+                self.questions = isPage && message.kind != .approvalRequest ? nil : self.questions
+                return nil
+            }
+        }
+        if isPage || message.purpose == .recovery {
+            self.topic = message.topic
+        }
+        self.count = self.count ?? 0
+        return isPage ? [self.open(for: message)] : []
+    }
+
+    /// Lets the latest message be sent again.
+    mutating func forgetTopic() {
+        self.topic = nil
+    }
+
+    /// Whether a page opens an alert: it is the first, reports greater harm, or reports a failure after an answer.
+    private func isNews(_ message: OutboxMessage) -> Bool {
+        (self.count ?? 0) == 0 || message.severity.exceeds(self.severity)
+            || message.worsening.map(self.worsenings.contains) == false
+            || message.purpose == .failure && self.isAnswered == true
+    }
+
+    /// Returns the number of the alert that a page opens or updates.
+    private mutating func open(for message: OutboxMessage) -> Int {
+        if self.isNews(message) {
+            self.count = min((self.count ?? 0) + 1, Self.alertLimit)
+            self.severity = message.severity.exceeds(self.severity) ? message.severity : self.severity
+            self.worsenings = (self.worsenings + [message.worsening].compactMap { $0 }).suffix(Self.alertLimit)
+            (self.title, self.isAnswered) = (message.title, nil)
+        }
+        // The question of a triggered run is about a problem, which its answer does not end.
+        if message.kind == .approvalRequest, message.incident == message.run, let step = message.step {
+            self.questions = self.questions.map { $0.contains(step) ? $0 : $0 + [step] }
+        } else {
+            self.questions = nil
+        }
+        return self.count ?? 1
+    }
+
+    /// Returns the numbers of the alerts that a follow-up ends.
+    private mutating func end(with message: OutboxMessage) -> [Int] {
+        self.isAnswered = message.purpose == .answer ? true : self.isAnswered
+        switch message.kind {
+        case .runHealed, .resolved: break
+        case .approvalClosed where self.questions?.contains(message.step ?? "") == true:
+            self.questions?.removeAll { $0 == message.step }
+            guard self.questions == [] else { return [] }
+        case .approvalClosed, .runEnded, .message, .approvalRequest: return []
+        }
+        defer { self = .untold }
+        return (0..<(self.count ?? 1)).map { $0 + 1 }
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case count = "count"
+        case severity = "severity"
+        case worsenings = "worsenings"
+        case questions = "questions"
+        case title = "title"
+        case isAnswered = "is_answered"
+        case topic = "topic"
+    }
+}
+
+extension OutboxMessage {
+    fileprivate static let recoveryTopic = "recovery"
+
+    /// A name that the messages about one question, or about one run's failure, share.
+    fileprivate var topic: String? {
+        switch (self.kind, self.purpose) {
+        case (.approvalRequest, _): "question \(self.run) \(self.step ?? "")"
+        case (_, .failure) where self.run != Self.noRun: "failure \(self.run)"
+        case (_, .recovery): Self.recoveryTopic
+        default: nil
+        }
+    }
+}
+
+extension Severity {
+    fileprivate func exceeds(_ other: Self) -> Bool {
+        self != other && (self == .critical || other == .info)
+    }
+}

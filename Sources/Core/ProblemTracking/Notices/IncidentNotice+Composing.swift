@@ -1,0 +1,142 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Escalations
+import Outbox
+import RunActions
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// Gives each event of an incident its text, its severity and its purpose.
+extension IncidentNotice {
+    package init(_ event: IncidentEvent) {
+        switch event {
+        case .outage(let parts, let severity, let isOverdue):
+            self.init(severity, parts.text, isOverdue && severity == .critical ? .failure : nil)
+        case .flapping(let text):
+            self.init(
+                .warning,
+                Briefing(text, action: "Its health counts as unknown until it is stable, so it triggers no runs").text
+            )
+        case .recovered(let observation):
+            self.init(.info, Briefing(observation).text, .recovery)
+            self.title = observation
+        case .startWaits(let start, let reason, let isBrief):
+            self.init(start.urgency(isBrief: isBrief), start.text("is delayed: \(reason)"))
+        case .startRefused(let start, let reason):
+            self.init(.critical, start.text("was not started: \(reason)"), .failure)
+        case .startFailed(let runbook, let reason):
+            self.init(.critical, Briefing("'\(runbook)' was triggered but could not start: \(reason)").text, .failure)
+        case .startObserved(let start, let plan):
+            let action = "would start, but it has 'autonomy: observe'" + (plan.map { ". \($0)" } ?? "")
+            self.init(start.urgency(isBrief: false), start.text(action))
+        case .startsSuspended(let runbook, let reason):
+            self.init(.critical, Briefing("Automatic starts of '\(runbook)' are suspended: \(reason)").text)
+        case .triggersUnknown(let list, let troubles, let severity):
+            let action = "These runbooks cannot start because their triggers cannot be evaluated: \(list)"
+            self.init(severity, Briefing(troubles, action: action).text)
+        case .alertExpired(let runbook, let reason):
+            self.init(
+                .info,
+                Briefing(
+                    "'\(runbook)' was not started: \(reason)",
+                    action: "The alert is accepted again if the sender repeats it"
+                ).text
+            )
+        case .jobSkipped(let job, let reason, let isLoss):
+            self.init(isLoss ? .warning : .info, Briefing("\(job): \(reason)").text)
+            self.title = "\(job) has skipped a run"
+        case .slotFree(let run, let span):
+            let parts = Briefing(
+                "A run slot is now free, and is reserved for \(span)",
+                action: "Approve run \(run) again"
+            )
+            self.init(.warning, parts.text, .question)
+        case .causeOver(let run, let runbook, let observation):
+            let parts = Briefing(
+                "The trigger of run \(run) of '\(runbook)' has resolved: \(observation)",
+                action: "The run ends if it has changed nothing and depends on its trigger",
+                command: "To stop it: selfheal cancel \(run)"
+            )
+            self.init(.info, parts.text)
+        case .withdrawn(let run, let runbook, let reason):
+            self.init(.info, Briefing("Run \(run) of '\(runbook)' is cancelled: \(reason)").text)
+        case .inDoubt(let run, var parts):
+            parts.situation = "Run \(run) needs an operator"
+            self.init(.critical, parts.text, .failure)
+        case .interrupted(let run, let reason):
+            self.init(.critical, Briefing("Run \(run) was interrupted and needs an operator: \(reason)").text, .failure)
+        case .unhelped(let last, let runbook, let state, let troubles):
+            let parts = Briefing(
+                "\(troubles)Run \(last.run) of '\(runbook)' ended as \(last.outcome.rawValue), but \(state)",
+                error: last.error,
+                action: "The runbook will not start again until the trigger has cleared",
+                command: last.run.showCommand
+            )
+            self.init(.critical, parts.text, .failure)
+        case .refused(let run, let reason):
+            self.init(failureOf: run, Briefing("\(run.name) did not start, and no action was taken: \(reason)").text)
+        case .authored(let notice): self.init(notice.severity, notice.message, .requested)
+        case .reported(let run, let notice) where notice.severity == .critical && !run.remarks.isDenied:
+            self.init(failureOf: run, notice.message)
+            self.isQuiet = run.remarks.concernsOnlyItsStarter
+        case .reported(let run, let notice):
+            self.init(notice.severity, notice.message)
+            self.isQuiet = run.remarks.concernsOnlyItsStarter || run.remarks.isDenied
+        case .asked(let run, let gate):
+            let request = Notice(asking: gate, of: run.binding.run)
+            self.init(request.severity, request.message, gate.kind == .failure ? .failure : nil)
+        case .gateClosed(_, let isApproval, let ending, let isAnswered):
+            self.init(.info, "\(isApproval ? "Approval" : "Question") closed: \(ending)", isAnswered ? .answer : nil)
+        case .paused(let run, let report, let span): self.init(pause: report, of: run, for: span)
+        case .cleanupFailed(let run, _, let reason, _):
+            let id = run.binding.run
+            self.init(failureOf: run, Briefing("Run \(id) needs an operator: \(reason)", command: id.showCommand).text)
+        case .failed(let run, let outcome):
+            let parts = run.remarks.briefing("\(run.name) \(outcome.rawValue)", of: run.binding.run, outcome)
+            self.init(failureOf: run, parts.text)
+        case .ended(let run, let outcome):
+            let id = run.binding.run
+            self.init(.info, run.remarks.briefing("Run \(id) ended as \(outcome.rawValue)", of: id, outcome).text)
+        case .trouble(let text, let severity): self.init(severity, text)
+        case .heartbeat(let text): self.init(.info, "Heartbeat: \(text)", .requested)
+        }
+    }
+
+    private init(_ severity: Severity, _ text: String, _ purpose: OutboxMessage.Purpose? = nil) {
+        self.init(severity: severity, runbook: nil, message: text)
+        self.purpose = purpose
+    }
+
+    private init(failureOf run: RunIncident, _ text: String) {
+        self.init(.critical, text, .failure)
+        self.title = (run.binding.headline.map { "\($0); " } ?? "") + "\(run.binding.plan.runbook) needs an operator"
+    }
+
+    private init(pause report: PauseReport, of run: RunIncident, for span: Milliseconds) {
+        let isNew = report.occasion == .began
+        let parts = Briefing(
+            "\(run.name) \(isNew ? "is paused" : "has been paused for \(span.rounded)"): \(report.text)",
+            command: report.remedy(for: run.binding.run)
+        )
+        let isHarmless = report.stopped.isEmpty && !ProblemPhrase.dataRisk.occurs(in: report.text)
+        self.init(isHarmless ? .warning : .critical, parts.text, isNew ? .failure : .requested)
+        self.isQuiet = isNew && (run.isManual || report.pauses.last?.cause == .freeze)
+    }
+}
+
+extension IncidentEvent.Start {
+    /// A node that is down makes the lack of a run critical, unless the start is near.
+    fileprivate func urgency(isBrief: Bool) -> Severity {
+        self.isJob ? .info : self.hasDownNode && !isBrief ? .critical : self.severity
+    }
+
+    fileprivate func text(_ action: String) -> String {
+        Briefing("\(self.troubles)Trigger: \(self.trigger)", action: "'\(self.runbook)' \(action)").text
+    }
+}
+
+extension RunID {
+    var showCommand: String { "For details: selfheal show \(self)" }
+}
