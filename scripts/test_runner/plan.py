@@ -46,6 +46,7 @@ LONG_JOBS = """
     EngineSimulationTests
     host_tests.test_systemd
     host_tests.test_results
+    page_tests.test_stories
     DiagnosisTests
     BackupTests
     ProbeZooKeeperTests

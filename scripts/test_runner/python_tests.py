@@ -10,7 +10,7 @@ from pathlib import Path
 from . import plan
 from .jobs import Finding, Job, Result
 
-PACKAGES = ["deploy_tests", "host_tests", "test_runner"]
+PACKAGES = ["deploy_tests", "host_tests", "page_tests", "test_runner"]
 
 
 @dataclass

@@ -1,0 +1,10 @@
+runbook: retire
+title: Retire a server
+targets:
+  server: { nodes: [web3] }
+assume: { left_stopped: [server] }
+report_to: [oncall]
+steps:
+  - id: stop_server
+    title: Stop nginx
+    run: { targets: server, service: web, do: stop }
