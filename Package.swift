@@ -507,8 +507,9 @@ let package = Package(
         tests(
             "MonitoringTests",
             [
-                "CELExpressions", "CronCalendar", "KafkaAssessment", "Monitoring", "ProblemTracking", "RunActions",
-                "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary", "WatchSettings",
+                "CELExpressions", "CronCalendar", "Escalations", "KafkaAssessment", "Monitoring", "Outbox",
+                "ProblemTracking", "RunActions", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary",
+                "WatchSettings",
             ]
         ),
         tests("CommandReceiptsTests", ["CommandReceipts", "TestSupport"]),

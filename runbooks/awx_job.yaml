@@ -86,7 +86,7 @@ steps:
     if_in_doubt:
       escalate: >-
         Template ${{ parameters.template }} may have been launched: ${{ run.reason }}. Check its jobs in AWX, then run
-        'selfheal settle ${{ run.id }} launch'.
+        'selfheal settle ${{ run.id }} launch --happened --reason TEXT' (or --not-happened).
   - title: The job has the limit           # the template may have changed since it was read
     ensure: steps.launch.outputs.limit == hosts.join(',')
     else: AWX ignored the limit of job ${{ job }}, which may have changed other hosts.

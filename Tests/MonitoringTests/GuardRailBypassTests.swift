@@ -256,7 +256,7 @@ import WatchSettings
         watching.send(.alerted((1...30).map { Self.alert($0) }, at: watching.now))
         watching.answer(["serving": .bool(false)], from: "n1")
         watching.wait(.minutes(2))
-        #expect(watching.notified.contains { $0.hasPrefix("'other' was not started") })
+        #expect(watching.notified.contains { $0.contains("'other' was not started") })
     }
 
     @Test func `a run in doubt is reported once and blocks no other`() throws {
@@ -266,7 +266,7 @@ import WatchSettings
         for _ in 0..<2 {
             watching.send(.runInDoubt(watching.run(1), Briefing(error: "in doubt"), at: watching.now))
         }
-        #expect(watching.launches.count == 2 && watching.notified.count { $0 == "in doubt" } == 1)
+        #expect(watching.launches.count == 2 && watching.notified.count { $0.contains("in doubt") } == 1)
     }
 
     @Test(arguments: [

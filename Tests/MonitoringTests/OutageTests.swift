@@ -113,7 +113,7 @@ import WatchSettings
         watching.wait(.minutes(20))
         #expect(
             watching.notices.map(\.title)
-                == (isDeclared ? [] : ["the quorum of zookeeper is lost: n1, n2, n3 are down"])
+                == (isDeclared ? [] : ["the quorum of zookeeper is lost: n1, n2, n3 are not serving"])
         )
     }
 

@@ -66,7 +66,7 @@ import WatchSettings
         var watching = try Self.watching(kind) { $0.roles.append("zookeeper") }
         watching.answer(Self.down, from: "n1", "n2")
         watching.wait(.minutes(2))
-        #expect(watching.notices.map(\.title) == ["the quorum of zookeeper is lost: n1, n2 are down"])
+        #expect(watching.notices.map(\.title) == ["the quorum of zookeeper is lost: n1, n2 are not serving"])
         #expect(watching.machine.openProblems.first?.state == .needsOperator)
     }
 

@@ -197,7 +197,7 @@ import Testing
         expectProblem(
             449,
             "the runbook acts without approval, and has no properties to verify",
-            help: "add 'properties:' (invariants) and check them with selfheal verify, or write autonomy: approve",
+            help: "add 'properties:' (invariants) and check them with 'selfheal verify', or write autonomy: approve",
             severity: .warning,
             in: Self.automatic("❶automatic❶")
         )

@@ -73,7 +73,7 @@ package struct StoreFinding: Hashable, Sendable {
                 let what = inDoubt == 1 ? "a run has" : "\(inDoubt) runs have"
                 let remedy =
                     "list them with 'selfheal runs', check the hosts, then record the result with 'selfheal "
-                    + "settle RUN STEP'"
+                    + "settle'"
                 self.findings.append(Finding("store", .wrong, "\(what) ended with a command in doubt", remedy: remedy))
             }
             if unfinished > 0, facts.engine == nil, facts.leader == nil {

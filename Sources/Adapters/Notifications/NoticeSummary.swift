@@ -61,7 +61,7 @@ struct NoticeSummary {
     var facts: [OutboxMessage.Fact] {
         let notice = self.notice
         let origin = [OutboxMessage.Fact("runbook", notice.runbook), OutboxMessage.Fact("run", notice.run)]
-        return origin.filter { !$0.value.isEmpty && $0.value != "none" }
+        return origin.filter { !$0.value.isEmpty && !["none", "watch"].contains($0.value) }
             + notice.facts
     }
 
@@ -72,12 +72,18 @@ struct NoticeSummary {
 }
 
 extension String {
-    /// Returns at most `limit` bytes of the text, ending with "..." if it was cut.
+    /// Returns at most `limit` bytes of the text, ending with "..." if it was cut, and never inside one of our commands.
     func shortened(to limit: Int) -> String {
         guard self.utf8.count > limit else { return self }
         var end = self.utf8.index(self.startIndex, offsetBy: max(0, limit - 3))
         while end.samePosition(in: self.unicodeScalars) == nil { end = self.utf8.index(before: end) }
-        return String(self.unicodeScalars[..<end]) + "..."
+        var kept = Substring(self.unicodeScalars[..<end])
+        if let command = kept.ranges(of: "selfheal ").last?.lowerBound, !kept[command...].contains("\n"),
+            !kept[command...].contains(". ")
+        {
+            kept = kept[..<command]
+        }
+        return "\(kept)..."
     }
 
     /// Replaces a text by its bytes, so that a combining character after it cannot hide it.

@@ -83,8 +83,8 @@ extension OutboxMessage {
     /// A sanitized message as mail and chat show it.
     var plainText: String {
         var lines = ["[\(self.severity.rawValue)] \(self.title)", "", self.fullText, ""]
-        lines.append("runbook: \(self.runbook)")
-        lines.append("run: \(self.run)")
+        lines += self.runbook == "watch" ? [] : ["runbook: \(self.runbook)"]
+        lines += self.run == Self.noRun ? [] : ["run: \(self.run)"]
         lines.append("at: \(self.time.rfc3339)")
         lines += self.facts.map { "\($0.name): \($0.value)" }
         return lines.joined(separator: "\n")

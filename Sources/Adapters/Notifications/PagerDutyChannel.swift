@@ -18,7 +18,13 @@ struct PagerDutyChannel: Channel {
 
     /// PagerDuty accepts about 120 events a minute for one routing key.
     var interval: Duration { .milliseconds(500) }
-    var audience: Audience { .pager(threshold: self.configuration.threshold) }
+    var audience: Audience {
+        switch self.configuration.threshold {
+        case .info: .pager(threshold: .info)
+        case .warning: .pager(threshold: .warning)
+        case .critical: .pager(threshold: .critical)
+        }
+    }
 
     init(
         _ configuration: ChannelConfiguration.PagerDuty,

@@ -25,7 +25,7 @@ package struct Hold: Hashable, Sendable, Codable {
 
     /// Whether its run declares that it stops a whole role on purpose; `nil` means `false`.
     var isFullStop: Bool?
-    /// Whether its run has succeeded, and so meant to leave its nodes stopped; `nil` means `false`.
+    /// Whether its run has succeeded, and meant to leave its nodes stopped; `nil` means `false`.
     package internal(set) var isIntended: Bool?
     /// The time at which an unfinished run has claimed each of its nodes, by name.
     var claimTimes: [String: Instant]?

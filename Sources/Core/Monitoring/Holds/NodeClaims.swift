@@ -281,7 +281,9 @@ package struct NodeClaims: Sendable {
                 self.withdrawClaim(of: binding.run, on: name)
             case .note(.unpaused): self.waiting[binding.run] = nil
             case .finish(let outcome, _):
-                self.lapse(binding.run, at: event.moment, intending: outcome == .succeeded ? stopped : [])
+
+                let isIntended = outcome == .succeeded && !stopped.isEmpty && binding.plan.mayLeaveNodesStopped
+                self.lapse(binding.run, at: event.moment, intending: isIntended ? stopped : [])
             default: break
             }
         }
@@ -400,5 +402,13 @@ package struct NodeClaims: Sendable {
         if !wasSent, let counted = ticket.counted, self.lastChanges[counted.target]?.at == counted.at {
             self.lastChanges[counted.target] = counted.previous
         }
+    }
+}
+
+extension Plan {
+    /// Whether it declares that it leaves nodes stopped, or has no step that could start one.
+    fileprivate var mayLeaveNodesStopped: Bool {
+        self.assumptions?.leftStopped != nil
+            || !self.states.contains { [.starts, .restarts].contains($0.state.action.acting?.effect) }
     }
 }

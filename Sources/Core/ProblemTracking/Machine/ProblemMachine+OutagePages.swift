@@ -24,7 +24,10 @@ extension ProblemMachine {
             ($0.at, $0.run) < ($1.at, $1.run)
         }
         var errors = [details.cause].compactMap { $0 }.filter { !situation.contains($0.trimmingPrefix("Cause: ")) }
-        errors += last.map { ["Earlier, \($0.text)"] } ?? []
+        if var last {
+            last.error = errors.isEmpty ? last.error : nil
+            errors.append("Earlier, \(last.text)")
+        }
         var parts = Briefing(situation, error: errors.joined(separator: ". "))
         // The repair of any node may restore a service that only a symptom shows to be lost.
         let isLost = group.contains { $0.outage?.finding != nil && $0.outage?.harm == .lostService }
@@ -59,7 +62,10 @@ extension ProblemMachine {
         if failed.count == 1 {
             sentences.append("\(failed[0].summary), and has been for \(span)")
         } else if !failed.isEmpty {
-            sentences += ["\(failed.count) nodes have failed within the last \(span)", details.troubles].filter {
+            sentences += [
+                "\(failed.count) nodes have \(details.loss == nil ? "failed" : "stopped serving") within the last \(span)",
+                details.troubles,
+            ].filter {
                 !$0.isEmpty
             }
         }
@@ -135,7 +141,10 @@ extension ProblemMachine {
         guard nodes.count > 1 else {
             return [first.headline, worst.lostService].compactMap { $0 }.joined(separator: "; ")
         }
-        let state = nodes.allSatisfy { $0.severity == .critical } ? "down" : "failing"
+        // The survivors of a lost quorum run, but do not serve.
+        let state =
+            worst.lostService != nil
+            ? "not serving" : nodes.allSatisfy { $0.severity == .critical } ? "down" : "failing"
         let subject = "\(nodes.flatMap(\.nodes).sorted().abbreviatedList) are \(state)"
         return [worst.lostService, subject].compactMap { $0 }.joined(separator: ": ")
     }

@@ -81,9 +81,11 @@ extension ProblemMachine {
         }
     }
 
-    /// Closes an outage, and says so at once, because its incident may stay open.
+    /// Closes an outage, and says so unless a run of its incident is still at work.
     package mutating func observeRecovery(_ key: Problem.Key, _ observation: String) {
-        if let problem = self.open[key], problem.isReported, !problem.pages.isUnsent {
+        if let problem = self.open[key], problem.isReported, !problem.pages.isUnsent,
+            !self.owners.keys.contains(where: { self.incident(of: $0) == problem.incident })
+        {
             var notice = IncidentNotice(.recovered(observation))
             (notice.incident, notice.source, notice.cluster) = (problem.incident, .outage, self.settings.cluster)
             self.notify(notice)

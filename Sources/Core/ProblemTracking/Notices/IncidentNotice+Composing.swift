@@ -34,8 +34,8 @@ extension IncidentNotice {
         case .startsSuspended(let runbook, let reason):
             self.init(.critical, Briefing("Automatic starts of '\(runbook)' are suspended: \(reason)").text)
         case .triggersUnknown(let list, let troubles, let severity):
-            let action = "These runbooks cannot start because their triggers cannot be evaluated: \(list)"
-            self.init(severity, Briefing(troubles, action: action).text)
+            let situation = "These runbooks cannot start because their triggers cannot be evaluated: \(list)"
+            self.init(severity, Briefing(situation, error: troubles).text)
         case .alertExpired(let runbook, let reason):
             self.init(
                 .info,

@@ -181,7 +181,7 @@ enum TrustRules {
                 Code(449),
                 "the runbook acts without approval, and has no properties to verify",
                 at: autonomy.span,
-                help: "add 'properties:' (invariants) and check them with selfheal verify, or write autonomy: approve"
+                help: "add 'properties:' (invariants) and check them with 'selfheal verify', or write autonomy: approve"
             )
         ]
     }

@@ -37,7 +37,9 @@ extension ControlService {
         let found = self.problems(for: principal).filter { isSelected($0.entry.cluster) }
         var problems = found.map(\.entry)
         let mayPage = principal.may(.approve, on: nil)
-        for index in found.indices.filter({ mayPage && found[$0].status.isEscalated }).prefix(Self.pagingLimit) {
+        for index in found.indices.filter({ mayPage && (found[$0].status.isEscalated || found[$0].status.isClosable) })
+            .prefix(Self.pagingLimit)
+        {
             problems[index].isPaging = try? await self.engine.pendingPages.exist(under: found[index].status.incident)
         }
         let runs = try await self.openRuns(in: name, as: principal)

@@ -1,0 +1,109 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Escalations
+import Monitoring
+import Outbox
+import ProblemTracking
+import RunActions
+import RunCore
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+import Testing
+import WatchSettings
+
+/// Tests what a person's own run writes to the outbox, and leaves to the monitor.
+@Suite struct RunIncidentTests {
+    private struct Drill {
+        var machine: RunMachine
+        var incident: RunIncident
+        var routes: NoticeRoutes
+        var changes = OutboxChanges()
+
+        init(channels: String = "chat, sms", before: String = "pause: 1ms", sources: [NoticeSource]? = nil) throws {
+            let plan = try PlanFixture.plan(
+                """
+                runbook: drill
+                steps:
+                  - { id: first, \(before) }
+                  - id: allow
+                    approve: { message: Go?, from: [role:sre], channels: [\(channels)], timeout: 15m, on_timeout: refused }
+                """
+            )
+            let binding = RunBinding(
+                run: "run-1",
+                plan: plan,
+                parameters: [:],
+                inventory: MonitorFixture.inventory(nodes: 1),
+                requestedBy: "lin"
+            )
+            var level = EscalationPolicy.Level(after: .zero)
+            level.channels = ["pager"]
+            var rules = EscalationRules(policies: [EscalationPolicy(name: "sre", levels: [level])])
+            (rules.wakingChannels, rules.patience) = (["sms", "pager"], .minutes(1))
+            rules.policies[0].selector.sources = sources
+            (self.machine, self.incident) = (RunMachine(binding: binding), RunIncident(binding))
+            self.routes = NoticeRoutes(title: "", channels: ["chat", "sms"], escalation: rules)
+            try self.send(.started(at: Instant(milliseconds: 0)))
+            try self.send(.clockReached(at: Instant(milliseconds: 1)))
+        }
+
+        /// Every command fails.
+        mutating func send(_ event: RunEvent) throws {
+            let effects = try self.machine.handle(event)
+            self.routes.add(event, causing: effects, of: &self.incident, daemon: .init(), to: &self.changes)
+            for case .act(let action) in effects {
+                try self.send(.began(action.effect, at: event.moment))
+                try self.send(.ended(action.effect, CommandReport(.exited(status: 1)), at: event.moment))
+            }
+        }
+
+        mutating func deny() throws {
+            let digest = try #require(self.changes.added.first?.message.digest)
+            let vote = Vote(person: "ada", roles: ["sre"], decision: .denied, digest: digest, comment: "")
+            try self.send(.voted(StepKey("allow"), vote, at: Instant(milliseconds: 5_000)))
+        }
+
+        /// The rows that may wake a person, with their times in seconds.
+        var pages: [String] {
+            self.changes.added.filter { ["sms", "pager"].contains($0.channel) && $0.message.isQuiet != true }
+                .map { "\($0.channel) \($0.dueAt.milliseconds / 1_000)" }
+        }
+    }
+
+    @Test func `a question pages when it stays unanswered, and at once if nothing else would show it`() throws {
+        #expect(try Drill().pages == ["sms 60", "pager 60"])
+        #expect(try Drill(channels: "sms").pages == ["sms 0", "pager 0"])
+        #expect(try Drill(sources: [.manual]).pages == ["sms 60", "pager 0"])
+    }
+
+    @Test func `a denial withdraws the pages and ends the incident`() throws {
+        var drill = try Drill()
+        try drill.deny()
+
+        #expect(drill.pages.isEmpty && drill.changes.added.last?.message.kind == .runHealed)
+    }
+
+    @Test func `a denial does not hide a failed change before it`() throws {
+        var drill = try Drill(
+            before: "run: { local: true, command: [migrate], effect: changes }, timeout: 1m, if_failed: allow"
+        )
+        try drill.deny()
+
+        #expect(drill.pages == ["sms 5", "pager 5"] && drill.changes.added.contains { $0.message.kind == .runEnded })
+    }
+
+    @Test(arguments: [true, false]) func `denials suspend no repair and leave no problem`(isDenied: Bool) throws {
+        var drill = try Drill()
+        try drill.deny()
+        var watching = MonitorFixture([try MonitorFixture.plan()])
+        for run in (1...3).map({ RunID("drill-\($0)") }) {
+            watching.send(.asked(run, runbook: "heal", by: "lin", isAnyway: false, at: watching.now))
+            watching.send(.runEnded(run, .failed, isDenied ? drill.incident.remarks : RunRemarks(), at: watching.now))
+        }
+
+        #expect(watching.machine.openProblems.isEmpty == isDenied)
+        #expect(watching.notified.contains { $0.contains("are suspended") } != isDenied)
+    }
+}
