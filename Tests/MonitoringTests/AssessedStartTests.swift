@@ -11,21 +11,24 @@ import RunVocabulary
 import Testing
 import WatchSettings
 
-/// The rules `evidence` and `risk to data`, for a runbook that has no checks of its own.
+/// The rules `evidence`, `reassessment` and `risk to data`, for a runbook that has no checks of its own.
 @Suite struct AssessedStartTests {
     private struct Run {
         let now = Instant(milliseconds: 0)
         var machine: RunMachine
         var events: [RunEvent] = []
         var sent = 0
+        var isLockTaken: Bool
         var cluster: KafkaAssessment
 
         init(
             on cluster: KafkaAssessment,
             isAlone: Bool = false,
             approving question: String? = nil,
-            effect: String = "starts"
+            effect: String = "starts",
+            isLockTaken: Bool = false
         ) throws {
+            self.isLockTaken = isLockTaken
             var plan = try PlanFixture.plan(
                 """
                 runbook: start
@@ -58,10 +61,15 @@ import WatchSettings
         }
 
         private mutating func send(_ act: Action) -> CommandReport {
+            guard !self.isLockTaken else {
+                return CommandReport(deferredBy: .lock, reason: "another run has the lock")
+            }
             let binding = self.machine.binding
             var admission = Admission(binding, isUnattended: binding.onEvidence != nil, panicThreshold: 50)
             var (records, seen) = (NodeClaims(), Admission.Observations())
-            seen.assessment = admission.checks(for: act).assessed == nil ? nil : self.cluster
+            let checks = admission.checks(for: act)
+            let isRunning = self.cluster.findings["b0"]?.kind.isRunning != false
+            seen.assessment = checks.assessed == nil || checks.assessesOnlyIfDown && isRunning ? nil : self.cluster
             var ticket = records.announce(act, in: binding.inventory, at: self.now)
             let evidence = Admission.Evidence(now: self.now, limits: BlastRadiusLimits(), observations: seen)
             if let obstacle = admission.admit(&ticket, given: evidence, records: &records) {
@@ -125,5 +133,29 @@ import WatchSettings
         #expect(run.sent == 0 && run.machine.outcome == nil)
         try run.resume()
         #expect(run.sent == 1)
+    }
+
+    @Test func `an approval does not cover other partitions with the same first names and number`() throws {
+        let cluster = Self.cluster(.stopped, staleIn: ["a", "b", "c", "logs"])
+        let shown = try #require(cluster.findings["b0"]?.objection)
+        #expect(try Run(on: cluster, approving: shown).sent == 1)
+        #expect(try Run(on: Self.cluster(.stopped, staleIn: ["a", "b", "c", "pay"]), approving: shown).sent == 0)
+    }
+
+    @Test func `after a wait for the lock, an approved restart needs its fault`() throws {
+        func running(isListed: Bool) -> KafkaAssessment {
+            var server = KafkaObservations.Server("b0", id: 0, isBroker: true, isVoter: false)
+            server.isListed = isListed
+            return KafkaAssessment(KafkaObservations(servers: [server], hasQuorum: true))
+        }
+        let (faulty, healthy) = (running(isListed: false), running(isListed: true))
+        for (later, refusal) in [(faulty, nil), (healthy, "it is serving"), (Self.cluster(.stopped), "was stopped")] {
+            var run = try Run(on: faulty, approving: "Restart it?", effect: "restarts", isLockTaken: true)
+            (run.cluster, run.isLockTaken) = (later, false)
+            try run.handle(.continued(Continuation(.lock, by: "selfheal"), at: run.now))
+            #expect(run.sent == (refusal == nil ? 1 : 0))
+            #expect(refusal.map { run.machine.reason.contains($0) } != false, "\(run.machine.reason)")
+        }
+        #expect(try Run(on: healthy, effect: "restarts").sent == 1)
     }
 }

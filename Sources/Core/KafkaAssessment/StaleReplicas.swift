@@ -61,9 +61,14 @@ struct StaleReplicas {
         return reason.map { "a start could make a stale replica lead: \($0)" }
     }
 
+    /// An approval covers a risk by its text, so an abbreviated list ends with a digest of all its names.
     private static func list(_ names: [String]) -> String? {
         let names = Set(names).sorted()
-        let more = names.count > self.nameLimit ? " and \(names.count - self.nameLimit) more" : ""
-        return names.isEmpty ? nil : names.prefix(self.nameLimit).joined(separator: ", ") + more
+        let shown = names.prefix(self.nameLimit).joined(separator: ", ")
+        guard names.count > self.nameLimit else {
+            return names.isEmpty ? nil : shown
+        }
+        let digest = ContentDigest(of: names.joined(separator: "\n").utf8)
+        return "\(shown) and \(names.count - self.nameLimit) more (checksum \(digest.short))"
     }
 }

@@ -138,6 +138,8 @@ extension Action {
         package let isMissing: Bool
         /// The questions to which a person has said yes.
         package let questions: [String]
+        /// Whether the run has waited for a lock that it had yielded, so that its fault may be over.
+        package var hasWaitedForLock = false
 
         package init(isMissing: Bool, questions: [String]) {
             (self.isMissing, self.questions) = (isMissing, questions)

@@ -139,6 +139,7 @@ package struct Admission: Sendable {
         checks.assessed = self.assessedNode(of: act)?.name
         checks.assessesOnlyIfDown =
             checks.assessed != nil && act.effectClass == .restarts && act.consent?.isMissing == false
+            && act.consent?.hasWaitedForLock == false
         guard act.effectClass.takesDown else {
             return checks
         }

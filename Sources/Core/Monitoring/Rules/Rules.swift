@@ -41,6 +41,7 @@ package enum Rules {
         Entry(Concurrency.jobs,        .no,       .unlessWritten(.concurrency),  .no,    [.trigger, .vote]),
         Entry(LeftOut(),               .yes,      .yes,                          .yes,   [.command]),
         Entry(Evidence(),              .no,       .yes,                          .yes,   [.command]),
+        Entry(Reassessment(),          .yes,      .yes,                          .yes,   [.command]),
         Entry(DataRisk(),              .yes,      .yes,                          .yes,   [.command]),
         Entry(Quorum(),                .yes,      .yes,                          .yes,   [.command]),
         Entry(Peers(),                 .no,       .alone,                        .alone, [.command]),

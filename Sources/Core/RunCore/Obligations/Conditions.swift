@@ -68,6 +68,7 @@ struct Conditions: Hashable, Sendable {
     private var changesInProgress: [FactFreshness.Lane: Change] = [:]
     /// The latest reasons to pause that an operator has accepted.
     private var accepted: [String] = []
+    private var hasWaitedForLock = false
     private var lastChangeAt = Instant(milliseconds: 0)
     /// Set while the run's first change must wait for the daemon's view of the trigger.
     var doubt: TriggerDoubt?
@@ -192,6 +193,7 @@ struct Conditions: Hashable, Sendable {
     ///
     /// A wait for a lock keeps the evidence, or the second of two unattended repairs would always need an operator.
     mutating func outdate(after cause: PauseCause) {
+        self.hasWaitedForLock = self.hasWaitedForLock || cause == .lock
         for index in self.entries.indices where cause != .lock || self.entries[index].subject != .evidence {
             self.entries[index].checkedAt = nil
         }
@@ -226,10 +228,12 @@ struct Conditions: Hashable, Sendable {
     // MARK: Checking
 
     func consent(_ context: RunContext) -> Action.Consent {
-        Action.Consent(
+        var consent = Action.Consent(
             isMissing: self.entries.contains { $0.subject == .evidence },
             questions: context.grants.map(\.value.gate.message) + self.accepted
         )
+        consent.hasWaitedForLock = self.hasWaitedForLock
+        return consent
     }
 
     /// Returns the entries that a change must check: those that apply to it, and are older than `fresh`.

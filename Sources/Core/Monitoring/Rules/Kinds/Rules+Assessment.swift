@@ -43,6 +43,31 @@ extension Rules {
         }
     }
 
+    struct Reassessment: Rule {
+        let name = "reassessment"
+        let text =
+            "After a wait for a lock that the run had yielded, the restart of a Kafka server or a ZooKeeper member is "
+            + "refused unless a fresh assessment finds a fault that a restart repairs."
+
+        func answer(to command: PendingCommand) -> Answer {
+            guard command.act.consent?.hasWaitedForLock == true, command.act.effectClass == .restarts,
+                let node = command.run.assessedNode(of: command.act)
+            else {
+                return .pass
+            }
+            let refusal = "\(node.name) was not restarted after the wait for another run, because"
+            guard let assessment = command.evidence.observations?.assessment else {
+                return .refuse(if: "\(refusal) its cluster could not be assessed")
+            }
+            let finding = command.finding(of: node, in: assessment)
+            switch finding?.kind {
+            case .hung, .unregistered, .sickLeader, .crashed: return .pass
+            case nil, .lagging: return .refuse(if: "\(refusal) it is serving")
+            default: return .refuse(if: finding.map { "\(refusal) \($0.evidence)" })
+            }
+        }
+    }
+
     struct DataRisk: Rule {
         let name = "risk to data"
         let text =
