@@ -48,7 +48,7 @@ cases:
     timeline: [{ at: 22s, cut: controller2 }]
     expect:
       outcome: succeeded
-      commands: [{ controller1: script }, { controller3: script }, { controller1: start kafka_controller }]
+      commands: [{ controller3: script }, { controller1: script }, { controller1: start kafka_controller }]
       notices: [{ says: controller2 does not answer }]
 
   - case: beside a dead host, two readings must find the logs of a majority
@@ -90,9 +90,9 @@ cases:
       outcome: succeeded
       path: [look, is_it_lost, look_at_disks, ..., may_i_start, look_again, ..., copy_logs, start_controllers, start_controller, it_answers, start_controller, it_answers, they_have_a_leader, ..., it_holds, look_at_brokers, ...]
       commands:
-        - controller1: script
-        - controller2: script
         - controller3: script
+        - controller2: script
+        - controller1: script
         - controller2: start kafka_controller
         - controller1: start kafka_controller
       notices: [{ to: oncall, severity: info, says: have a leader again }]

@@ -32,6 +32,7 @@ define:
   assessed: kafka_summary(steps.assess.results)
   # The exit statuses and the output are those of the script 'metadata-log' below.
   with_log: steps.look_at_disks.results.filter(r, r.target in found.reachable && r.problem == '' && r.exit_status == 0)
+  newest_first: with_log.sortBy(r, r.stdout).reverse().map(r, r.target)
   without_log: steps.look_at_disks.results.filter(r, r.problem == '' && r.exit_status == 1)
   logs: "steps.look_at_disks.results.map(r, r.target.name + ': ' + (r.problem == '' ? r.stdout.trim() : r.problem))"
   # For the triggers.
@@ -70,7 +71,7 @@ properties:
 report_to: [oncall]
 if_failed:
   escalate: >-
-    Stopped at ${{ run.step }}: ${{ run.reason }}. Do not restart any broker of ${{ cluster.name }} while its
+    The recovery has stopped: ${{ run.reason }}. Do not restart any broker of ${{ cluster.name }} while its
     controllers have no leader.
 steps:
   - title: Assess the quorum
@@ -128,10 +129,11 @@ steps:
           ${{ found.faults }} Metadata logs: ${{ logs }}. ${{ advice }}
       - title: Order the controllers that are down, newest log first
         set:
-          holders: with_log.map(r, r.target)
-          order: >-
-            with_log.filter(r, r.target in found.down && !(r.target.name in run.left_out))
-            .sortBy(r, r.stdout).reverse().map(r, r.target)
+          holders: newest_first
+          stopped: newest_first.filter(n, n in found.down)
+      - title: Leave out the controllers that are held
+        set:
+          order: stopped.filter(n, !(n.name in run.left_out))
       - id: assess
         title: Find out why they are down, and what their start risks
         probe: { targets: order, kafka: { ask: [assessment] } }
@@ -141,9 +143,9 @@ steps:
         when: "!run.unattended_repairs || size(assessed.need_approval) > 0"
         approve:
           message: >-
-            The controllers of ${{ cluster.name }} have no leader. ${{ assessed.data_risks }} ${{ found.faults }}
-            Back up the metadata logs and start ${{ order }}, one at a time in this order? No running broker is touched,
-            and nothing is formatted. Metadata logs: ${{ logs }}
+            ${{ assessed.data_risks }} The controllers of ${{ cluster.name }} have no leader, so no partition can elect
+            one. ${{ size(holders) }} of ${{ size(controllers) }} are known to have their metadata log.
+            Start the stopped ones, newest log first?
           from: [role:sre]
           timeout: 15m
           on_timeout: refused
@@ -225,8 +227,8 @@ steps:
           - id: start_controller
             title: Start the controller
             run: { targets: node, service: kafka_controller, do: start }
-            # Without the newest log, an older one and an empty controller could form the quorum.
-            require: size(holders) == size(controllers) || node == order[0] || order[0].answered
+            # Without the newest log, even a held one, an older one and an empty controller could form the quorum.
+            require: size(holders) == size(controllers) || node == stopped[0] || stopped[0].answered
             timeout: 1m
             retry: { attempts: 2, backoff: fixed, initial: 10s }
           - id: it_answers

@@ -308,11 +308,11 @@ steps:
         title: Restart a broker that is still running?
         when: "!run.unattended_repairs"
         approve:
-          message: |
-            ${{ found.finding == 'sick_leader' ? found.evidence + '. Its partitions are offline while it restarts.'
-            : parameters.node + ' of ' + cluster.name + ' is running but does not appear to be serving.' }}
-            ${{ found.finding == 'sick_leader' ? 'Check its network and its disk first.'
-            : 'It may be recovering its logs after an unclean shutdown, and a restart would start that over.' }}
+          message: >-
+            ${{ parameters.node }} of ${{ cluster.name }}
+            ${{ found.finding == 'sick_leader'
+            ? 'has dropped its followers. A restart takes its partitions offline, so check its network and disk first.'
+            : 'is running but not serving. It may be recovering its logs, and a restart would start that over.' }}
             Restart it?
           from: [role:sre]
           timeout: 30m
@@ -328,7 +328,7 @@ steps:
           - finish:
               outcome: not_needed
               severity: info
-              message: ${{ chosen }} has recovered, and was not restarted.
+              message: ${{ parameters.node }} has recovered, and was not restarted.
         if_unknown: continue
       - id: restart_broker
         title: Restart the broker

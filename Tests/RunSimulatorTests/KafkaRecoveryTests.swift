@@ -53,6 +53,39 @@ import Testing
         #expect(result.commands.count { $0.contains(": start kafka") } == 3)
     }
 
+    @Test(arguments: [
+        ("controller2", true, ""), ("controller2", false, "controller1"), ("controller1", true, "controller2"),
+    ])
+    func `an older log forms no quorum with an empty controller while the newest is held`(
+        held: String,
+        isThirdEmpty: Bool,
+        started: String
+    ) throws {
+        let scenario = """
+            scenario: held
+            cluster: { brokers: 3, controllers: 3 }
+            timeline: [{ at: 1s, kill: [controller1, controller2] }]
+            answers:
+              - { ssh: metadata-log, on: controller1, stdout: epoch 6 }
+              - { ssh: metadata-log, on: controller2, stdout: epoch 7 }
+              - { ssh: metadata-log, on: controller3, stdout: epoch 7, exit_status: \(isThirdEmpty ? 1 : 0) }
+            people: { ada: { roles: sre } }
+            start: { at: 30s }
+            """
+        // A scenario has no holds.
+        let text = try SimulationFixture.text("runbooks/kraft_quorum_loss.yaml").replacing(
+            "run.left_out",
+            with: "['\(held)']"
+        )
+        let result = try SimulationFixture.run(
+            SimulationFixture.plan(text: text),
+            in: SimulationFixture.scenario(text: scenario)
+        )
+        let starts = result.commands.filter { $0.contains(": start") }
+        #expect(starts == (started.isEmpty ? [] : ["\(started): start kafka_controller"]), "\(result.text)")
+        #expect(result.outcome == (started.isEmpty ? .escalated : .succeeded))
+    }
+
     @Test func `a notification shows the false clause of a long condition, with its values`() throws {
         let slow = try KafkaOutageTests.simulate("cascade_failure", isShipped: true, in: "two_brokers_down_min_isr_1") {
             $0.durations.catchUp = DurationDistribution(Milliseconds.minutes(600)...Milliseconds.minutes(600))

@@ -246,7 +246,7 @@ import Testing
         #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(
             result.commands == [
-                "controller1: script", "controller2: script", "controller3: script",
+                "controller3: script", "controller2: script", "controller1: script",
                 "controller2: start kafka_controller", "controller1: start kafka_controller",
             ]
         )
@@ -261,8 +261,8 @@ import Testing
     @Test(arguments: [
         ("kill: controller1 }", "kill: controller1 }\n  - { at: 40s, start: controller1 }", ""),
         ("kill: controller", "hang: controller", "some controllers is unknown"),
-        ("answer: grant", "answer: deny", "Stopped at may_i_start"),
-        ("answer: grant, after: 2m", "answer: never", "Stopped at may_i_start"),
+        ("answer: grant", "answer: deny", "denied by ada"),
+        ("answer: grant, after: 2m", "answer: never", "The recovery has stopped"),
         (
             "people:",
             "  - { ssh: metadata-log, on: controller1, silent: true }\n  - { ssh: metadata-log, on: controller2, exit_status: 2 }\npeople:",
