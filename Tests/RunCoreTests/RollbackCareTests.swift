@@ -136,4 +136,22 @@ import Testing
         var run = try Self.failed([Self.file, "{ \(Self.command("promote")), \(undo) }"])
         #expect(try Self.verbs(run.drain()) == "\(order) \(order)")
     }
+
+    @Test(arguments: ["reload", "restart"])
+    func `a release is switched back first although another change follows`(verb: String) throws {
+        var run = try Self.failed([
+            Self.step("link", undo: "unlink"), Self.step(verb, undo: verb), Self.step("tag", undo: "untag"),
+        ])
+        #expect(try Self.verbs(run.drain()) == "untag unlink \(verb) untag unlink \(verb)")
+        #expect(run.machine.summary?.lines == ["undone: b1, b2"])
+    }
+
+    @Test(arguments: [("leave", "join", "reload"), ("leave", "join", "restart"), ("disable", "admit", "restart")])
+    func `an undeclared drain still ends last`(drain: String, end: String, verb: String) throws {
+        var run = try Self.failed([
+            Self.step("fetch", undo: "discard"), Self.step(drain, undo: "join"), Self.step("link", undo: "unlink"),
+            Self.step(verb, undo: verb), Self.step(end),
+        ])
+        #expect(try Self.verbs(run.drain()) == "unlink discard \(verb) join unlink discard \(verb) join")
+    }
 }

@@ -47,12 +47,23 @@ extension RunContext {
         return other.commandTexts == texts && ["undone", state.targetsText].contains(other.targetsText)
     }
 
-    /// Whether no change follows a reload in its list or in `finally`, so that none returns its node to service.
-    private func isLastChange(_ step: PlannedStep) -> Bool {
+    /// Whether a change before a reload may be an undeclared drain, which its cleanup or a later step ends.
+    ///
+    /// Such a step has the command of the change's undo. A restart harms a node in service, so before one the words of
+    /// a drain and any later change are enough.
+    private func mayBeDrain(_ change: PlanState, before reload: PlannedStep) -> Bool {
         let plan = self.plan
-        let later =
-            plan[step.id.region].states.dropFirst(step.id.index + 1) + (plan.finally.map { plan[$0].states } ?? [])
-        return step.state.reloads && !later.contains { plan.changesSomething(in: $0) }
+        guard change.cleanup == nil, let undo = change.undo else {
+            return true
+        }
+        let rest =
+            plan[reload.id.region].states.dropFirst(reload.id.index + 1) + (plan.finally.map { plan[$0].states } ?? [])
+        let later = rest.filter { plan.changesSomething(in: $0) }
+        let undoing = plan[undo].states[0]
+        if undoing.literalWords.isEmpty || reload.acting?.effect != .changes && change.hasWordsOfDrain {
+            return !later.isEmpty
+        }
+        return later.contains { state in plan.holds(in: state) { $0.resembles(undoing) } }
     }
 
     /// Returns a step's last change on each of its nodes.
@@ -64,18 +75,17 @@ extension RunContext {
 
     /// Returns the indices of the undos that must run before a reload on a node.
     ///
-    /// They are those of its files in the same iteration, and of its other changes inside a drain. Outside a drain,
-    /// such a change may itself be an undeclared drain, whose undo must follow a restart, unless no step could end
-    /// that drain. A plain reload also waits for the changes between a file and itself, such as a link to the file.
+    /// They are those of its files in the same iteration, and of its other changes, except one that may be an
+    /// undeclared drain. A plain reload waits for all changes between a file and itself.
     private func restores(before step: PlannedStep, as reload: StepKey, on node: NodeName?) -> [Int] {
         let (isRestart, states) = (step.acting?.effect != .changes, self.plan[step.id.region].states)
-        var hasNoReturn = self.isLastChange(step)
+        var isNextReload = step.state.reloads
         let (entries, iteration) = (self.changes?.value[node].entries ?? [], reload.iteration ?? "")
         var (found, between): ([Int], [Int]) = ([], [])
         for (index, undo) in self.undoable.enumerated().reversed() where undo.key.text.hasPrefix(iteration) {
             let own = entries.filter { $0.key.isPart(of: undo.key) }
             guard !own.isEmpty, !self.reloads(undo.region) else {
-                hasNoReturn = hasNoReturn && own.isEmpty
+                isNextReload = isNextReload && own.isEmpty
                 continue
             }
             let state = self.plan[undo.region].states[0]
@@ -86,10 +96,10 @@ extension RunContext {
                 break
             }
             let isNoDrain = states.contains {
-                $0.undo == undo.region && (hasNoReturn && $0.cleanup == nil || self.reapplies($0))
+                $0.undo == undo.region && (isNextReload && !self.mayBeDrain($0, before: step) || self.reapplies($0))
             }
             if own.allSatisfy({ $0.kind == .file || $0.kind == .content && (isNoDrain || !$0.precautions.isEmpty) }) {
-                (found, between) = (found + between + [index], [])
+                found += (own.contains { $0.kind == .file } ? between : []) + [index]
             } else if !isRestart, own.allSatisfy({ $0.kind == .content }) {
                 between.append(index)
             }
@@ -99,6 +109,35 @@ extension RunContext {
 }
 
 extension PlanState {
+    private static let drainWords = ["drain", "disable", "maint", "cordon", "deregister", "depool"]
+
+    /// The words of its command without the expressions, because a step and an undo name their node differently.
+    fileprivate var literalWords: [Substring] {
+        guard case .run(let action) = self.action, action.file == nil else {
+            return []
+        }
+        let text: String =
+            switch action.command {
+            case .command(let words): words.map(\.text).joined(separator: " ")
+            case .script(let text, _): text
+            case .service(let name, let verb): "\(name) \(verb.rawValue)"
+            }
+        let parts: [Substring] = text.split(separator: "${{")
+        let literals = parts.map { part in part.firstRange(of: "}}").map { part[$0.upperBound...] } ?? part }
+        return literals.flatMap { $0.split(whereSeparator: \.isWhitespace) }
+    }
+
+    fileprivate var hasWordsOfDrain: Bool {
+        let text = "\(self.step) \(self.literalWords.joined(separator: " "))".lowercased()
+        return Self.drainWords.contains { text.firstRange(of: $0) != nil }
+    }
+
+    /// Whether the commands are the same, apart from expressions and further arguments of one of them.
+    fileprivate func resembles(_ other: PlanState) -> Bool {
+        let (own, others) = (Set(self.literalWords), Set(other.literalWords))
+        return !own.isEmpty && (own.isSubset(of: others) || others.isSubset(of: own))
+    }
+
     fileprivate var targetsText: String? {
         if case .run(let action) = self.action { action.targets?.nodes.text } else { nil }
     }
