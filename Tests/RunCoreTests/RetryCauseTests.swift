@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -106,6 +107,24 @@ import Testing
         for plan in try [failed.retryPlan(), refused.retryPlan()] {
             #expect(plan.commands.first?.drained == ["zk3"])
             #expect(plan.drainedWhileDown == (effect == "restarts" ? ["zk3"] : []))
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a drain is no question if its node kept serving after a failed restart`(wentDown: Bool) throws {
+        let drain = "{ id: drain, run: { local: true, command: [drain], effect: changes, drains: 'first[0]' } }"
+        var run = try Transcript.onFleet("  [\(drain), \(Self.step("a", "restarts", on: "first"))]")
+        try run.start()
+        for status in [0, 1] {
+            try run.look()
+            try run.execute(.exited(status: status))
+        }
+        try run.keepLooking(down: wentDown ? ["web1"] : [])
+        try #require(run.finish?.outcome == .failed)
+        #expect(try run.retryPlan().drainedWhileDown == (wentDown ? ["web1"] : []))
+        if !wentDown {
+            var retry = try run.retry(isUnattended: true)
+            #expect(try retry.work() == ["a on web1"])
         }
     }
 }

@@ -52,6 +52,8 @@ struct NodeAccount {
     var downBeforehand: [NodeName] = []
     /// These were seen to have stopped serving, and the run does not hold them.
     var down: [NodeName] = []
+    /// These were serving at every probe, of which one followed the run's last command for them.
+    var keptServing: [NodeName] = []
     var emptiedRoles: [String] = []
 }
 

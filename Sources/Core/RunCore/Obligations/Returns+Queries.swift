@@ -111,6 +111,11 @@ extension Returns {
             case .excused, .unverifiable: account.unverified += node.hasPassedCheck ? [] : [node.name]
             case .untouched, .back: break
             }
+            if node.hasAlwaysServed, node.health == .serving, node.checkedRound >= node.firstRound,
+                node.takedown.node != nil
+            {
+                account.keptServing.append(node.name)
+            }
             if node.before == .serving, node.health != .serving, node.checkedRound >= node.firstRound,
                 node.state != .unverifiable
             {

@@ -81,6 +81,8 @@ struct WatchedNode: Hashable, Sendable {
     private(set) var health = ProbeReport.Health.unknown
     private(set) var checkedAt = Instant(milliseconds: 0)
     private(set) var checkedRound = 0
+    /// Whether every probe of the run has found it serving.
+    private(set) var hasAlwaysServed = true
     /// The absences in spite of which it was serving before a takedown, and which therefore postpone nothing.
     var servesDespite: Set<Absence> = []
 
@@ -152,6 +154,7 @@ struct WatchedNode: Hashable, Sendable {
     /// Takes the result of its monitors, and returns whether its replicas must be read next.
     mutating func see(_ report: ProbeReport, in round: Int, isChanging: Bool, at now: Instant) -> Bool {
         (self.health, self.checkedAt, self.checkedRound) = (report.health, now, round)
+        self.hasAlwaysServed = self.hasAlwaysServed && self.health == .serving
         defer { self.before = self.health == .serving ? .serving : self.before ?? self.health }
         // A probe that got no answer does not show that the process has ended.
         if self.health == .down, self.oldProcess?.isVisible == true {

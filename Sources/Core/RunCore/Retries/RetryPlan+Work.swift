@@ -33,14 +33,14 @@ extension RetryPlan {
 
     /// The nodes that the run left drained and did not bring up; if one serves now, an operator may have returned it too.
     package var drainedWhileDown: [NodeName] {
-        let context = self.machine.knowledge
-        let down = Set(self.machine.leftovers.stopped.map(\.node) + context.account.missing)
+        let account = self.machine.knowledge.account
+        let down = Set(self.machine.leftovers.stopped.map(\.node) + account.missing)
         return Set(self.commands.filter(\.state.isCompleted).flatMap { $0.drained ?? [] }).sorted().filter { node in
             // A node that serves after the run's own start has not been changed by anyone else.
             let last = self.commands.last { $0.target == node }
             let isStarted = last.map { $0.state.isCompleted && [.starts, .restarts].contains($0.effect) } == true
             let hasFailed = last.map { $0.state == .failed && ($0.effect.takesDown || $0.effect == .starts) } == true
-            return hasFailed || down.contains(node) && !isStarted
+            return (hasFailed || down.contains(node) && !isStarted) && !account.keptServing.contains(node)
         }
     }
 
