@@ -4,6 +4,7 @@
 import RunActions
 import RunCore
 import RunPlan
+import RunReports
 import RunVocabulary
 import Testing
 
@@ -38,5 +39,37 @@ import Testing
         #expect(try Self.report("{ \(Self.rotate) }").hasSuffix("(failed at 'rotate'). Done: zk1. Not tried: zk3."))
         let report = try Self.report("{ \(Self.rotate) }, { \(Self.rotate.replacing("rotate", with: "expire")) }")
         #expect(report.contains("Left half done: zk1 (changed by 'rotate')"))
+    }
+
+    @Test func `a message that ends with a space gets no second full stop`() throws {
+        let report = try Self.report("{ \(Self.rotate), if_failed: { escalate: 'Call us. ' } }")
+        #expect(report.contains("Call us. Failed: zk2"), "\(report)")
+    }
+
+    @Test(arguments: [false, true]) func `the closing line names a tolerated failure once`(isReported: Bool) throws {
+        var run = try Transcript(
+            runbook("  [{ \(Self.rotate), if_failed: continue }]", head: isReported ? "report_to: [oncall]" : "")
+        )
+        try run.start()
+        try run.execute(.exited(status: 1))
+        if isReported {
+            try run.notified()
+        }
+        let last = RunReport(binding: run.binding, events: run.events).timeline(width: 120).last?.text
+        #expect(last == "the run ends as succeeded\(isReported ? ", but" : ":") a failure on zk1 was tolerated")
+    }
+
+    @Test(arguments: [(RunBinding.RuleVersion.fourth, "'Rotate the keys'"), (.third, "rotate")])
+    func `a step that was not undone is named by its title`(rules: RunBinding.RuleVersion, name: String) throws {
+        let step = "{ title: Rotate the keys, \(Self.rotate), undo: { run: { command: [back], effect: changes } } }"
+        for handler in ["", "on_failure: undo"] {
+            var binding = try Transcript(runbook("  [\(step)]") + handler).binding
+            binding.ruleVersion = rules
+            var run = Transcript(binding: binding)
+            try run.start()
+            try run.drain(failing: "rotate on zk2", "back on zk1")
+            let text = handler.isEmpty ? run.machine.leftovers.text : run.machine.reason
+            #expect(text.hasSuffix("not undone: \(name)"), "\(text)")
+        }
     }
 }

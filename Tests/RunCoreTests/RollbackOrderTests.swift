@@ -74,7 +74,9 @@ import Testing
     @Test(arguments: nestings) func `only cleanups follow a failed undo`(in list: String) throws {
         var run = try Self.run(list)
         #expect(try run.drain(failing: "install", "unstop") == ["install", "unstop", "undrain", "unmute"])
-        #expect(run.finish?.outcome == .escalated && run.machine.reason.contains(/not undone: .*stop, .*save.*, lock/))
+        #expect(
+            run.finish?.outcome == .escalated && run.machine.reason.contains(/not undone: .*stop.*, .*save.*, lock/)
+        )
     }
 
     @Test(arguments: nestings, 0..<5)

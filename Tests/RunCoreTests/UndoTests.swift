@@ -103,7 +103,7 @@ import Testing
         try run.execute()
         let lines = try run.execute(.exited(status: 7))
         let reason =
-            "the undoing stopped: 'mark' for zk2 (2 of 3): zk2: exit status 7; not undone: each[1]/mark, each[0]/mark, stop"
+            "the undoing stopped: 'mark' for zk2 (2 of 3): zk2: exit status 7; not undone: 'mark' for zk2 (2 of 3), 'mark' for zk1 (1 of 3), stop"
         #expect(lines == ["tell oncall: the engine's machine: exit status 1; \(reason)"])
         #expect(try run.notified().first?.hasPrefix("finish escalated: ") == true)
     }
@@ -157,7 +157,11 @@ import Testing
         #expect(try run.cancel() == ["stop"])
         let lines = try run.ended(act, .stopped)
         #expect(lines.first?.hasPrefix("finish cancelled: ") == true, "\(lines)")
-        #expect(lines.first?.contains("not undone: each[2]/mark, each[1]/mark, each[0]/mark, stop") == true)
+        #expect(
+            lines.first?.contains(
+                "not undone: 'mark' for zk3 (3 of 3), 'mark' for zk2 (2 of 3), 'mark' for zk1 (1 of 3), stop"
+            ) == true
+        )
     }
 
     @Test func `another engine resumes the rollback`() throws {

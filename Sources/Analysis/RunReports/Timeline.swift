@@ -47,6 +47,7 @@ package struct Timeline: Sendable {
     private let room: Int
 
     private let run: RunID
+    private var toleratedFailure: String?
     package var shownOutput = ShownOutput.none
 
     /// Creates a timeline for a terminal with `width` columns.
@@ -153,11 +154,14 @@ package struct Timeline: Sendable {
             let message = self.narration.abridged(notice.message)
             return [Line(at: at, weight: .main, text: "notifying \(channels): \(message)")]
         case .finish(let outcome, let reason):
-            let why = self.unseen(reason)
+            var why = self.unseen(reason)
+            if let remark = self.toleratedFailure, why.firstRange(of: remark) == nil {
+                why = ", but \(remark)\(why)"
+            }
             return [
                 Line(
                     at: at,
-                    weight: outcome == .succeeded ? .main : .alarm,
+                    weight: outcome == .succeeded && self.toleratedFailure == nil ? .main : .alarm,
                     text: "the run ends as \(outcome.rawValue)\(why)"
                 )
             ]
@@ -214,6 +218,7 @@ package struct Timeline: Sendable {
             return []
         case .tookDown, .returned, .unpaused: return []
         case .summary(let summary):
+            self.toleratedFailure = summary.toleratedFailure
             return summary.lines.map { Line(at: at, weight: summary.isRemarkable ? .alarm : .detail, text: $0) }
         case .paused(let report):
             let head = report.occasion == .began ? "paused" : "still paused"

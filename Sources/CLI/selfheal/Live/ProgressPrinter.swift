@@ -57,8 +57,8 @@ final class ProgressPrinter: RunObserver {
 
     func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
         switch effect {
-        // Without these lines, a quiet run would seem to hang, or to have left nothing behind.
-        case .note(.summary(let summary)) where !summary.leftovers.isEmpty:
+        // Without these lines, a quiet run would seem to hang, or to have ended cleanly.
+        case .note(.summary(let summary)) where !summary.leftovers.isEmpty || summary.toleratedFailure != nil:
             self.print(run, evenIfQuiet: true) { $0.lines(for: effect, at: moment) }
         case .note(.paused):
             self.print(run, evenIfQuiet: true) { $0.lines(for: effect, at: moment) }

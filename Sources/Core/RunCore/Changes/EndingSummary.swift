@@ -38,6 +38,13 @@ package struct EndingSummary: Hashable, Sendable {
         !self.leftovers.isEmpty || self.results.contains { $0.status != .done }
     }
 
+    /// A clause such as `a failure on web2 was tolerated`, or `nil` if none was.
+    package var toleratedFailure: String? {
+        let tolerated = self.results.filter { $0.status == .tolerated }
+        let nodes = tolerated.compactMap(\.node)
+        return tolerated.isEmpty ? nil : "a failure \(nodes.isEmpty ? "" : "on \(nodes.abbreviatedList) ")was tolerated"
+    }
+
     /// One line for each status, such as `undone: web1, web2`.
     package var nodeLines: [String] {
         Status.allCases.compactMap { status in
@@ -167,12 +174,9 @@ extension RunContext {
 
     /// Adds the tolerated failures to the first line of a successful run's reason.
     mutating func reportToleratedFailures() {
-        let tolerated = self.reportedSummary(after: .succeeded).results.filter { $0.status == .tolerated }
-        guard !tolerated.isEmpty else {
+        guard let remark = self.reportedSummary(after: .succeeded).toleratedFailure else {
             return
         }
-        let nodes = tolerated.compactMap(\.node)
-        let remark = "a failure \(nodes.isEmpty ? "" : "on \(nodes.abbreviatedList) ")was tolerated"
         let end = self.reason.firstIndex(where: \.isNewline) ?? self.reason.endIndex
         self.reason.insert(contentsOf: self.reason.isEmpty ? remark : " (\(remark))", at: end)
     }

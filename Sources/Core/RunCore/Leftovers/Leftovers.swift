@@ -22,7 +22,7 @@ package struct Leftovers: Hashable, Sendable {
     var emptiedRoles: [String] = []
     /// One line for each node whose service has loaded a change that was then undone.
     var stale: [String] = []
-    /// The names of those steps that were in a loop.
+    /// The names of those steps that are not shown by their keys.
     var names: [StepKey: String] = [:]
 
     package var isEmpty: Bool {
@@ -90,7 +90,20 @@ extension RunContext {
             let isUndo = self.binding.followsFourthRules && self.wording == .values && key.text.hasPrefix("undo/")
             leftovers.names[key] = (isUndo ? "the undo of " : "") + self.name(of: key)
         }
+        for key in leftovers.notUndone + leftovers.cleanup where leftovers.names[key] == nil {
+            leftovers.names[key] = self.leftoverName(of: key)
+        }
         return leftovers
+    }
+
+    /// Names a step by its title and iteration, or returns `nil` if its key is shown, as in the runs of released versions.
+    func leftoverName(of key: StepKey) -> String? {
+        guard self.binding.followsFourthRules, self.wording == .values else {
+            return nil
+        }
+        // Only its key names an iteration of the earlier run.
+        let hasName = key.iteration == nil ? self.title(of: key) != nil : self.iteration(of: key) != nil
+        return hasName ? self.name(of: key) : nil
     }
 
     /// Returns the run's outcome, given that of its steps.

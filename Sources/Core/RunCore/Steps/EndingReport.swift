@@ -32,6 +32,10 @@ extension RunContext {
             if severity == .info, !summary.leftovers.emptiedRoles.isEmpty {
                 severity = .warning
             }
+            // An empty expression at the end of a message leaves a space.
+            while self.binding.followsFourthRules, message.last?.isWhitespace == true {
+                message.removeLast()
+            }
             message += (message.last == "." ? "" : ".") + " \(summary.text)."
         }
         return Notice(

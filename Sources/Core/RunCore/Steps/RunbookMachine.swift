@@ -349,17 +349,17 @@ struct RunbookMachine: Hashable, Sendable {
         context.removeUndoEntries(under: "undo/\(self.prefix)")
         if case .stopped(let stop) = ending, !self.prefix.isEmpty {
             let call = StepKey(String(self.prefix.dropLast()))
-            context.addUndo(UndoEntry(halfUndone: call, self.regions.main, because: stop.reason))
+            context.addUndo(UndoEntry(halfUndone: call, self.regions.main, because: stop.reason(context)))
         }
         let isFailure = self.verdict != .cancelled
         switch ending {
         case .completed: return isFailure ? self.enterOnFailure(&context) : self.enterFinally(&context)
         case .stopped(let stop) where self.isCancelled:
-            context.reason += "; \(stop.reason)"
+            context.reason += "; \(stop.reason(context))"
             self.verdict = .cancelled
             return self.enterFinally(&context)
         case .stopped(let stop):
-            context.reason += "; \(stop.reason)"
+            context.reason += "; \(stop.reason(context))"
             // A partial undo needs an operator.
             self.verdict = .escalated
             return self.enterOnFailure(&context)

@@ -58,8 +58,9 @@ struct UndoMachine: Hashable, Sendable {
         /// The entries that were not undone, in execution order.
         let left: [UndoEntry]
 
-        var reason: String {
-            let steps = self.left.reversed().map(\.key.text).joined(separator: ", ")
+        func reason(_ context: RunContext) -> String {
+            let names = self.left.reversed().map { context.leftoverName(of: $0.key) ?? $0.key.text }
+            let steps = (context.binding.followsFourthRules ? Leftovers.limited(names) : names).joined(separator: ", ")
             return "the undoing stopped: \(self.cause)\(steps.isEmpty ? "" : "; not undone: \(steps)")"
         }
     }
@@ -156,7 +157,8 @@ struct UndoMachine: Hashable, Sendable {
             return self.isCancelling ? self.stopped("the run was cancelled") : nil
         case .failed(let key, let outcome, let reason):
             let why = outcome == .failed ? reason : "\(outcome.rawValue): \(reason)"
-            return self.stopped("\(context.mention(of: key)): \(why)", before: entry)
+            let name = context.leftoverName(of: key) ?? context.mention(of: key)
+            return self.stopped("\(name): \(why)", before: entry)
         case .cancelled: return self.stopped("the run was cancelled", before: entry)
         }
     }
