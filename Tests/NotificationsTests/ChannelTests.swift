@@ -61,7 +61,7 @@ import Testing
         #expect(mail.header("Auto-Submitted") == "auto-generated")
         let body = mail.body.replacing("\r\n", with: "\n")
         #expect(body.contains(text))
-        #expect(body.contains("\nrun: r-7\nstep: hand_over\nat: 2026-11-21T03:14:15.926Z\ncluster: shop\n"))
+        #expect(body.contains("\nrun: r-7\nat: 2026-11-21T03:14:15.926Z\ncluster: shop\n"))
     }
 
     @Test func `nothing in a notice can add a header or a recipient`() async throws {

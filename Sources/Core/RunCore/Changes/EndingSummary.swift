@@ -195,14 +195,3 @@ extension RunMachine {
         self.outcome.map { self.knowledge.summary(after: $0) }
     }
 }
-
-extension [RunEffect] {
-    /// Returns the sentences that sum up a run that ends with these effects, or an empty text.
-    package func summaryText(of run: RunID, _ outcome: RunOutcome) -> String {
-        for case .note(.summary(let summary)) in self {
-            let canContinue = outcome.isEarly && !summary.leftovers.isEmpty
-            return ". \(summary.text)" + (canContinue ? ". To continue: selfheal retry \(run)" : "")
-        }
-        return ""
-    }
-}
