@@ -9,7 +9,7 @@ import Testing
 
 /// Pages people through a real daemon and a real mail server.
 @Suite struct EscalationTests {
-    private static func site(_ sink: MailSink, levels: String) throws -> Site {
+    private static func site(_ sink: MailSink, levels: String, status: Int = 0) throws -> Site {
         try Site(
             """
             people:
@@ -21,7 +21,15 @@ import Testing
             notifications:
               smtp: { server: "smtp://127.0.0.1:\(sink.port)", from: selfheal@example.com, to: [team@example.com] }
               escalation: { policies: { sre: { levels: \(levels) } } }
-            """
+            """,
+            files: [
+                "clean.yaml": """
+                runbook: clean
+                steps:
+                  - approve: { message: Clean the cache?, from: [role:sre], needed: 2, timeout: 30m, on_timeout: refused }
+                  - run: { local: true, script: "echo the cache is locked >&2; exit \(status)", effect: changes }
+                """
+            ]
         )
     }
 
@@ -29,7 +37,7 @@ import Testing
     private static func pending(in site: Site) async throws -> [String] {
         let listing = try await site.project.run("notify", "queue", "--format", "json")
         let rows = try #require(try JSON(parsing: listing.output).arrayValue, "\(listing)")
-        return rows.filter { $0["state"] == "pending" }
+        return rows.filter { $0["state"] == "pending" && $0["kind"] != "approval_closed" }
             .compactMap { $0["recipients"]?[0]?.stringValue }.sorted()
     }
 
@@ -67,10 +75,10 @@ import Testing
     @Test func `an acknowledgement stops the pages, and a later failure starts them again`() async throws {
         let sink = try await MailSink()
         defer { sink.stop() }
-        let site = try Self.site(sink, levels: "[{ to: 'person:vic' }, { after: 20m, to: 'person:ada' }]")
+        let site = try Self.site(sink, levels: "[{ to: 'person:vic' }, { after: 20m, to: 'person:ada' }]", status: 1)
         let daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
-        let (run, _) = try await site.runAtGate()
+        let (run, digest) = try await site.runAtGate()
         _ = try await sink.next()
         let lin = try await site.token(for: "lin")
         #expect(try await site.call("/runs/\(run)", as: lin).json["is_paging"] == true)
@@ -80,9 +88,11 @@ import Testing
         let detail = try await site.call("/runs/\(run)", as: lin).json
         #expect(detail["is_paging"] == false && detail["gates"]?.arrayValue?.count == 1)
 
-        #expect(try await site.project.run("deny", run).status == 0)
-        let failure = try await sink.next()
-        #expect(failure.to == ["vic@example.com"] && failure.body.contains("denied by ada"))
+        #expect(try await site.call("/runs/\(run)/approve", ["digest": .string(digest)], as: lin).status == 200)
+        #expect(try await site.project.run("approve", run).status == 0)
+        let (end, failure) = (try await sink.next(), try await sink.next())
+        #expect(end.to == ["vic@example.com"] && end.body.contains("granted by"))
+        #expect(failure.to == ["vic@example.com"] && failure.body.contains("the cache is locked"))
         #expect(try await site.page("/runs/\(run)", nil, as: site.signIn("lin")).html.contains("id=\"acknowledge\""))
         daemon.signal(SIGTERM)
         _ = try await daemon.end()
