@@ -677,8 +677,8 @@ let package = Package(
         tests(
             "RunbookTestingTests",
             [
-                "Escalations", "RunPlan", "RunSimulator", "RunTestSupport", "RunVocabulary", "RunbookCompiler",
-                "RunbookLanguage",
+                "Escalations", "RunActions", "RunCore", "RunPlan", "RunSimulator", "RunTestSupport", "RunVocabulary",
+                "RunbookCompiler", "RunbookLanguage",
                 "RunbookSource", "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "TestSupport",
             ]
         ),

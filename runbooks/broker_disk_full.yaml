@@ -285,12 +285,10 @@ steps:
         title: Delete the oldest records of a topic?
         approve:
           message: |
-            Disks of ${{ cluster.name }} are full, and no reserve file is left:
-            ${{ steps.look_for_room.results.map(r, r.target.name + ' ' + r.stdout.trim()) }}
-            Delete ${{ is_tiered ? 'the local copies of' : 'all' }} records of topic '${{ parameters.topic }}' that are older than ${{ parameters.keep }}?
-            ${{ is_tiered ? 'They stay in remote storage.' : 'Consumers that have not read them lose them.' }} The topic's retention is restored afterwards.
+            Full disks, without a reserve file: ${{ steps.look_for_room.results.map(r, r.target.name + ' ' + r.stdout.trim()).join(', ') }}.
+            Delete ${{ is_tiered ? 'local' : 'all' }} records of '${{ parameters.topic }}' older than ${{ parameters.keep }}?
+            ${{ is_tiered ? 'They stay in remote storage.' : 'Risk: consumers that have not read them lose them.' }}
             ${{ estimates.join('\n') }}
-            Largest directories: ${{ largest }}
           from: [role:kafka_owner]
           timeout: 30m
           on_timeout: refused
@@ -432,8 +430,7 @@ steps:
             when: run.unattended
             approve:
               message: |
-                ${{ broken }} of ${{ cluster.name }} has free disk space again, but a log directory stays offline until it is
-                restarted. Restart the broker?
+                ${{ broken }} has free disk space again, but a log directory stays offline until a restart. Restart the broker?
               from: [role:sre]
               timeout: 30m
               on_timeout: refused

@@ -112,10 +112,10 @@ steps:
         title: Cancel the moves?
         approve:
           message: |
-            ${{ before.reassigning }} partitions of ${{ cluster.name }} are being moved, and ${{ before.stalled_moves > 0
+            ${{ before.reassigning }} partitions are being moved, and ${{ before.stalled_moves > 0
             ? string(before.stalled_moves) + ' of them wait for a broker that is not alive'
             : 'the data to copy did not shrink within ' + string(parameters.window) + '. The throttle may be below the rate of writes' }}.
-            Cancel the moves of ${{ stuck }}? They keep their original replicas, and the partial copies are deleted. Any other move continues.
+            Cancel the moves of ${{ stuck.join(', ') }}? They keep their original replicas; partial copies are deleted.
           from: [role:kafka_owner, role:sre]
           timeout: 30m
           on_timeout: refused

@@ -288,10 +288,9 @@ steps:
         title: Restart the consumers of the group?
         approve:
           message: |
-            Group ${{ parameters.group }} is ${{ second_lag }} records behind and is not committing offsets:
-            ${{ steps.does_it_read.results.map(r, r.stdout) }}
-            Restart its consumers on ${{ hosts }}, one host at a time? They will read uncommitted records again.
-            A restart does not help if they are stuck on a record that they cannot process.
+            Group ${{ parameters.group }} is ${{ second_lag.join(', ') }} records behind and is not committing offsets.
+            ${{ steps.does_it_read.results.map(r, r.stdout.trim()).join(' ') }}
+            Restart its consumers, one host at a time? They read uncommitted records again, and stay stuck if they cannot process one.
           from: [role:sre, role:kafka_owner]
           timeout: 30m
           on_timeout: refused

@@ -98,7 +98,7 @@ steps:
             Offline partitions in ${{ cluster.name }}: ${{ first.offline }}.
             ${{ first.last_copies.join('\n') }}
             ${{ disks }}
-            Start ${{ intact }}, or restart those that are running, one at a time? That can bring the partitions back without losing records.
+            Start or restart ${{ returned }}, one at a time, to recover them without losing records?
           from: [role:kafka_owner, role:sre]
           timeout: 30m
           on_timeout: refused
@@ -173,11 +173,10 @@ steps:
     title: Elect replicas that are out of sync, and lose records?
     approve:
       message: |
-        Offline partitions in ${{ cluster.name }}: ${{ before.offline }}. ${{ has_returned ? 'Starting or restarting ' + returned + ' did not bring them back.' : 'No broker was started or restarted.' }} ${{ disks }}
+        Offline partitions: ${{ before.offline }}. ${{ has_returned ? 'Starting ' + returned + ' did not help.' : 'No broker was started.' }} ${{ disks }}
         ${{ before.last_copies.join('\n') }}
-        If such a broker can return with its disk, deny this, repair it and restart it: that loses nothing.
-        An unclean election brings these partitions back, and loses acknowledged records for good:
-        ${{ before.election_losses.join('\n') }}
+        If such a broker can return with its disk, deny this and repair it: that loses nothing.
+        Risk: an unclean election loses acknowledged records for good. ${{ before.election_losses.join('. ') }}
       from: [role:kafka_owner, role:sre]
       needed: 2
       timeout: 30m

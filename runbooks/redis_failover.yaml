@@ -104,12 +104,12 @@ steps:
       - id: may_i
         title: Promote the replica?
         approve:
-          message: >-
-            Promote ${{ chosen[0].name }} in place of ${{ parameters.primary }}, which
-            ${{ parameters.primary_is_fenced ? 'the requester says is fenced' : 'will be stopped, or powered off if it is unreachable' }}?
-            The replicas have lost their link to ${{ steps.links_are_down.results[0].primary_address }}. Their offsets:
-            ${{ steps.links_are_down.results.map(r, '%s %d'.format([r.target.name, r.offset])) }}. Writes that did not
-            reach ${{ chosen[0].name }} are lost.
+          message: |
+            Promote ${{ chosen[0].name }} in place of ${{ parameters.primary }}, which ${{ parameters.primary_is_fenced
+            ? 'the requester says is fenced' : 'will be stopped or powered off' }}?
+            The replicas have lost ${{ steps.links_are_down.results[0].primary_address }}.
+            Risk: writes that did not reach ${{ chosen[0].name }} are lost. Offsets: ${{
+            steps.links_are_down.results.map(r, '%s %d'.format([r.target.name, r.offset])).join(', ') }}.
           from: [role:sre]
           timeout: 15m
           on_timeout: refused

@@ -119,9 +119,9 @@ steps:
     title: Start the broker on the empty disk?
     approve:
       message: |
-        ${{ parameters.node }} of ${{ cluster.name }} has an empty log directory. A disk that is not mounted looks the same, so check the file system:
-        ${{ steps.read_disks.results[0].details }}
-        Start the broker on it? It then copies its replicas from the other brokers, without a throttle.${{ is_dynamic_voter ? ' If its metadata directory is new, that replaces the old one among the voters of the quorum.' : '' }}
+        ${{ parameters.node }}: ${{ steps.read_disks.results[0].details }}
+        Risk: a disk that is not mounted also looks empty, so check the file system.
+        Start the broker on it? It copies its replicas without a throttle.${{ is_dynamic_voter ? ' A new metadata directory replaces the old voter.' : '' }}
       from: [role:sre]
       timeout: 30m
       on_timeout: refused

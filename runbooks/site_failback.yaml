@@ -126,8 +126,8 @@ steps:
     title: Start copying back?
     approve:
       message: |
-        ${{ parameters.primary }} is repaired: the witnesses reach it, all brokers on both sides are healthy, and no client is connected to it.
-        Copy everything from ${{ parameters.secondary }} back to it? This does not affect clients. You will be asked again before they are moved.
+        ${{ parameters.primary }} is reachable and healthy, and has no clients.
+        Copy everything from ${{ parameters.secondary }} back to it? This does not affect clients.
       from: [role:on_call, role:eng_vp]
       needed: 2
       timeout: 2h
@@ -169,7 +169,7 @@ steps:
     timeout: 2m
     if_failed: both_may_write
   - id: reconcile
-    title: Export the records that exist only in the primary, and prepare its topics
+    title: Export unmirrored records, and prepare the primary's topics
     when: steps.may_they_go.succeeded
     run: { targets: control, command: ["${{ parameters.site_folder }}/reconcile", "${{ parameters.primary }}"], effect: moves_data }
     timeout: 2h

@@ -201,9 +201,9 @@ steps:
     title: Fail over to the secondary?
     approve:
       message: |
-        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}).
-        The program would-lose reports that its records were mirrored. Any write that it accepts between that check and the fence is lost.
-        Fence it and fail over to ${{ parameters.secondary }}? This cannot be undone; returning needs a failback.
+        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }}.
+        Risk: the program would-lose found its records mirrored, but any write between that check and the fence is lost.
+        Fence it and fail over to ${{ parameters.secondary }}? Returning needs a failback.
       from: [role:on_call]
       needed: 1
       timeout: 15m
@@ -216,8 +216,8 @@ steps:
     title: Fail over to the secondary and lose the unmirrored records?
     approve:
       message: |
-        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}).
-        A failover would lose records, or the loss could not be measured: ${{ steps.assess_loss.results.map(r, r.answered ? r.stdout : 'the control host does not answer') }}
+        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }}.
+        Risk: a failover would lose records, or the loss could not be measured. ${{ steps.assess_loss.results.map(r, r.answered ? r.stdout.trim() : 'The control host does not answer.').join(' ') }}
         Fence it and fail over to ${{ parameters.secondary }} now, without those records?
       from: [role:cto]
       needed: 1
@@ -231,9 +231,9 @@ steps:
     title: Fail over to the secondary and move its consumers in stages?
     approve:
       message: |
-        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}).
-        Consumers in ${{ parameters.secondary }} are more than an hour behind, and moving them all at once would overload it.
-        Fence the primary and move them in three stages, with a pause of ${{ parameters.share_pause }} after each?
+        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }}.
+        Consumers are over an hour behind.
+        Fence it, and move them to ${{ parameters.secondary }} in three stages, ${{ parameters.share_pause }} apart?
       from: [role:eng_vp]
       needed: 1
       timeout: 15m

@@ -249,8 +249,8 @@ steps:
         title: Restart the broker that is out of sync?
         approve:
           message: |
-            ${{ suspect }} is serving, but it is out of sync in every under-replicated partition of ${{ cluster.name }}.
-            The cause may be its disk, its network or its replica fetchers. ${{ steps.complaints.results.map(r, r.stdout) }}
+            Broker ${{ named_ids[size(named_ids) - 1] }} is serving, but it is out of sync in every under-replicated partition of ${{ cluster.name }}.
+            The cause may be its disk, its network or its replica fetchers.
             Restart it? Check its disk first: a restart makes a disk problem worse.
           from: [role:sre]
           timeout: 30m

@@ -210,18 +210,10 @@ steps:
         title: Are the retired hosts permanently gone?
         approve:
           message: |
-            Confirm that ${{ retired.map(n, n.name + ' (' + n.host + ')').join(', ') }} of ${{ cluster.name }} are gone and will not return.
-            Deny if they may only be cut off: they could still be serving clients as a second ensemble.
-
-            The new ensemble is ${{ ensemble }}, with a quorum of ${{ quorum(ensemble) }}, on ports ${{ parameters.quorum_port }} and ${{ parameters.election_port }}.
-            It starts from the data of ${{ trusted }} (epoch ${{ newest.epoch }}, zxid ${{ newest.zxid }}), after a backup to ${{ parameters.backup_folder }}.
-
-            DATA MAY BE LOST. Writes that were committed but had not reached ${{ trusted }} are lost: topics, ACLs, settings, leader and ISR changes.
-
-            Old members that return cannot join the new ensemble, but they can form a quorum of their own and serve stale data. You must still:
-            1. Keep the lost hosts powered off or off the network until their disks are wiped.
-            2. Set zookeeper.connect on every broker and client to the new ensemble only, then restart the brokers one at a time.
-            3. Run zookeeper_fence_retired if a lost host returns.
+            Are ${{ retired.map(n, n.name + ' (' + n.host + ')').join(', ') }} gone for good? Deny if they may only be cut off.
+            The new ensemble is ${{ ensemble.map(n, n.name).join(', ') }}, on ports ${{ parameters.quorum_port }} and ${{ parameters.election_port }}. You must then change zookeeper.connect everywhere, and restart the brokers.
+            Risk: committed writes that had not reached ${{ trusted }} (epoch ${{ newest.epoch }}, zxid ${{ newest.zxid }}) are lost: topics, ACLs, settings, leader and ISR changes.
+            Risk: old members that run can form a second ensemble and serve stale data. Keep them off the network until their disks are wiped.
           from: [role:sre]
           needed: 2
           timeout: 30m

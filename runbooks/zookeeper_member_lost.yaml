@@ -88,9 +88,8 @@ steps:
         title: Move the member's data aside?
         approve:
           message: |
-            ${{ parameters.member }} of ${{ cluster.name }} is not serving. The other ${{ size(others) }} members are serving this cluster's data.
-            Stop it, move its data aside (nothing is deleted) and let it resynchronize from the others?
-            Data on each member: ${{ members.map(r, r.target.name + ': ' + r.data + (r.serving ? ', serving' : ', not serving')) }}
+            ${{ parameters.member }} is not serving (data ${{ members.filter(r, r.target.name == parameters.member).map(r, r.data).join(', ') }}). The other ${{ size(others) }} members serve this cluster's data.
+            Stop it, move its data aside (nothing is deleted) and let it resynchronize?
           from: [role:sre]
           needed: 2
           timeout: 30m

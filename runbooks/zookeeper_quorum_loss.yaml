@@ -161,9 +161,8 @@ steps:
     title: Rebuild the ensemble from the newest copy?
     approve:
       message: |
-        A majority of ${{ cluster.name }} has lost its data (${{ empty }}).
-        Rebuild the other members from the data of ${{ trusted }}? The brokers are stopped during the rebuild.
-        ${{ found.report }}
+        Rebuild ${{ empty.map(n, n.name).join(', ') }} from ${{ trusted }}?
+        Risk: a majority has lost its data, so writes that had not reached ${{ trusted }} are lost. ${{ found.report }}
       from: [role:sre]
       needed: 2
       timeout: 15m

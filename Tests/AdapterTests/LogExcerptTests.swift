@@ -43,4 +43,21 @@ import Testing
         #expect(text.unicodeScalars.count < 800 && text.hasSuffix("… | one | two"))
         #expect(!text.unicodeScalars.contains { $0.value < 0x20 || $0 == "\u{202E}" })
     }
+
+    @Test(arguments: [
+        "INFO Registered signal handlers for TERM\nINFO starting",
+        "web.service: Deactivated successfully.\nStarted web.service.\nweb.service: Failed with result 'exit-code'.",
+    ])
+    func `an earlier process's error is not quoted`(later: String) {
+        #expect(!LogExcerpt.text(of: "ERROR an old fault\n\(later)").contains("old"))
+    }
+
+    @Test func `a repeated error is quoted once, without its password`() {
+        #expect(LogExcerpt.text(of: "1 ERROR password=abc\n2 ERROR password=abc") == "2 ERROR password=***")
+    }
+
+    @Test func `only a lack of memory explains a kill`() {
+        #expect(LogExcerpt.causeOfKill(in: "java.io.IOException: Connection to 2 failed") == nil)
+        #expect(LogExcerpt.causeOfKill(in: "java.lang.OutOfMemoryError\nINFO") == "java.lang.OutOfMemoryError")
+    }
 }

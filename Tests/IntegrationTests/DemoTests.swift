@@ -21,6 +21,9 @@ extension IntegrationTests {
             #expect(demo.complaint.contains("Approve the start: succeeded"))
             // Approvers and readers of the log are told what is wrong.
             #expect(demo.complaint.contains("Not serving: zk1, zk2, zk3."))
+            let expected = story == "data" ? "ask again before any change." : "start zookeeper on zk2 and zk3."
+            #expect(demo.complaint.contains("If you approve, Selfheal expects to \(expected)"), "\(demo)")
+            #expect(!demo.complaint.contains("Affected hosts"))
             let holds = story == "data" ? "data lost" : "data intact"
             #expect(demo.complaint.contains("zk2, zk3: no answer, \(holds)"))
             #expect(!FileManager.default.fileExists(atPath: directory))

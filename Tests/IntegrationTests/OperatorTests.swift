@@ -29,7 +29,7 @@ extension IntegrationTests {
             let configuration = try self.lab.configuration(name, replacing: changes)
             let engine = try Running(["run", try self.lab.runbook("gate", Self.gate), "--config", configuration])
             try await engine.says("allow: waiting for 2")
-            try await engine.says("restart: restarts kafka1")
+            try await engine.says("expects to restart kafka on kafka1")
             return (engine, configuration)
         }
 

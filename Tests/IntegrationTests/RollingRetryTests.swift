@@ -45,7 +45,7 @@ struct RollingRetryTests {
         let hold = try Selfheal.write("", "hold", in: host.directory)
         let retry = try Running(project.arguments(["retry", first, "--yes"]))
         defer { retry.signal(SIGKILL) }
-        try await retry.says("restart web on web2: started")
+        try await retry.says("restart web on web2: sending")
         try await waitUntil("the second restart of web2") { host.ledger.count == 3 }
         let second = String(try #require(retry.complaint.firstMatch(of: /\nrun (\S+):/)).1)
         #expect(try await project.run("pause", second, "--reason", "checking web2").status == 0)

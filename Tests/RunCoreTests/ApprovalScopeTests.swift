@@ -67,7 +67,7 @@ import Testing
         let healthCheck = "  - id: look\n    probe: { targets: ensemble, tcp: { port: client } }"
         let targets = "steps.look.results.filter(r, !r.open).map(r, r.target)"
         var run = try Transcript(Self.text(targets, between: healthCheck))
-        let line = "touch: changes the nodes found by 'look'"
+        let line = "touch: changes nodes that a later step selects"
         #expect(try run.start() == ["ask ask 1: May I?\nDetermined later:\n  \(line)"])
         try run.vote("lin")
         try run.probed(["zk1": ["open": .bool(true)], "zk2": ["open": .bool(true)], "zk3": ["open": .bool(false)]])
@@ -97,7 +97,7 @@ import Testing
         var run = try Transcript(runbook(steps))
         let lines = [
             "Affected hosts include:", "  tidy_up: changes b1, b2, if 'drain' has succeeded", "Determined later:",
-            "  touch: changes the nodes found by 'look'",
+            "  touch: changes nodes that a later step selects",
         ]
         let asked = try run.start()
         #expect(asked == ["ask ask 1: May I?\n" + lines.joined(separator: "\n")])

@@ -96,7 +96,7 @@ import Testing
             let act = try run.begin()
             #expect(try run.cancel() == ["stop"])
             let lines = try run.ended(act, .inDoubt(reason: "zk1 does not answer", mayStillRun: true))
-            #expect(lines == ["\(Self.cancelled); a is in_doubt: zk1: zk1 does not answer"])
+            #expect(lines == ["\(Self.cancelled); 'a' is in doubt: zk1: zk1 does not answer"])
         }
     }
 }

@@ -230,7 +230,7 @@ import Testing
         let act = try run.begin()
         try run.cancel()
         #expect(try run.ended(act, .inDoubt(reason: "zk1 does not answer")) == ["tell log: in_doubt"])
-        let reason = "cancelled by lin: wrong cluster; first is in_doubt: zk1: zk1 does not answer"
+        let reason = "cancelled by lin: wrong cluster; 'first' is in doubt: zk1: zk1 does not answer"
         #expect(try run.notified() == ["finish cancelled: \(reason)"])
     }
 
@@ -244,7 +244,8 @@ import Testing
         try run.execute(.inDoubt(reason: "the link broke"))
         #expect(try run.cancel() == ["tell log: in_doubt"])
         #expect(
-            try run.notified().first?.contains("first is in_doubt: zk1 (1 of 3), step 'inner': the link broke") == true
+            try run.notified().first?.contains("'first' is in doubt: zk1 (1 of 3), step 'inner': the link broke")
+                == true
         )
     }
 

@@ -76,7 +76,7 @@ import Testing
         run = try Transcript(Self.text(", stop_after_failures: 2"))
         try run.start()
         #expect(try run.execute(.exited(status: 1)) == ["act start zookeeper on zk2"])
-        #expect(try run.execute(.exited(status: 2)) == ["finish failed: zk2 (2 of 3), step 'start': exit status 2"])
+        #expect(try run.execute(.exited(status: 2)) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"])
     }
 
     @Test func `running iterations are stopped after the failure that ends the loop`() throws {

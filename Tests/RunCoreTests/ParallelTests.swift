@@ -68,7 +68,7 @@ import Testing
         #expect(try run.probed([:]) == ["tell oncall: succeeded false 'succeeded'"])
         #expect(
             run.left.contains(
-                "all_three failed: branch 'zk2': all_three[zk2]/start_2: zk2: exit status 1"
+                "all_three failed: branch 'zk2': 'start 2': zk2: exit status 1"
             ),
             "\(run.left)"
         )

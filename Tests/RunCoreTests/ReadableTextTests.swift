@@ -48,6 +48,7 @@ import Testing
         ("!ensemble.exists(n, n.mode == 'follower')", "zk1: mode is follower"),
         ("size(ensemble.filter(n, !n.serving)) < 2", "2 of 3 members not serving (zk2, zk3), expected less than 2"),
         ("cel.bind(first, ensemble[0], !first.serving)", "zk1: serving"),
+        ("cel.bind(all_run, ensemble.all(n, n.serving), all_run)", "not all run"),
     ])
     func `a false guard shows the values that decide it`(condition: String, reason: String) throws {
         var run = try Transcript(runbook("  - { id: guard, ensure: \"\(condition)\" }"))
@@ -131,5 +132,12 @@ import Testing
         #expect(run.machine.openGates.first?.gate.message.contains(line) == true)
         let graph = MermaidDrawing(of: PlanDrawing(of: run.binding.plan)).text
         #expect(graph.contains("run: changes") && graph.contains("wipes if it reaches a node"))
+    }
+
+    @Test func `adjacent references to earlier lines become one`() {
+        var narration = Narration()
+        narration.show("the first reason")
+        narration.show("the second reason")
+        #expect(narration.abridged("Failed: the first reason; the second reason") == "Failed: (see above)")
     }
 }

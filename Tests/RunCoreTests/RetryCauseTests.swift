@@ -73,7 +73,7 @@ import Testing
     @Test func `a yes for two causes does not repeat work that has only one`() throws {
         var retry = try Self.retry(Self.failed(Self.loop), edited: "zk1")
         try retry.unpause()
-        #expect(try retry.drain() == ["a on zk1"] && retry.question.contains("each[zk2]"))
+        #expect(try retry.drain() == ["a on zk1"] && retry.question.contains("'each' for zk2"))
     }
 
     @Test func `a yes about another step repeats nothing irreversible`() throws {

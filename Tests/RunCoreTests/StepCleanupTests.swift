@@ -163,4 +163,18 @@ import Testing
         #expect(preview.steps.map(\.isCleanup) == [false, true] && preview.steps[1].targets?.candidates == ["b1"])
         #expect(preview.longest > .minutes(10))
     }
+
+    @Test func `the report of a failed cleanup begins with the first error, and has no ids`() throws {
+        let command = "run: { local: true, command: [x], effect: changes }"
+        var run = try Transcript(
+            runbook("  - { id: drain_it, \(command), cleanup: { \(command) } }\n  - { \(command) }")
+        )
+        try run.start()
+        try run.execute()
+        try run.execute(.exited(status: 1), output: "unknown directive")
+        try run.execute(.exited(status: 2))
+        let reason = try #require(run.finish?.reason)
+        #expect(reason.hasPrefix("the engine's machine: exit status 1: unknown directive; the cleanup of 'drain it'"))
+        #expect(run.notes.contains(.cleanupStopped("cleanup/drain_it", reason: reason, channels: [])))
+    }
 }

@@ -138,7 +138,7 @@ import Testing
         #expect(try run.execute(.exited(status: 1)) == ["act start kafka on b1"])
         let lines = try run.execute()
         #expect(lines.count == 1)
-        #expect(lines.first?.contains("it is in doubt whether stop happened: b2: the link broke") == true, "\(lines)")
+        #expect(lines.first?.contains("it is in doubt whether 'stop' happened: b2: the link broke") == true, "\(lines)")
         #expect(try run.notified().first?.hasPrefix("finish escalated: ") == true)
     }
 

@@ -78,4 +78,15 @@ import Testing
         small.hosts.say("little", by: "act")
         #expect(try await small.run() == .succeeded)
     }
+
+    @Test(arguments: [(0, "password=abc"), (1, "password=***")])
+    func `a failed command's password is masked in the journal`(status: Int, stored: String) async throws {
+        let life = EngineIncarnation(try PlanFixture.binding(Sample.oneCommand(), nodes: 1))
+        life.hosts.say("password=abc", by: "act")
+        life.hosts.end("act", with: [.exited(status: status)])
+        _ = try await life.run()
+        #expect(
+            life.journal.holds { if case .ended(_, let end, _) = $0 { end.standardError == stored } else { false } }
+        )
+    }
 }

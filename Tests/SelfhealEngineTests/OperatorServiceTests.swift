@@ -74,7 +74,7 @@ import Testing
         let question = OperatorRequest.question(run: "run-1", step: nil)
         #expect(
             try await self.perform(question, as: "ada-user", on: run)
-                == .success(.question(run: run.id, gate: "allow", message: gate.message, digest: gate.digest))
+                == .success(.question(run: run.id, gate: "allow", message: gate.briefing, digest: gate.digest))
         )
         #expect(try await self.perform(question, as: "mallory", on: run).failure?.kind == .forbidden)
         for wrong in ["", String(gate.shortDigest.dropLast()), "0123456789ab", "sha256:other"] {

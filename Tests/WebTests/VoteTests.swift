@@ -27,7 +27,8 @@ import Testing
             return try await group.reduce(into: [Int: Int]()) { $0[$1, default: 0] += 1 }
         }
         #expect(statuses == [200: 1, 409: 999])
-        #expect(try await site.call("/runs/\(run)", as: ada).json["summary"]?["records"] == 2)
+        // The start, the forecast and one vote.
+        #expect(try await site.call("/runs/\(run)", as: ada).json["summary"]?["records"] == 3)
         #expect(try await site.project.run("approve", run, "--input", "depth=deep").status == 1)
         let gate = try await site.call("/runs/\(run)", as: ada).json["gates"]?[0]
         #expect(gate?["approved_by"] == ["ada"] && gate?["obstacle"] != nil && gate?["inputs"]?[0]?["agreed"] == "deep")

@@ -41,7 +41,9 @@ struct PendingRequests {
             guard let wakeAt, wakeAt <= at else {
                 return "a timer fired in the recorded run, but the replay has no timer at that time"
             }
-        case .voted, .cancelRequested, .settled, .undoRequested, .pauseRequested, .continued, .triggerCleared: break
+        case .voted, .cancelRequested, .settled, .undoRequested, .pauseRequested, .continued, .triggerCleared,
+            .forecasted:
+            break
         }
         guard let forgotten = self.toBegin.first, !event.isBeginning else {
             return nil
@@ -63,7 +65,7 @@ struct PendingRequests {
         case .observed(let request, _, _), .probed(let request, _, _): self.questions.remove(request)
         case .notified(let notice, _, _): self.notices.remove(notice)
         case .started, .refused, .voted, .clockReached, .cancelRequested, .settled, .undoRequested, .pauseRequested,
-            .continued, .triggerCleared:
+            .continued, .triggerCleared, .forecasted:
             break
         }
         for effect in effects {

@@ -113,7 +113,7 @@ struct RecordedResponses {
             case .cancelRequested(_, _, let at), .settled(_, _, let at), .triggerCleared(_, let at),
                 .undoRequested(_, _, let at), .pauseRequested(_, let at), .continued(_, let at):
                 self.words.append((since(at), index + 1, event))
-            case .started, .refused, .resumed, .began, .clockReached: break
+            case .started, .refused, .resumed, .began, .clockReached, .forecasted: break
             }
             for effect in effects {
                 switch effect {

@@ -49,6 +49,8 @@ package struct Timeline: Sendable {
     private let run: RunID
     private var toleratedFailure: String?
     package var shownOutput = ShownOutput.none
+    /// Whether a question lists all that its approval covers, or only says where to find that.
+    package var showsScope = true
 
     /// Creates a timeline for a terminal with `width` columns.
     package init(of run: RunID, width: Int = 120) {
@@ -81,14 +83,14 @@ package struct Timeline: Sendable {
         case .resumed: return [Line(at: at, weight: .alarm, text: "the run is resumed")]
         case .began(let effect, _):
             self.begun[effect] = at
-            return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): started")]
+            return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): sending")]
         case .ended(let effect, let report, _):
             // A command that was not sent has no duration, and its reason is long enough already.
             let wasSent = if case .notSent = report.ending { false } else { true }
             let took = self.begun[effect].flatMap { wasSent ? " after \(at.elapsed(since: $0).rounded)" : nil } ?? ""
             let ending = self.acts[effect]?.text(of: report) ?? report.ending.text
             let line = Line(at: at, weight: .detail, text: "\(self.name(of: effect)): \(ending)\(took)")
-            return [line] + (self.showsOutput(of: effect) ? Self.output(of: report, at: at) : [])
+            return [line] + (self.showsOutput(of: effect) ? self.output(of: report, effect, at: at) : [])
         case .cancelRequested(let person, let because, _):
             let why = because.isEmpty ? "" : ": \(because)"
             return [Line(at: at, weight: .alarm, text: "cancelled by \(person)\(why)")]
@@ -96,6 +98,8 @@ package struct Timeline: Sendable {
             let what = settlement.happened ? "happened" : "did not happen"
             let text = "settled by \(settlement.by): \(step) \(what) (\(settlement.because))"
             return [Line(at: at, weight: .main, text: text)]
+        case .forecasted(_, let text, _):
+            return text.split(separator: "\n").map { Line(at: at, weight: .main, text: String($0)) }
         case .triggerCleared(let what, _):
             return [Line(at: at, weight: .main, text: "trigger resolved; the run continues: \(what)")]
         case .notified(let notice, let deliveries, _):
@@ -145,10 +149,10 @@ package struct Timeline: Sendable {
             let head =
                 "\(self.name(of: gate.step).beforeClause) waiting for \(gate.needed.counted("approval")) from \(who) (timeout "
                 + "\(left.rounded))"
-            return [Line(at: at, weight: .main, text: head)]
-                + gate.message.split(separator: "\n").map { Line(at: at, weight: .main, text: "  \($0)") } + [
-                    Line(at: at, weight: .main, text: how)
-                ]
+            let message = self.showsScope ? gate.message : gate.question
+            let scope = message == gate.message ? [] : ["For all that it covers: selfheal show \(self.run)"]
+            let texts = [head] + message.split(separator: "\n").map { "  \($0)" } + scope + [how]
+            return texts.map { Line(at: at, weight: .main, text: $0) }
         case .notify(let notice):
             let channels = notice.channels.joined(separator: ", ")
             let message = self.narration.abridged(notice.message)
@@ -306,14 +310,21 @@ package struct Timeline: Sendable {
     }
 
     /// Returns the last lines of a command's output.
-    private static func output(of report: CommandReport, at: Instant) -> [Line] {
+    private func output(of report: CommandReport, _ effect: EffectID, at: Instant) -> [Line] {
         [report.standardOutput, report.standardError].flatMap { text -> [Line] in
-            let lines = text.split(separator: "\n", omittingEmptySubsequences: true)
-            let left = lines.count - self.outputLines
+            let lines = text.split(separator: "\n", omittingEmptySubsequences: true).filter {
+                self.shows($0, of: effect)
+            }
+            let left = lines.count - Self.outputLines
             let more = left > 0 ? ["… \(left) earlier lines omitted; 'selfheal show --format json' has them"] : []
-            let shown = more + lines.suffix(self.outputLines).map { String($0).shortened(to: self.outputWidth) }
+            let shown = more + lines.suffix(Self.outputLines).map { String($0).shortened(to: Self.outputWidth) }
             return shown.map { Line(at: at, weight: .detail, text: "\(TimelineMark.output) \($0.printable)") }
         }
+    }
+
+    /// Whether a line of output is for people, unlike the name of a file's saved copy.
+    package func shows(_ line: Substring, of effect: EffectID) -> Bool {
+        self.acts[effect]?.setting.file == nil || !line.hasPrefix("copy=")
     }
 
     /// Returns the host that a command targets, if any.

@@ -56,6 +56,10 @@ package struct Gate: Hashable, Sendable {
     package var inputs: [ApprovalInput] = []
     /// The actions and nodes that the approval covers.
     var touches: [ApprovalScope.Touch]
+    /// The end of the message, which lists them.
+    var scopeText = ""
+    /// The text of its ``GateForecast``, if the engine has made one.
+    package var forecast: String?
 }
 
 package struct Notice: Hashable, Sendable {

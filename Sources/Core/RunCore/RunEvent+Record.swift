@@ -32,6 +32,7 @@ extension RunEvent {
         case began = "effect.began"
         case ended = "effect.ended"
         case voted = "gate.voted"
+        case forecasted = "gate.forecasted"
         case notified = "notice.told"
         case clockReached = "clock.reached"
         case cancelRequested = "run.cancel_requested"
@@ -77,6 +78,10 @@ extension RunEvent {
             writer.field("step", step.text)
             vote.write(to: &writer)
             return .voted
+        case .forecasted(let step, let text, _):
+            writer.field("step", step.text)
+            writer.field("text", text)
+            return .forecasted
         case .notified(let notice, let deliveries, _):
             writer.field("notice", notice.text)
             Self.write(deliveries, to: &writer)
@@ -175,6 +180,7 @@ extension RunEvent {
         case .began: self = .began(EffectID(try reader.text("effect")), at: at)
         case .ended: self = .ended(EffectID(try reader.text("effect")), try CommandReport(reader), at: at)
         case .voted: self = .voted(StepKey(try reader.text("step")), try Vote(reader), at: at)
+        case .forecasted: self = .forecasted(StepKey(try reader.text("step")), text: try reader.text("text"), at: at)
         case .notified:
             self = .notified(NoticeID(try reader.text("notice")), deliveries: try reader.deliveries(), at: at)
         case .cancelRequested:

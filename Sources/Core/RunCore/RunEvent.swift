@@ -35,13 +35,15 @@ package enum RunEvent: Hashable, Sendable {
     ///
     /// The run continues, and the event is shown to operators.
     case triggerCleared(what: String, at: Instant)
+    /// The engine made this ``GateForecast`` for a gate that has just opened; it changes no decision.
+    case forecasted(StepKey, text: String, at: Instant)
 
     package var moment: Instant {
         switch self {
         case .started(let at), .refused(_, let at), .resumed(let at), .observed(_, _, let at), .probed(_, _, let at),
             .began(_, let at),
             .ended(_, _, let at), .voted(_, _, let at), .notified(_, _, let at), .clockReached(let at),
-            .cancelRequested(_, _, let at), .settled(_, _, let at),
+            .cancelRequested(_, _, let at), .settled(_, _, let at), .forecasted(_, _, let at),
             .triggerCleared(_, let at), .undoRequested(_, _, let at), .pauseRequested(_, let at), .continued(_, let at):
             at
         }
@@ -53,7 +55,7 @@ package enum RunEvent: Hashable, Sendable {
         case .began(let effect, _), .ended(let effect, _, _): effect
         case .started, .refused, .resumed, .observed, .probed, .voted, .notified, .clockReached, .cancelRequested,
             .settled,
-            .undoRequested, .pauseRequested, .continued, .triggerCleared:
+            .undoRequested, .pauseRequested, .continued, .triggerCleared, .forecasted:
             nil
         }
     }

@@ -23,6 +23,8 @@ package struct RunMachine: Hashable, Sendable {
 
     private var context: RunContext
     private var stage: Stage = .ready
+    /// The latest forecast of each gate.
+    private var forecasts: [StepKey: String] = [:]
 
     /// Creates a machine.
     ///
@@ -102,6 +104,10 @@ package struct RunMachine: Hashable, Sendable {
     ///
     /// - Throws: ``ReplayError`` if the event contradicts the run's history. This stops the run but not the daemon.
     package mutating func handle(_ event: RunEvent) throws(ReplayError) -> [RunEffect] {
+        if case .forecasted(let step, let text, _) = event {
+            self.forecasts[step] = text
+            return []
+        }
         // If the wall clock is set back, the run's time stands still until the clock catches up.
         self.context.now = max(self.context.now, event.moment)
         if self.context.obligations != nil, self.outcome == nil {
@@ -347,7 +353,8 @@ extension RunMachine {
     package var openGates: [ApprovalGate] {
         var gates = self.context.pause?.value.renewals ?? []
         self.visit { step in
-            if case .asking(let gate) = step.phase {
+            if case .asking(var gate) = step.phase {
+                gate.gate.forecast = self.forecasts[step.key]
                 gates.append(gate)
             }
         }

@@ -76,3 +76,20 @@ extension RunDriver.Dependencies {
         return self.secrets.mask(report).bounded(to: act.outputLimit)
     }
 }
+
+extension CommandReport {
+    /// Masks credentials in the stream that the reason of a failure quotes.
+    ///
+    /// The output of a successful command stays as it is, because later steps may use it.
+    func maskingCause(of act: Action) -> CommandReport {
+        guard case .exited(let status) = self.ending, !act.isDone(with: status) else {
+            return self
+        }
+        var report = self
+        if self.standardError.isEmpty {
+            report.standardOutput = self.standardOutput.maskingCredentials
+        }
+        report.standardError = self.standardError.maskingCredentials
+        return report
+    }
+}

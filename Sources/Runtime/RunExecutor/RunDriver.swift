@@ -34,6 +34,8 @@ package struct RunDriver: Sendable {
         package var secrets: RunSecrets
         /// Called with the machine after each flush, before the effects start.
         package var onFlush: (@Sendable (RunMachine) async throws -> Void)?
+        /// The longest that an approval request waits for its forecast, or `nil` for no forecasts.
+        package var forecastTime: Milliseconds?
 
         package init(
             log: any RunLog,
@@ -266,6 +268,7 @@ package struct RunDriver: Sendable {
                 }
             }
         }
+        try await self.addForecasts(to: &steps, &position.machine)
         let isFirst = position.held.isEmpty
         let mayWait = position.mayWait(with: steps, atMost: self.batchWindow, at: self.dependencies.clock.now)
         position.held += steps
@@ -280,6 +283,28 @@ package struct RunDriver: Sendable {
             return
         }
         try await self.write(&position, &work, answering: answers)
+    }
+
+    /// Gives each approval request its forecast, and adds the events that journal them in the same flush.
+    private func addForecasts(to steps: inout [Step], _ machine: inout RunMachine) async throws {
+        guard let time = self.dependencies.forecastTime else {
+            return
+        }
+        var deadline: Instant?
+        for index in steps.indices {
+            for case (let place, .openGate(var gate)) in steps[index].effects.enumerated()
+            where machine.canForecast(gate) {
+                // A command of another branch has been cleared with fresh facts, and must not wait for probes.
+                let hasCommand = steps.contains { if case .began = $0.event { true } else { false } }
+                let end = deadline ?? self.dependencies.clock.now + (hasCommand ? self.batchWindow : time)
+                deadline = end
+                let text = await self.dependencies.forecast(at: gate, of: machine, by: end)
+                gate.forecast = text
+                steps[index].effects[place] = .openGate(gate)
+                let event = RunEvent.forecasted(gate.step, text: text, at: steps[steps.count - 1].event.moment)
+                steps.append(Step(event: event, effects: try machine.handle(event)))
+            }
+        }
     }
 
     /// Journals the pending events, then starts their effects.
@@ -348,12 +373,12 @@ package struct RunDriver: Sendable {
                 let report = await dependencies.execute(act, in: inventory) { output in
                     dependencies.observer.printed(output, in: run)
                 }
-                inbox.post { .ended(act.effect, report, at: $0) }
+                inbox.post { .ended(act.effect, report.maskingCause(of: act), at: $0) }
             }
         case .inquire(let act):
             work.addTask {
                 let report = await dependencies.inquire(act, in: inventory)
-                inbox.post { .ended(act.effect, report, at: $0) }
+                inbox.post { .ended(act.effect, report.maskingCause(of: act), at: $0) }
             }
         case .stop(let effect):
             work.addTask {

@@ -63,6 +63,7 @@ struct SpanBuilder: Sendable {
         switch event {
         case .started, .refused: self.startRun(at: at)
         case .resumed: self.root?.add(event: "resumed", at: at)
+        case .forecasted: break
         case .triggerCleared: self.root?.add(event: "trigger_resolved", at: at)
         case .pauseRequested: self.root?.add(event: "pause_requested", at: at)
         case .continued: self.root?.add(event: "continued", at: at)

@@ -85,6 +85,8 @@ package final class Engine: Sendable {
     private static let resumeAttempts = 3
     /// The maximum time by which sweeping old receipts may delay the end of a run.
     private static let sweepTimeout = Duration.seconds(15)
+    /// The longest that an approval request waits for its forecast.
+    private static let forecastTime = Milliseconds.seconds(4)
 
     /// Locks the store.
     ///
@@ -420,6 +422,7 @@ package final class Engine: Sendable {
             clock: self.clock,
             secrets: secrets
         )
+        dependencies.forecastTime = Self.forecastTime
         if let yielding {
             dependencies.onFlush = { try await yielding.yield(ifWaiting: $0) }
         }

@@ -90,6 +90,7 @@ extension Console {
         let question = Fields.prose(parts: gate.question ?? [MessagePart(text: gate.message, isLiteral: false)])
         return [
             "isStart": gate.isStart ?? false, "paragraphs": question, "effects": lines,
+            "forecast": gate.forecast?.printableLines,
             "omitted": summary.omitted == 0 ? nil : summary.omitted.counted("more step"),
             "idle": idle == 0 ? nil : idle.counted("step"), "left": Fields.duration(max(0, gate.deadline - now)),
             "laterCount": gate.laterSteps.flatMap { $0.isEmpty ? nil : $0.count.counted("more step") },

@@ -5,6 +5,9 @@ import RunVocabulary
 
 /// Selects the lines of a log that explain why a server exited.
 enum LogExcerpt {
+    /// One of the first lines of each Kafka process.
+    static let kafkaStart = "Registered signal handlers for"
+
     private static let errorLines = 3
     private static let lastLines = 2
     /// In Unicode scalars, because one character can have any number of them.
@@ -17,9 +20,19 @@ enum LogExcerpt {
     /// A server prints many lines while it shuts down, so the end alone seldom has the cause.
     static func text(of log: String) -> String {
         let lines = self.lines(of: log)
-        let errors = lines.indices.filter { self.isError(lines[$0]) }
-        return Set(errors.suffix(self.errorLines)).union(lines.indices.suffix(self.lastLines)).sorted()
+        // An error that repeats differs only in its time and its counters.
+        var seen: Set<String> = []
+        let kept = lines.indices.reversed().filter {
+            !self.isError(lines[$0]) || seen.insert(String(lines[$0]).filter { !$0.isNumber }).inserted
+        }
+        let errors = kept.filter { self.isError(lines[$0]) }
+        return Set(errors.prefix(self.errorLines)).union(kept.prefix(self.lastLines)).sorted()
             .map { self.shortened(lines[$0]) }.joined(separator: " | ")
+    }
+
+    /// Returns the line that can explain a SIGKILL; the other errors of a killed process did not end it.
+    static func causeOfKill(in log: String) -> String? {
+        self.lines(of: log).last { $0.contains("OutOfMemoryError") }.map(self.shortened)
     }
 
     /// Returns the last error, or else the last line.
@@ -38,10 +51,17 @@ enum LogExcerpt {
         guard let last = all.lastIndex(where: { !self.isOfSystemd($0) }) else {
             return all
         }
-        let previousEnd = all[..<last].lastIndex {
-            self.isOfSystemd($0) && !$0.hasPrefix("Start") && !$0.hasPrefix("Stopping")
+        let later = all[last...].drop { !self.isEnd($0) }.drop { !$0.hasPrefix("Start") }
+        guard !later.contains(where: self.isEnd) else {
+            // A later process has ended without any output.
+            return Array(later)
         }
-        return all[(previousEnd ?? 0)...last].filter { !self.isOfSystemd($0) }
+        let first = all[...last].lastIndex { self.isEnd($0) || $0.contains(self.kafkaStart) }
+        return all[(first ?? 0)...last].filter { !self.isOfSystemd($0) }
+    }
+
+    private static func isEnd(_ line: Substring) -> Bool {
+        self.isOfSystemd(line) && !line.hasPrefix("Start") && !line.hasPrefix("Stopping")
     }
 
     /// Whether systemd reports a change of a unit's state, as opposed to the reason that a program did not start.
@@ -56,7 +76,7 @@ enum LogExcerpt {
     }
 
     private static func shortened(_ line: Substring) -> String {
-        let scalars = String(line.map { $0 == "\t" ? " " : $0 }).printable.unicodeScalars
+        let scalars = String(line.map { $0 == "\t" ? " " : $0 }).maskingCredentials.printable.unicodeScalars
         let kept = String(String.UnicodeScalarView(scalars.prefix(self.lineLength)))
         return scalars.count > self.lineLength ? kept + "…" : kept
     }

@@ -134,6 +134,7 @@ extension Simulation {
 
     private mutating func open(_ gate: Gate) {
         self.gates[gate.step] = gate
+        self.onGate?(gate, self)
         self.adviseOnPeople(at: gate)
         let deadline = gate.deadline.elapsed(since: self.now)
         self.note(.gate, step: gate.step, "waiting for \(gate.awaited) (timeout \(deadline)): \(gate.message)")

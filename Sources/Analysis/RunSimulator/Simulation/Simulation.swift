@@ -95,6 +95,8 @@ package struct Simulation {
     var givenObservations: [NodeName: [String: Fact]] = [:]
     var acts: [EffectID: RunningAction] = [:]
     var gates: [StepKey: Gate] = [:]
+    /// Lets a test inspect the run and the cluster when a gate opens.
+    var onGate: (@Sendable (Gate, Simulation) -> Void)?
     /// The number of questions after failures that each person has answered.
     var answerCounts: [PersonName: Int] = [:]
     private var escalations = SimulatedEscalations()
@@ -221,7 +223,7 @@ package struct Simulation {
     /// Prepares a simulation and returns it with any diagnostics.
     ///
     /// The simulation is `nil` if it cannot start.
-    private static func prepare(
+    static func prepare(
         _ plan: Plan,
         in scenario: Scenario,
         seed: UInt64,
@@ -250,7 +252,7 @@ package struct Simulation {
 
     // MARK: Advancing time
 
-    private mutating func walk() {
+    mutating func walk() {
         self.prepare()
         let limit = Instant(milliseconds: self.scenario.until.count)
         let pace = Self.pace * Int64(max(1, self.clusterState.inventory.nodes.count))

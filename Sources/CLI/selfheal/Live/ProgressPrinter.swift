@@ -80,6 +80,7 @@ final class ProgressPrinter: RunObserver {
             var lines = text.split(separator: "\n", omittingEmptySubsequences: false)
             let rest = String(lines.popLast() ?? "")
             state.unfinished[stream] = rest.isEmpty ? nil : String(rest.suffix(Self.maxLineLength))
+            lines.removeAll { state.timeline?.shows($0, of: output.effect) == false }
             return (lines, state.timeline?.target(of: output.effect))
         }
         // Align the text before the bar with the timestamps above it, unless the host name is longer.
@@ -103,6 +104,7 @@ final class ProgressPrinter: RunObserver {
             var timeline = state.timeline ?? Timeline(of: run, width: Terminal.width(of: STDERR_FILENO))
             state.timeline = nil
             timeline.shownOutput = .resumed
+            timeline.showsScope = false
             let timelineLines = lines(&timeline)
             state.timeline = timeline
             state.startedAt = state.startedAt ?? timelineLines.first?.at

@@ -117,9 +117,9 @@ struct TerminalApprovals {
         let words = gate.answers.map(\.typedWord)
         let question =
             switch gate.kind {
-            case .approval: "Approve '\(gate.step)' as \(self.person.name)?"
-            case .manualStep: "Is '\(gate.step)' done?"
-            case .failure: "How should '\(gate.step)' continue?"
+            case .approval: "Approve '\(gate.name)' as \(self.person.name)?"
+            case .manualStep: "Is '\(gate.name)' done?"
+            case .failure: "How should '\(gate.name)' continue?"
             }
         var plea = ""
         while !Task.isCancelled {

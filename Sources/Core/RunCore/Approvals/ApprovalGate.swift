@@ -29,7 +29,7 @@ package struct ApprovalGate: Hashable, Sendable {
         case ignored(VoteRefusal)
     }
 
-    package let gate: Gate
+    package internal(set) var gate: Gate
     private let requester: PersonName
     private let requesterMayApprove: Bool
     private var granted: [PersonName] = []

@@ -95,8 +95,7 @@ extension ApprovalScope.Touch {
         case .expression(let text):
             CELExpression.parse(text).0.flatMap { Paraphrase().noun($0.root) }.map { "\($0), as computed later" }
                 ?? "nodes that are computed later"
-        case .foundBy(let steps):
-            "the nodes found by \(steps.map { "'\($0)'" }.joined(separator: " and "))"
+        case .foundBy: "nodes that a later step selects"
         }
     }
 }

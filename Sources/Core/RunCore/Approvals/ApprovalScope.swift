@@ -477,7 +477,7 @@ extension PlanState {
     /// The successor states, except those that need this gate's approval.
     ///
     /// A gate that `when` can skip excludes none.
-    fileprivate var nextWithoutApproval: [Int] {
+    var nextWithoutApproval: [Int] {
         guard case .approve = self.action, self.when == nil else {
             return self.destinations
         }

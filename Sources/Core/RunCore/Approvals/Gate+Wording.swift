@@ -28,6 +28,29 @@ extension Vote.Decision {
 }
 
 extension Gate {
+    /// The text that people are asked, in which a forecast replaces the whole scope.
+    package var briefing: String {
+        let lines = (self.forecast == nil ? self.message : self.question).split(whereSeparator: \.isNewline)
+        // The message can state a risk to data, so its words must arrive unchanged.
+        return Briefing(
+            risk: lines.filter { !$0.allSatisfy(\.isWhitespace) }.joined(separator: "\n"),
+            deadline: self.forecast ?? "Answer by \(self.deadlineText(at: nil))"
+        ).text
+    }
+
+    /// Returns the deadline, without its date if that is obvious at `now`.
+    func deadlineText(at now: Instant?) -> String {
+        let time = CivilDateTime(unixMilliseconds: self.deadline.milliseconds)
+        let isNear = now.map { self.deadline.elapsed(since: $0) <= .minutes(12 * 60) } ?? false
+        return "\(isNear ? "" : time.dateText + " ")\(time.timeText.prefix(5)) UTC"
+    }
+
+    /// The title, or else the words of the step's id.
+    package var name: String {
+        let id = self.step.stepName
+        return self.title == id.text ? id.entryGateTitle ?? id.text.spaced : self.title
+    }
+
     /// The answer that the run waits for, such as `2 approvals from role:sre`.
     package var awaited: String {
         switch self.kind {

@@ -18,7 +18,7 @@ extension Notice {
             step: gate.step,
             channels: gate.channels,
             severity: gate.kind == .manualStep ? .warning : .critical,
-            message: "\(lead): \(gate.message)"
+            message: "\(lead): \(gate.briefing)"
         )
     }
 }

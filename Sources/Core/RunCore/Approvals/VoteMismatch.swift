@@ -85,7 +85,7 @@ package struct VoteMismatch: Hashable, Sendable {
             case .began(let action, _), .ended(let action, _, _): self.actions.contains(action)
             case .notified(let notice, _, _): notice.isApprovalRequest || self.notices.contains(notice)
             case .started, .refused, .resumed, .voted, .clockReached, .cancelRequested, .settled, .undoRequested,
-                .pauseRequested, .continued, .triggerCleared:
+                .pauseRequested, .continued, .triggerCleared, .forecasted:
                 true
             }
         }

@@ -25,7 +25,8 @@ extension TargetCommandMachine {
         guard context.binding.isStepwise == true, !context.wasCancelled, self.released != act.digest else {
             return false
         }
-        self.ask(Pause(.step, reason: "the next command is \(act.description)"), about: act, step, &context)
+        let command = context.hidesIDs ? act.description(at: step.planned.state.words) : act.description
+        self.ask(Pause(.step, reason: "the next command is \(command)"), about: act, step, &context)
         return true
     }
 

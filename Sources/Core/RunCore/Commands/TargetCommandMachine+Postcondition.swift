@@ -68,6 +68,9 @@ extension TargetCommandMachine {
         }
         guard !context.isDryRun else {
             context.assume(.verification(order), at: step.key, lookup: Lookup(order, of: step, context))
+            guard !proof.isOfEarlierRun else {
+                return self.retry(given: .verified, step, &context)
+            }
             return self.finish(.succeeded, reason: nil, step, &context)
         }
         let request = context.nextRequest()

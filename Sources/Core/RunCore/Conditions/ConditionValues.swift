@@ -174,12 +174,32 @@ struct ConditionValues {
             subject = owner.displayName
         }
         if case .bool(let holds) = value, let (step, field) = Self.stepField(node), field == "succeeded" {
-            return [Statement(text: "'\(step)' has \(holds ? "" : "not ")succeeded")]
+            return [Statement(text: "'\(step.spaced)' has \(holds ? "" : "not ")succeeded")]
+        }
+        if case .bool(let holds) = value, let denial = Self.denial(of: name) {
+            return [Statement(subject: subject, text: holds ? name : denial)]
         }
         guard case .bool(let holds) = value, Paraphrase.adjectives.contains(name) || name == "answered" else {
             return [Statement(subject: subject, text: "\(name) is \(Self.shown(value))")]
         }
         return [Statement(subject: subject, text: holds ? name : name == "answered" ? "no answer" : "not \(name)")]
+    }
+
+    /// Negates the name of a flag that is a claim, such as `all run` or `quorum is behind`; `nil` for other names.
+    private static func denial(of name: String) -> String? {
+        var words = name.split(separator: " ")
+        guard let verb = words.dropLast().firstIndex(where: { ["all", "is", "are", "can", "has"].contains($0) }),
+            !name.contains("'")
+        else {
+            return nil
+        }
+        switch words[verb] {
+        case "all": return verb == 0 ? "not \(name)" : nil
+        case "can": words[verb] = "cannot"
+        case "has" where !words[verb + 1].hasSuffix("ed"): words[verb] = "does not have"
+        default: words.insert("not", at: verb + 1)
+        }
+        return words.joined(separator: " ")
     }
 
     /// Returns the parts of `steps.STEP.FIELD`, which may be inside a conversion.
@@ -202,7 +222,7 @@ struct ConditionValues {
         case .global(let name), .local(let name, _): return name.spaced
         case .select(let selection), .optionalSelect(let selection):
             if let (step, field) = self.stepField(node) {
-                return "\(field.spaced) of '\(step)'"
+                return "\(field.spaced) of '\(step.spaced)'"
             }
             if case .global("cluster") = selection.operand.kind {
                 return "the cluster's \(selection.field)"
@@ -222,7 +242,7 @@ struct ConditionValues {
 
     private static func shown(_ value: CELValue) -> String {
         switch value {
-        case .string(let text): text.cut(to: self.valueLength).asWord
+        case .string(let text): String(text.prefix(1_000)).maskingCredentials.cut(to: self.valueLength).asWord
         case .list(let elements): elements.isEmpty ? "empty" : self.names(elements.map(self.shown))
         case .record: value.displayName
         case .unknown: "unknown"

@@ -45,7 +45,7 @@ struct Paraphrase {
         case .select(let selection):
             if case .global("parameters") = selection.operand.kind { return selection.field.spaced }
             if case .global("settings") = selection.operand.kind { return selection.field.spaced }
-            if case .global("steps") = selection.operand.kind { return "'\(selection.field)'" }
+            if case .global("steps") = selection.operand.kind { return "'\(selection.field.spaced)'" }
             return self.noun(selection.operand).map { "the \(selection.field.spaced) of \($0)" }
         case .list(let elements):
             let names = elements.compactMap(self.noun)
@@ -116,6 +116,11 @@ struct Paraphrase {
             return nil
         }
         guard self.element == nil else {
+            if self.field(left) == "problem", case .literal(.string("")) = right.kind,
+                [.equal, .notEqual].contains(operation)
+            {
+                return "\(self.have) \(operation == .equal ? "no" : "a") problem"
+            }
             return self.field(left).map { field in
                 field == "health" && right.isConstant
                     ? "\(self.be) \(relation)\(other)" : "\(self.have) \(field.spaced) \(relation)\(other)"

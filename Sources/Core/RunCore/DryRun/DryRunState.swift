@@ -61,6 +61,10 @@ struct DryRunState: Hashable, Sendable {
     var lists: [OpenSides.ID: OpenSides] = [:]
     /// The key prefixes of the lists that can end in several good ways.
     var openEndings: Set<String> = []
+    /// The results of gates that any vote closes.
+    var answers: [StepKey: ApprovalGate.Answer] = [:]
+    /// The kinds of probes that are not sent, because they write or run a site's own program.
+    var withheldProbes: [ProbeDescriptor] = []
 }
 
 /// An effect of a dry run's machine, or an assumption that it has made.

@@ -102,7 +102,7 @@ struct OpenSides: Hashable, Sendable {
 }
 
 extension [PlanState] {
-    fileprivate func reachable(from start: Int, by next: (PlanState) -> [Int]) -> Set<Int> {
+    func reachable(from start: Int, by next: (PlanState) -> [Int]) -> Set<Int> {
         var (found, waiting) = (Set<Int>(), [start])
         while let index = waiting.popLast() {
             waiting += found.insert(index).inserted ? next(self[index]) : []

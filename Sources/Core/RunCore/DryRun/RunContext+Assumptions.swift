@@ -10,8 +10,11 @@ import RunVocabulary
 ///
 /// In a real run, each method returns `nil` or `false` and changes nothing.
 extension RunContext {
-    /// A path into JSON or into outputs reads better as it is written.
-    private static func words(of condition: Expression) -> String {
+    /// A path into JSON or into outputs reads better as it is written, but the preview of a retry shows no expressions.
+    private func words(of condition: Expression) -> String {
+        guard !self.isForecast else {
+            return condition.paraphrase ?? "the condition in line \(condition.place.line) holds"
+        }
         let hasPath = [".json", ".outputs", ".inputs"].contains { condition.text.contains($0) }
         return (hasPath ? nil : condition.paraphrase) ?? condition.cel.oneLine
     }
@@ -23,7 +26,7 @@ extension RunContext {
         guard self.isUndecided(because: reason) else {
             return false
         }
-        let words = Self.words(of: condition)
+        let words = self.words(of: condition)
         self.mayBeSkipped(step, runs: "if \(words)", skipped: "unless \(words)")
         return true
     }
@@ -41,7 +44,7 @@ extension RunContext {
         guard self.isUndecided(because: reason) else {
             return false
         }
-        self.assume(.check(Self.words(of: condition)), at: step.key)
+        self.assume(.check(self.words(of: condition)), at: step.key)
         return true
     }
 
@@ -70,7 +73,7 @@ extension RunContext {
         var completion = StepCompletion(.succeeded)
         completion.next = first.next
         self.dryRun?.value.assumed.insert(step.key)
-        let words = open.map { Self.words(of: $0.when) }
+        let words = open.map { self.words(of: $0.when) }
         guard action.form != .ensure || self.continues(at: last, after: step) else {
             self.assume(.check(words[0]), at: step.key)
             return completion
@@ -98,14 +101,15 @@ extension RunContext {
         }
         let names: NamedValues = order.targets.first.map { ["target": NodeValue.value(of: $0, in: self)] } ?? [:]
         guard
-            state.hasChanged || order.targets.contains(where: \.isPlaceholder)
+            state.hasChanged || state.withheldProbes.contains(probe.descriptor)
+                || order.targets.contains(where: \.isPlaceholder)
                 || probe.templates.contains(where: { self.isUndecided($0, with: names) })
         else {
             return nil
         }
         let lookup = Lookup(order, of: step, self)
         if case .wait(let action) = step.planned.state.action {
-            self.assume(.wait(order, until: Self.words(of: action.until), present: nil), at: step.key, lookup: lookup)
+            self.assume(.wait(order, until: self.words(of: action.until), present: nil), at: step.key, lookup: lookup)
         } else {
             self.assume(.probe(order), at: step.key, lookup: lookup)
         }
@@ -127,7 +131,7 @@ extension RunContext {
             return completion
         }
         let present = Lookup.text(of: verdict) { self.explanation(ofFalse: action.until, on: results) }
-        self.assume(.wait(order, until: Self.words(of: action.until), present: present), at: step.key)
+        self.assume(.wait(order, until: self.words(of: action.until), present: present), at: step.key)
         // If the runbook expects a timeout, the cluster may well stay as it is.
         if present != nil, !self.continues(at: step.planned.state.routes.timedOut, after: step) {
             self.assumeChange()
@@ -173,7 +177,7 @@ extension RunContext {
         guard value.uncertainty != nil, self.isUndecided(value) else {
             return value
         }
-        let list = loop.elements.cel.oneLine
+        let list = self.isForecast ? loop.elements.noun ?? "its list" : loop.elements.cel.oneLine
         self.mayBeSkipped(step, runs: "for each \(loop.name) in \(list)", skipped: "if \(list) is empty")
         return .list([.undecided])
     }

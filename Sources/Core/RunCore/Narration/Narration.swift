@@ -140,7 +140,11 @@ package struct Narration: Sendable {
     /// Returns a notification's text with a reference in place of each reason that has been shown.
     package mutating func abridged(_ message: String) -> String {
         defer { self.show(message) }
-        return self.replacingShown(in: message, with: Self.reference)
+        var text = self.replacingShown(in: message, with: Self.reference)
+        while let range = text.firstRange(of: "\(Self.reference); \(Self.reference)") {
+            text.replaceSubrange(range, with: Self.reference)
+        }
+        return text
     }
 
     private static let reference = "(see above)"

@@ -84,6 +84,11 @@ extension PlanState {
         self.shownTitle ?? (self.origin == nil ? self.step.text : self.action.caption)
     }
 
+    /// The ``displayName``, with an id as separate words.
+    var words: String {
+        self.shownTitle ?? (self.origin == nil ? self.step.text.spaced : self.action.caption)
+    }
+
     /// The ``displayName`` inside a sentence.
     package var mention: String {
         self.shownTitle != nil || self.origin == nil
@@ -171,13 +176,50 @@ extension RunContext {
             return "'\(key)'"
         }
         let iteration = self.iteration(of: key)
-        let name = self.title(of: key) ?? (iteration == nil ? key.text : key.stepName.text)
+        let name = self.words(for: key) ?? (iteration == nil ? key.text : key.stepName.text)
         return "'\(name)'" + (iteration.map { " for \($0)" } ?? "")
     }
 
     /// The same, except that a key that needs no explanation stays as it is.
     func mention(of key: StepKey) -> String {
-        self.iteration(of: key) == nil ? key.text : self.name(of: key)
+        self.iteration(of: key) == nil && !self.hidesIDs ? key.text : self.name(of: key)
+    }
+
+    /// Whether texts name every step in words; the runs of released versions keep their ids.
+    var hidesIDs: Bool {
+        self.wording == .values && self.binding.followsFourthRules
+    }
+
+    /// Returns a step's title or other words for it, or `nil` if the run shows its id.
+    func words(for key: StepKey) -> String? {
+        guard self.hidesIDs else {
+            return self.title(of: key)
+        }
+        let (name, path) = (key.stepName, "/" + key.text.stepPath)
+        let steps = self.plan.stepPaths.filter { path.hasSuffix("/" + $0.path) }
+        return steps.max { $0.path.count < $1.path.count }.map { self.plan[$0.id].words }
+            ?? self.title(of: key) ?? name.text.spaced
+    }
+
+    /// Replaces each quoted place in a retry's question with the step's words, unless `command` has the same text.
+    func namingSteps(in text: String, besides command: String) -> String {
+        guard self.hidesIDs else {
+            return text
+        }
+        let paths = Set(self.plan.stepPaths.map(\.path))
+        var parts = text.split(separator: "'", omittingEmptySubsequences: false).map(String.init)
+        for index in parts.indices.dropFirst().dropLast() {
+            let place = parts[index]
+            guard !place.hasPrefix("/"), paths.contains(place.stepPath), !command.contains("'\(place)'") else {
+                continue
+            }
+            let elements = place.split(separator: "[").dropFirst().map { $0.prefix { $0 != "]" } }.filter {
+                !parts[index + 1].hasPrefix(" on \($0)") && !parts[index - 1].hasSuffix(" on \($0) (step ")
+            }
+            parts[index] = self.words(for: StepKey(place.stepPath)) ?? place
+            parts[index + 1] = (elements.isEmpty ? "" : " for \(elements.joined(separator: ", "))") + parts[index + 1]
+        }
+        return parts.joined(separator: "'")
     }
 
     /// Returns a step's title, unless a called runbook has a different step of the same name.
@@ -196,6 +238,6 @@ extension RunContext {
         // A command's reason begins with its target, which the iteration may have named already.
         let target = "\(iteration.prefix { $0 != " " }): "
         let rest = reason.hasPrefix(target) ? String(reason.dropFirst(target.count)) : reason
-        return "\(iteration), step '\(self.title(of: key) ?? key.stepName.text)': \(rest)"
+        return "\(iteration), step '\(self.words(for: key) ?? key.stepName.text)': \(rest)"
     }
 }

@@ -95,7 +95,7 @@ struct Conditions: Hashable, Sendable {
             self.entries.remove(at: oldest)
         }
         let passed = Guard(
-            name: step.planned.state.title ?? step.key.text,
+            name: step.planned.state.words,
             expression: expression,
             scopes: context.scopes
         )

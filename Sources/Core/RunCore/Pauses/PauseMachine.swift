@@ -111,7 +111,7 @@ struct PauseMachine: Hashable, Sendable {
     private mutating func passTime(_ context: inout RunContext) {
         self.pauses.removeAll { [now = context.now] in $0.expiresAt.map { now >= $0 } == true }
         if let expired = self.renewals.first(where: { context.now >= $0.gate.deadline }) {
-            self.fail("the new approval of '\(expired.gate.title)' timed out", &context)
+            self.fail("the new approval of '\(expired.gate.name)' timed out", &context)
         }
         if context.now >= self.nextReminder {
             // One reminder covers those that were missed while no engine was running.
@@ -162,8 +162,8 @@ struct PauseMachine: Hashable, Sendable {
             for index in context.grants.indices where context.grants[index].value.renewalKey == step {
                 context.grants[index].value.at = context.now
             }
-        case .denied(let person): self.fail("\(person) denied the new approval of '\(gate.title)'", &context)
-        case .tooLate: self.fail("the new approval of '\(gate.title)' timed out", &context)
+        case .denied(let person): self.fail("\(person) denied the new approval of '\(gate.name)'", &context)
+        case .tooLate: self.fail("the new approval of '\(gate.name)' timed out", &context)
         }
     }
 

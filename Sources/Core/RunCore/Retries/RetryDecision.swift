@@ -69,7 +69,8 @@ struct ReachedChange {
             reasons: reasons,
             prompt: "send \(self.act.description(at: self.command.place))\(isRepeat ? " again" : "")?",
             offersSkip: offersSkip,
-            isRepeat: isRepeat
+            isRepeat: isRepeat,
+            command: self.act.description(at: "")
         )
     }
 }
@@ -271,7 +272,8 @@ extension RunContext {
                 work: change.text,
                 reasons: [RetryReason(reason)],
                 prompt: "send \(change.act.description(at: change.command.place))?",
-                offersSkip: false
+                offersSkip: false,
+                command: change.act.description(at: "")
             )
             switch self.answer(to: question) {
             case .pending: return .wait

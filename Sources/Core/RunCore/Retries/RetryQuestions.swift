@@ -63,6 +63,8 @@ struct RetryQuestion {
     var isRepeat = false
     /// Whether the work is irreversible or differs from the earlier run's, so that a yes about another step is not enough.
     var needsOwnAnswer = false
+    /// The command that the prompt quotes, which is shown unchanged.
+    var command = ""
 
     fileprivate var reason: String {
         self.lead + self.reasons.map(\.text).joined(separator: "; ")
@@ -111,7 +113,8 @@ extension RunContext {
     /// Asks a new question, unless the operator has answered exactly that one in the preview.
     private mutating func put(_ question: RetryQuestion) -> RetryQuestions.Answer {
         let reach = self.binding.followsFourthRules ? question.reach : ""
-        var pause = Pause(.question, reason: "\(question.prompt) \(question.reason.capitalizingFirstLetter)\(reach)")
+        let text = "\(question.prompt) \(question.reason.capitalizingFirstLetter)\(reach)"
+        var pause = Pause(.question, reason: self.namingSteps(in: text, besides: question.command))
         (pause.offersSkip, pause.isAboutPath) = (question.offersSkip, question.isAboutPath)
         let shown = RetryForecast.Question(
             id: ContentDigest(of: (question.work + pause.reason).utf8).short,

@@ -28,7 +28,7 @@ extension RunContext {
         }
         let unmatched = selections.allSatisfy(\.isUnmatched) ? selections.first : nil
         let isFixed = !selections.isEmpty && loop.elements.reads.isEmpty && !paths.contains { $0.root == "steps" }
-        let name = self.title(of: step.key) ?? step.key.text
+        let name = self.words(for: step.key) ?? step.key.text
         let text =
             unmatched?.unmatchedText ?? (isFixed ? "no node matched in '\(name)'" : "the list of '\(name)' was empty")
         self.emptyLoops.removeAll { $0.state == step.state }

@@ -66,7 +66,7 @@ extension RunContext {
         }
         let key = StepKey(self.failedStep)
         guard let title = self.title(of: key) else {
-            return self.iteration(of: key) == nil ? " at \(key)" : " at \(self.name(of: key))"
+            return " at \(self.mention(of: key))"
         }
         guard self.reason.firstRange(of: title) == nil else {
             return self.iteration(of: key).map { " for \($0)" } ?? ""

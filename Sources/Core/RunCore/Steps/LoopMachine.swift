@@ -27,7 +27,7 @@ struct LoopMachine: Hashable, Sendable {
     private var running: [Iteration] = []
     private var outcomes: [Int: Outcome] = [:]
     private var failures = 0
-    private var lastFailure: String?
+    private var shownFailure: String?
     /// Whether an iteration has failed in a way that `keep_going` does not tolerate.
     private var hasGraveFailure = false
     private var restUntil: Instant?
@@ -158,11 +158,13 @@ struct LoopMachine: Hashable, Sendable {
             self.failures += 1
             context.track(.iterationFailed(prefix: "\(step.key)[\(index)]/"))
             self.hasGraveFailure = self.hasGraveFailure || hasMetGuardRail || outcome == .inDoubt
-            if !self.hasRequestedStop || outcome == .inDoubt {
-                self.lastFailure = context.reason(ofIteration: index, of: step.key, failedAt: key, because: reason)
+            // A later failure may only follow from the first.
+            let keepsFirst = context.hidesIDs && self.shownFailure != nil && action.keepsGoing != true
+            if !self.hasRequestedStop && !keepsFirst || outcome == .inDoubt {
+                self.shownFailure = context.reason(ofIteration: index, of: step.key, failedAt: key, because: reason)
             }
             if !self.isStopping, self.hasFailedTooOften(action), self.next < self.elements.count {
-                context.note(.halted(step.key, reason: self.lastFailure ?? ""))
+                context.note(.halted(step.key, reason: self.shownFailure ?? ""))
             }
         }
         let pause = step.pause ?? action.pause
@@ -245,9 +247,9 @@ struct LoopMachine: Hashable, Sendable {
     /// The reason for a failure, which with `keep_going` names the failed elements.
     private func reason(_ step: StepMachine) -> String? {
         guard case .forEach(let action) = step.planned.state.action, action.keepsGoing == true,
-            let last = self.lastFailure
+            let last = self.shownFailure
         else {
-            return self.lastFailure
+            return self.shownFailure
         }
         let failed = self.outcomes.filter { ![.succeeded, .cancelled, .skipped].contains($0.value) }.keys.sorted()
         let names = failed.prefix(Self.maxNamedElements).map { self.elements[$0].text.prefix(60) }
@@ -263,7 +265,7 @@ struct LoopMachine: Hashable, Sendable {
         }
         var completion = StepCompletion(self.failures > 0 ? .failed : .succeeded, reason: self.reason(step))
         if self.isStopping, self.finish == nil {
-            completion = StepCompletion(.cancelled, reason: self.lastFailure ?? "stopped")
+            completion = StepCompletion(.cancelled, reason: self.shownFailure ?? "stopped")
         }
         if self.outcomes.values.contains(.inDoubt) {
             completion.outcome = .inDoubt

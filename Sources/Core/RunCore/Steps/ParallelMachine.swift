@@ -37,7 +37,7 @@ struct ParallelMachine: Hashable, Sendable {
         for (index, branch) in action.branches.enumerated() where !self.isDecided {
             var sequence = SequenceMachine(region: branch.body, prefix: "\(step.key)[\(branch.name)]/")
             if let ending = sequence.enter(&context) {
-                self.end(index, ending, action)
+                self.end(index, ending, action, context)
             } else {
                 self.running.append(Running(index: index, sequence: sequence))
             }
@@ -101,14 +101,19 @@ struct ParallelMachine: Hashable, Sendable {
         while position < self.running.count {
             context.rollbackCauses.decide(by: self.isStopping ? nil : self.finish)
             if let ending = self.running[position].sequence.make(move, &context) {
-                self.end(self.running.remove(at: position).index, ending, action)
+                self.end(self.running.remove(at: position).index, ending, action, context)
             } else {
                 position += 1
             }
         }
     }
 
-    private mutating func end(_ index: Int, _ ending: SequenceMachine.Ending, _ action: ParallelAction) {
+    private mutating func end(
+        _ index: Int,
+        _ ending: SequenceMachine.Ending,
+        _ action: ParallelAction,
+        _ context: RunContext
+    ) {
         let name = action.branches[index].name
         switch ending {
         case .completed: self.outcomes[index] = .succeeded
@@ -118,7 +123,7 @@ struct ParallelMachine: Hashable, Sendable {
             self.finish = self.finish ?? finish
         case .failed(let key, let outcome, let reason):
             self.outcomes[index] = outcome
-            self.failures.append("branch '\(name)': \(key): \(reason)")
+            self.failures.append("branch '\(name)': \(context.hidesIDs ? context.name(of: key) : key.text): \(reason)")
         }
     }
 

@@ -311,7 +311,10 @@ struct RunbookMachine: Hashable, Sendable {
             return self.endCancelled(&context)
         case .failed(let key, let outcome, let why) where self.isCancelled || self.isDeadlineEnforced:
             // Report the doubt in addition to the reason for stopping.
-            context.reason += "; \(key) is \(outcome.rawValue): \(why)"
+            let state =
+                context.hidesIDs
+                ? "\(context.name(of: key)) is \(outcome.rawValue.spaced)" : "\(key) is \(outcome.rawValue)"
+            context.reason += "; \(state): \(why)"
             self.isInDoubt = outcome == .inDoubt
             self.verdict = self.isCancelled ? .cancelled : .failed
             return self.isCancelled ? self.endCancelled(&context) : self.enterUndoing(&context)
@@ -385,7 +388,8 @@ struct RunbookMachine: Hashable, Sendable {
             let reason = finish.reason
             // The undo has stopped, and no `finish` can override that.
             let isNotified = reason.firstRange(of: context.reason) != nil
-            context.reason = isNotified ? reason : reason.isEmpty ? context.reason : "\(reason); \(context.reason)"
+            let both = context.hidesIDs ? "\(context.reason); \(reason)" : "\(reason); \(context.reason)"
+            context.reason = isNotified ? reason : reason.isEmpty ? context.reason : both
         case .finished(let finish):
             (self.verdict, self.finish) = (finish.outcome, finish)
             if !finish.reason.isEmpty {
@@ -418,13 +422,13 @@ struct RunbookMachine: Hashable, Sendable {
         let wasFine = self.verdict == .succeeded || self.verdict == .notNeeded
         switch ending {
         case .failed(let key, _, let why):
-            guard let stop = StoppedCleanup(at: key, because: why, of: self.regions, in: context.plan) else {
+            guard let stop = StoppedCleanup(at: key, because: why, of: self.regions, in: context) else {
                 break
             }
             self.verdict = .escalated
             context.failedStep = wasFine ? key.text : context.failedStep
             context.reason = context.reason.isEmpty ? stop.reason : "\(context.reason); \(stop.reason)"
-            context.note(.cleanupStopped(key, reason: stop.reason, channels: stop.channels))
+            context.note(.cleanupStopped(key, reason: wasFine ? stop.reason : context.reason, channels: stop.channels))
         case .finished(let finish) where wasFine && (finish.outcome == .failed || finish.outcome == .escalated):
             (self.verdict, self.finish, context.reason) = (finish.outcome, finish, finish.reason)
         case .completed, .finished, .cancelled: break

@@ -42,7 +42,8 @@ extension StepMachine {
                 isInMainRegion: isWhole
             ),
             inputs: inputs,
-            touches: touches
+            touches: touches,
+            scopeText: scope
         )
         var open = ApprovalGate(
             gate: gate,
@@ -65,7 +66,7 @@ extension StepMachine {
         guard case .asking(var gate) = self.phase else {
             return nil
         }
-        let answer = gate.handle(vote, at: context.now)
+        let answer = context.dryRun?.value.answers[self.key] ?? gate.handle(vote, at: context.now)
         self.phase = .asking(gate)
         switch answer {
         case .counted(let have):

@@ -12,7 +12,9 @@ struct StoppedCleanup {
     let channels: [String]
 
     /// Returns `nil` if neither the failed step nor a skipped one has a command or a request.
-    init?(at key: StepKey, because why: String, of regions: RunbookRegions, in plan: Plan) {
+    init?(at key: StepKey, because why: String, of regions: RunbookRegions, in context: RunContext) {
+        let plan = context.plan
+        func name(_ state: PlanState) -> String { context.hidesIDs ? state.words : state.step.text }
         let states = regions.finally.map { plan[$0].states } ?? []
         guard let failed = states.firstIndex(where: { $0.step == key.stepName }) else {
             return nil
@@ -24,9 +26,9 @@ struct StoppedCleanup {
         }
         let names = skipped.filter {
             !PlanAction.evaluatingVerbs.contains($0.action.verb) && $0.action.verb != "finish"
-        }.map(\.step.text)
+        }.map(name)
         self.reason =
-            "the cleanup step '\(key.stepName)' did not succeed: \(why)"
+            "the cleanup step '\(name(states[failed]))' did not succeed: \(why)"
             + (names.isEmpty ? "" : "; skipped cleanup: \(names.joined(separator: ", "))")
         self.channels = Self.channels(of: regions, in: plan)
     }
@@ -85,9 +87,7 @@ extension RunContext {
         let parts = [self.reason] + problems.filter { self.reason.firstRange(of: $0) == nil }
         self.reason = parts.filter { !$0.isEmpty }.joined(separator: "; ")
         if prefix.isEmpty {
-            self.note(
-                .cleanupStopped(key, reason: problems.joined(separator: "; "), channels: self.plan.failureChannels)
-            )
+            self.note(.cleanupStopped(key, reason: self.reason, channels: self.plan.failureChannels))
         }
         return true
     }

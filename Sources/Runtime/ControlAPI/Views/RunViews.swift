@@ -388,6 +388,8 @@ package struct GateDetail: Hashable, Sendable, Codable {
     package var changes: [PlannedChange]?
     /// Whether it is the approval to start a triggered run.
     package var isStart: Bool?
+    /// The expected changes, and on a second line the result of a denial; the digest does not cover it.
+    package var forecast: String?
 
     package init(
         step: String,
@@ -438,5 +440,6 @@ package struct GateDetail: Hashable, Sendable, Codable {
         case question = "question"
         case changes = "changes"
         case isStart = "is_start"
+        case forecast = "forecast"
     }
 }

@@ -23,7 +23,7 @@ extension ApprovalGate {
         return .question(
             run: run,
             gate: self.gate.shownName,
-            message: self.gate.message + earlier,
+            message: self.gate.briefing + earlier,
             digest: self.gate.digest,
             inputs: inputs,
             awaited: self.gate.kind.noun

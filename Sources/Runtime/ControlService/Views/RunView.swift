@@ -247,6 +247,7 @@ struct RunView: Sendable {
                 isStart || gate.kind == .failure ? nil : asking.flatMap { plan[$0.state].action.gate?.message }
             detail.question = MessagePart.parts(of: asking?.text ?? gate.message, from: template)
             (detail.changes, detail.isStart) = (changes.compactMap { $0 }, isStart)
+            detail.forecast = gate.forecast
             detail.kind = gate.kind.rawValue
             detail.answers = gate.kind == .approval ? nil : gate.answers.map(\.rawValue)
             return detail

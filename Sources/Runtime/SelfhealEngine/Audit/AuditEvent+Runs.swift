@@ -99,7 +99,8 @@ extension AuditEvent {
                 ]
             )
         case .refused(let reason, let at): return AuditEvent(.runRefused, at: at, run: run, ["reason": reason])
-        case .started, .resumed, .observed, .probed, .notified, .clockReached, .triggerCleared, .pauseRequested:
+        case .started, .resumed, .observed, .probed, .notified, .clockReached, .triggerCleared, .forecasted,
+            .pauseRequested:
             return nil
         }
     }

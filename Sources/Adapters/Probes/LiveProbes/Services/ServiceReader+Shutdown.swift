@@ -8,7 +8,7 @@ extension ServiceReader {
     /// Kafka logs this on a signal, and not when it shuts down after a fatal error.
     private static let stopRequest = "Terminating process due to signal"
     /// The patterns of the lines by which Kafka and systemd announce a new process.
-    private static let starts = ["Registered signal handlers for", #"^Started .*\.$"#]
+    private static let starts = [LogExcerpt.kafkaStart, #"^Started .*\.$"#]
     /// Replaces the drivers' limits, because a broker that shuts down logs several lines for each partition.
     private static let longerLimits = ["--lines=200": "--lines=20000", "--tail=200": "--tail=20000"]
 

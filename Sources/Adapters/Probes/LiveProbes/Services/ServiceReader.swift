@@ -77,6 +77,9 @@ package struct ServiceReader: Sendable {
             guard let log = try await self.log() else {
                 return "\(text); give it a 'logs' command to see its log here"
             }
+            guard !reading.isCrashByKill else {
+                return text + (LogExcerpt.causeOfKill(in: log).map { "; its log says: \($0)" } ?? "")
+            }
             let excerpt = LogExcerpt.text(of: log)
             let isJournal = self.logsCommand?.first == "journalctl"
             guard !excerpt.isEmpty else {

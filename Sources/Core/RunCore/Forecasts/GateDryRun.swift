@@ -1,0 +1,154 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunPlan
+package import RunVocabulary
+
+/// Continues a copy of a run as a dry run, from the answer at an open gate up to the next question.
+///
+/// Its only requests are probes, until the first change. Commands, requests and notifications are assumed to succeed.
+package struct GateDryRun: Sendable {
+    /// The changes of one kind.
+    struct Change: Sendable {
+        var work: ForecastWork
+        /// Whether it depends on no undecided condition.
+        let isCertain: Bool
+    }
+
+    enum Ending: Sendable {
+        case asks
+        case finishes(isEarly: Bool)
+    }
+
+    /// Far more than a run on a thousand nodes needs.
+    private static let eventLimit = 50_000
+
+    private(set) var changes: [Change] = []
+    /// `nil` if the dry run has not reached its end.
+    private(set) var ending: Ending?
+    private var machine: RunMachine
+    /// The prefix of the steps that it follows, which excludes concurrent branches and iterations.
+    private let list: Substring
+    private var inbox: ArraySlice<RunEvent>
+    private var probes: ArraySlice<RunEffect> = []
+    /// The conditions of the gates that the run may reach; the changes behind them need another answer.
+    private var possibleGates: [[String]] = []
+    /// The changes that an approval in the main list permits; after undecided branches with gates, only these count.
+    private var permitted: Set<StateID>?
+    private var eventCount = 0
+
+    package init(approving gate: Gate, of machine: RunMachine) {
+        self.init(.granted(by: []), at: gate, of: machine)
+        if gate.step.list.isEmpty {
+            self.permitted = Set(gate.affectedStates.flatMap(machine.binding.plan.changes(withoutApprovalIn:)))
+        }
+    }
+
+    /// Follows a denial or a timeout up to its first change, without probes, because it may be much later.
+    init(refusing gate: Gate, with answer: ApprovalGate.Answer, of machine: RunMachine) {
+        self.init(answer, at: gate, of: machine)
+        self.machine.assumeChange()
+        while self.changes.isEmpty, self.advance() {}
+    }
+
+    private init(_ answer: ApprovalGate.Answer, at gate: Gate, of machine: RunMachine) {
+        var state = DryRunState()
+        state.answers[gate.step] = answer
+        state.hidden[gate.step] = [DeclaredFields.approvedBy, DeclaredFields.inputs]
+        state.withheldProbes = [.ssh, .plugin, .nagios, .kafkaCanary]
+        self.machine = machine
+        self.machine.updateDryRun { context in
+            (context.dryRun, context.obligations) = (CopyOnWriteBox(state), nil)
+            context.invalidateFacts()
+        }
+        self.list = machine.runningSteps.allSatisfy { gate.step.text.isWithin($0.text) } ? "" : gate.step.list
+        self.inbox = gate.assumedVotes.prefix(1).map { .voted(gate.step, $0, at: machine.knowledge.now) }[...]
+    }
+
+    package var now: Instant {
+        self.machine.knowledge.now
+    }
+
+    /// Continues up to the next `probe` or `observe` effect, or returns `nil` at the end.
+    package mutating func nextProbe() -> RunEffect? {
+        while self.probes.isEmpty, self.advance() {}
+        return self.probes.popFirst()
+    }
+
+    package mutating func receive(_ answer: RunEvent) {
+        self.inbox.append(answer)
+    }
+
+    /// Handles one event, and returns whether more can follow.
+    private mutating func advance() -> Bool {
+        self.eventCount += 1
+        guard self.ending == nil, self.eventCount <= Self.eventLimit,
+            let event = self.inbox.popFirst() ?? self.machine.wakeAt.map({ .clockReached(at: $0) }),
+            let effects = try? self.machine.handleDryRun(event)
+        else {
+            return false
+        }
+        for case .effect(let effect) in effects where self.ending == nil {
+            self.follow(effect)
+        }
+        if !self.list.isEmpty, !self.machine.runningSteps.contains(where: self.follows) {
+            self.ending = self.ending ?? .finishes(isEarly: false)
+        }
+        return true
+    }
+
+    private func follows(_ step: StepKey) -> Bool {
+        ["", StepKey.cleanupPrefix, "undo/"].contains { step.text.hasPrefix($0 + self.list) }
+    }
+
+    private mutating func follow(_ effect: RunEffect) {
+        switch effect {
+        case .observe(let request, let nodes) where self.machine.hasAssumedChange:
+            self.receive(.observed(request, reports: nodes.map(ProbeReport.undecided), at: self.now))
+        case .observe, .probe: self.probes.append(effect)
+        case .act(let act) where self.follows(act.step):
+            if act.effectClass.isMutating {
+                self.record(act)
+                self.machine.assumeChange()
+            }
+            let report = self.machine.assumeSuccess(of: act)
+            self.inbox += [.began(act.effect, at: self.now), .ended(act.effect, report, at: self.now)]
+        case .notify(let notice):
+            let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
+            self.receive(.notified(notice.id, deliveries: deliveries, at: self.now))
+        case .openGate(let gate) where self.follows(gate.step):
+            let conditions = self.machine.conditions(of: gate.step)
+            self.ending = conditions.isEmpty ? .asks : nil
+            self.possibleGates.append(conditions)
+            self.inbox += gate.assumedVotes.map { .voted(gate.step, $0, at: self.now) }
+        case .note(.paused): self.ending = .asks
+        case .finish(let outcome, _): self.ending = .finishes(isEarly: outcome.isEarly)
+        case .act, .openGate, .inquire, .stop, .closeGate, .note: break
+        }
+    }
+
+    /// Whether an undecided branch has a gate.
+    var mayAsk: Bool {
+        !self.possibleGates.isEmpty
+    }
+
+    private mutating func record(_ act: Action) {
+        let conditions = self.machine.conditions(of: act.step)
+        var planned: PlannedStep?
+        self.machine.eachStep { planned = $0.key == act.step ? $0.planned : planned }
+        guard let planned, !self.possibleGates.contains(where: { conditions.starts(with: $0) }),
+            !self.mayAsk || self.permitted?.contains(planned.id) != false
+        else {
+            return
+        }
+        let work = ForecastWork(act, at: planned.id, in: self.machine.binding.plan)
+        if let index = self.changes.firstIndex(where: {
+            $0.work.verb == work.verb && $0.isCertain == conditions.isEmpty
+        }) {
+            self.changes[index].work.add(work)
+        } else {
+            self.changes.append(Change(work: work, isCertain: conditions.isEmpty))
+        }
+    }
+}

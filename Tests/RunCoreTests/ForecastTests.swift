@@ -1,0 +1,114 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunCore
+import RunPlan
+import RunVocabulary
+import Testing
+
+/// Tests what a question says about each answer.
+@Suite struct ForecastTests {
+    private static let look = "{ id: look, probe: { targets: ensemble, zookeeper: { ask: [srvr] } } }"
+    private static let start =
+        #"{ id: up, run: { targets: "steps.look.results.filter(r, !r.serving).map(r, r.target)", service: zookeeper, do: start } }"#
+
+    private static func gate(_ id: String = "ask", keys: String = "on_timeout: refused", routes: String = "") -> String
+    {
+        "{ id: \(id), approve: { message: 'May it?', from: [role:sre], timeout: 15m, \(keys) }\(routes) }"
+    }
+
+    private static func change(_ id: String, _ effect: String = "changes", keys: String = "") -> String {
+        "{ id: \(id), run: { targets: brokers, command: [\(id)], effect: \(effect) }\(keys) }"
+    }
+
+    private static func asking(_ steps: String...) throws -> Transcript {
+        var run = try Transcript(runbook(steps.map { "  - \($0)\n" }.joined()))
+        try run.start()
+        return run
+    }
+
+    /// Returns the forecast while only zk1 serves, and the probes that it has sent.
+    private static func forecast(of run: Transcript) throws -> (text: String, probes: [String]) {
+        let gate = try #require(run.machine.openGates.first?.gate)
+        let facts = serving("zk1", down: ["zk2", "zk3"])
+        var (dryRun, probes) = (GateDryRun(approving: gate, of: run.machine), [String]())
+        while case .probe(let request, let order)? = dryRun.nextProbe() {
+            probes.append(order.line)
+            let reports = order.targets.map { ProbeReport(target: $0, facts: facts[$0] ?? [:]) }
+            dryRun.receive(.probed(request, reports: reports, at: dryRun.now))
+        }
+        return (GateForecast(at: gate, of: run.machine, approved: dryRun).text, probes)
+    }
+
+    @Test func `it names the nodes that fresh probes select, and the worst other change`() throws {
+        let stop = Self.change("halt", "stops", keys: #", when: "steps.look.results.all(r, !r.serving)""#)
+        #expect(
+            try Self.forecast(of: Self.asking(Self.gate(), Self.look, stop, Self.start)).text == """
+                If you approve, Selfheal expects to start zookeeper on zk2 and zk3. It may also stop b1 and b2.
+                Without approval by 00:31 UTC, nothing is changed.
+                """
+        )
+    }
+
+    @Test func `it ends at the next question`() throws {
+        let run = try Self.asking(Self.gate(), Self.change("back_up"), Self.gate("again"), Self.change("w", "wipes"))
+        #expect(try Self.forecast(of: run).text.contains("to run 'back up' on b1 and b2, then ask again.\n"))
+    }
+
+    @Test func `it runs no program of the site, and says that the change is uncertain`() throws {
+        let run = try Self.asking(
+            Self.gate(),
+            "{ id: look, probe: { targets: brokers, ssh: { command: [check] } } }",
+            Self.change("mend", keys: #", when: "steps.look.results.all(r, r.exit_status == 1)""#)
+        )
+        let forecast = try Self.forecast(of: run)
+        #expect(forecast.probes == [] && forecast.text.hasPrefix("If you approve, Selfheal may run 'mend'"))
+    }
+
+    @Test func `a change is not expected if every undecided branch asks first`() throws {
+        let condition = "steps.look.results.all(r, r.exit_status == 1)"
+        let run = try Self.asking(
+            Self.gate(),
+            "{ id: look, probe: { targets: brokers, ssh: { command: [check] } } }",
+            "{ if: '\(condition)', then: [\(Self.gate("one"))], else: [\(Self.gate("other"))], if_unknown: fail }",
+            Self.change("w", "wipes")
+        )
+        #expect(try Self.forecast(of: run).text.contains("expects to ask again before any change.\n"))
+    }
+
+    @Test func `it does not guess an input`() throws {
+        let run = try Self.asking(
+            Self.gate(keys: "on_timeout: refused, inputs: { hard: { type: bool, default: false } }"),
+            Self.change("halt", "stops", keys: ", when: steps.ask.inputs.hard")
+        )
+        #expect(try Self.forecast(of: run).text.hasPrefix("If you approve, Selfheal may stop b1 and b2."))
+    }
+
+    @Test func `it says when a timeout does not stop the run`() throws {
+        let gate = Self.gate(keys: "on_timeout: timed_out", routes: ", if_timed_out: mend")
+        #expect(
+            try Self.forecast(of: Self.asking(gate, Self.change("mend"))).text.hasSuffix(
+                "If you deny, nothing is changed. Without an answer by 00:31 UTC, it goes on to run 'mend' on b1."
+            )
+        )
+    }
+
+    @Test func `a retry shows only what is left`() throws {
+        let step = "{ id: a, run: { targets: node, command: [a], effect: starts } }"
+        var run = try Self.asking(Self.gate(), "{ id: each, for_each: { as: node, in: ensemble }, steps: [\(step)] }")
+        try run.vote("lin")
+        try run.drain(failing: "a on zk3")
+        #expect(try Self.forecast(of: run.retry()).text.hasPrefix("If you approve, this retry expects to start zk3.\n"))
+    }
+
+    @Test func `it survives a restart, and leaves the digest and the scope as they were`() throws {
+        var run = try Self.asking(Self.gate(), Self.change("mend"))
+        let before = try #require(run.machine.openGates.first?.gate)
+        try run.send(RunEvent(RunEvent.forecasted("ask", text: "It mends.", at: run.now).record))
+        try run.restart()
+        let after = try #require(run.machine.openGates.first?.gate)
+        #expect(after.digest == before.digest && after.message == before.message)
+        #expect(after.briefing == "May it?\nIt mends." && before.briefing.contains("Affected hosts"))
+    }
+}

@@ -1,0 +1,58 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunCore
+import RunExecutor
+import RunPlan
+import RunPorts
+import RunTestSupport
+import RunVocabulary
+import Testing
+
+/// Tests the forecast with which the driver opens a gate.
+@Suite struct ForecastTests {
+    private struct SlowProbes: ProbeRunner {
+        let clock = ManualClock()
+
+        func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
+            await self.observe(order.targets, in: inventory)
+        }
+
+        func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport] {
+            await self.clock.sleep(for: .minutes(1))
+            return []
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `the request has its forecast or says that it is late, and no command is sent`(isSlow: Bool) async throws {
+        let look = "  - { id: look, probe: { targets: nodes, tcp: { port: app } } }\n  - id: act"
+        let binding = try PlanFixture.binding(Sample.gate.replacing("  - id: act", with: look), nodes: 1)
+        let (journal, hosts) = (MemoryJournal([], fault: nil), FakeHosts())
+        let (witness, clock) = (RecordingObserver(), ManualClock())
+        var dependencies = RunDriver.Dependencies(
+            log: journal,
+            commands: hosts,
+            probes: isSlow ? SlowProbes() : hosts,
+            messenger: FakeNotifier(),
+            observer: witness,
+            clock: clock
+        )
+        dependencies.forecastTime = .seconds(4)
+        let driver = RunDriver(binding: binding, dependencies: dependencies)
+        async let outcome = driver.run()
+        if isSlow {
+            clock.set(await clock.nextAlarm())
+        }
+        await witness.wait { if case .openGate = $0 { true } else { false } }
+        let gate = try #require(await driver.handle.snapshot()?.openGates.first?.gate)
+        #expect(witness.effects.contains(.openGate(gate)))
+        let lead =
+            isSlow ? "The forecast was not ready in time. An approval lets it" : "If you approve, Selfheal expects to"
+        #expect(gate.briefing.hasPrefix("May we?\n\(lead) run 'act' on "))
+        #expect(journal.events.map(\.record.kind) == ["run.started", "gate.forecasted"] && hosts.ledger.isEmpty)
+        #expect(await driver.handle.submit { .cancelRequested(by: "ada", because: "", at: $0) })
+        #expect(try await outcome == .cancelled)
+    }
+}

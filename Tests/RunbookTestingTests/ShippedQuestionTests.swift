@@ -1,0 +1,89 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunCore
+import RunPlan
+import RunVocabulary
+import RunbookSource
+import RunbookTesting
+import Synchronization
+import Testing
+
+@testable import RunSimulator
+
+/// Reads every question that the built-in runbooks' tests reach, as a person gets it.
+@Suite struct ShippedQuestionTests {
+    /// The message's title has the rest of the 80 words.
+    private static let wordLimit = 72
+
+    @Test(arguments: try TestFixture.shipped().filter { $0.hasPrefix("runbooks/") })
+    func `a question is short, and has no ids, expressions or empty lists`(path: String) throws {
+        let file = try #require(TestFixture.read(SourceFile(path: path, text: try TestFixture.text(path))).file)
+        let runbook = "runbooks/\(file.runbook.value)"
+        let plan = try TestFixture.plan(text: TestFixture.text(runbook), path: runbook)
+        let own = plan.states.filter { $0.state.action.gate != nil }
+        let questions =
+            (own.isEmpty ? [] : file.cases).flatMap { Self.questions(of: plan, in: $0, isWatched: false) }
+            + file.cases.filter { $0.scenario.start == .onTrigger }.flatMap {
+                Self.questions(of: plan, in: $0, isWatched: true)
+            }
+        let reached = Set(questions.map(\.step))
+        #expect(own.filter { $0.id.region == Plan.main }.map(\.state.step).filter { !reached.contains($0) } == [])
+        let forbidden =
+            plan.states.map(\.state.step.text).filter { $0.contains("_") }.map { "'\($0)'" } + [
+                "${{", "[]", "not ready in time",
+            ]
+        for (step, asked) in Dictionary(grouping: questions, by: \.step) {
+            let texts = asked.map(\.text)
+            let longest = try #require(texts.max { Self.words(in: $0) < Self.words(in: $1) })
+            #expect(Self.words(in: longest) <= Self.wordLimit, "\(step): \(longest)")
+            #expect(texts.first { text in forbidden.contains { text.contains($0) } } == nil)
+        }
+    }
+
+    /// Counts the words outside commands and risks to data.
+    private static func words(in text: String) -> Int {
+        text.split(separator: "\n").filter { !$0.hasPrefix("Risk") }.flatMap { $0.split(separator: ". ") }
+            .filter { !ProblemPhrase.dataRisk.occurs(in: $0.lowercased()) }
+            .flatMap { $0.split(separator: " ").prefix { $0 != "selfheal" } }.count
+    }
+
+    /// Simulates a case; with `isWatched`, a daemon asks whether the run may start.
+    private static func questions(of plan: Plan, in test: TestCase, isWatched: Bool) -> [(step: StepName, text: String)]
+    {
+        let found = Mutex<[(step: StepName, text: String)]>([])
+        var scenario = test.scenario.fixingAssumptions(for: plan)
+        if isWatched {
+            scenario.watch = scenario.watch ?? Scenario.Watch()
+            scenario.watch?.entryApprovers = [.role("sre")]
+        }
+        var simulation = Simulation.prepare(plan, in: scenario, seed: test.seeds.lowerBound, given: [:]).simulation
+        simulation?.onGate = { gate, simulation in
+            var gate = gate
+            gate.forecast = Self.forecast(at: gate, in: simulation)
+            let question = (step: gate.step.stepName, text: Notice(asking: gate, of: "r1").message)
+            found.withLock { $0.append(question) }
+        }
+        simulation?.walk()
+        return found.withLock { $0 }
+    }
+
+    private static func forecast(at gate: Gate, in simulation: Simulation) -> String? {
+        guard let machine = simulation.machine, machine.canForecast(gate) else {
+            return nil
+        }
+        var dryRun = GateDryRun(approving: gate, of: machine)
+        while let effect = dryRun.nextProbe() {
+            if case .probe(let request, let order) = effect {
+                dryRun.receive(
+                    .probed(request, reports: simulation.reports(order.question, of: order.targets), at: dryRun.now)
+                )
+            } else if case .observe(let request, let nodes) = effect {
+                let reports = nodes.map { ProbeReport(target: $0, facts: simulation.monitoredFacts(of: $0)) }
+                dryRun.receive(.observed(request, reports: reports, at: dryRun.now))
+            }
+        }
+        return GateForecast(at: gate, of: machine, approved: dryRun).text
+    }
+}
