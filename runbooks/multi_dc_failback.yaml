@@ -138,8 +138,8 @@ steps:
         approve:
           message: |-
             ${{ to }} is reachable${{ found.first_move ? '' : ' and still fenced' }}.
-            ${{ ((found.mirrored ? found.risks : found.site_risks).map(r, 'Risk: ' + r) + found.notes).join('\n') }}
-            Copy the new records of ${{ active }} to ${{ to }}? This may take up to ${{ parameters.copy_time }}, and does not affect clients. You will be asked again before they are moved.
+            ${{ ((found.mirrored ? found.risks : found.site_risks) + found.notes).filter(n, !n.startsWith('Topics that are left out')).map(n, 'Risk: ' + n).join('\n') }}
+            ${{ found.mirrored ? 'Prepare the move from' : 'Start copying the new records of' }} ${{ active }} to ${{ to }}? You will be asked again before clients move.
           from: [role:on_call, role:eng_vp]
           needed: 2
           timeout: 2h
@@ -193,9 +193,9 @@ steps:
         title: Pause the producers now?
         approve:
           message: |-
-            ${{ to }} has caught up, and every group has a checkpoint. To copy the last records, producers must be paused for up to ${{ parameters.drain_time }}.
-            ${{ ((copied.site_risks + untested).map(r, 'Risk: ' + r) + copied.notes).join('\n') }}
-            Pause them now? The clients then move to ${{ to }}, where consumers may read some records again.
+            ${{ to }} has caught up.
+            ${{ (copied.site_risks + untested + copied.notes).filter(n, !n.startsWith('Topics that are left out')).map(n, 'Risk: ' + n).join('\n') }}
+            Block all clients of ${{ active }} for up to ${{ parameters.drain_time }}, and then move them to ${{ to }}? Consumers may read some records again.
           from: [role:on_call, role:eng_vp]
           needed: 2
           timeout: 12h

@@ -94,13 +94,14 @@ define:
   is_overruled: size(doubts) > 0           # the witnesses do not confirm the outage, so only the role cto may go on
   fenced: steps.measure_again.results[0]
   findings: "([found.loss] + (found.risks + unready).map(r, 'Risk: ' + r) + found.notes).join('\\n')"
+  risks: "(found.risks + unready + found.notes).filter(n, !n.startsWith('Topics that are left out')).map(n, 'Risk: ' + n)"
   situation: "is_retry ? ' was fenced by a failover that stopped halfway' : (is_overruled ? ' has taken no writes from Selfheal' : ' has been isolated') + ' for more than ' + string(parameters.detection_threshold)"
   fence_it: "is_retry ? 'Keep it fenced' : 'Fence it'"
   fence_risk: >-
     'Risk: Clients inside ' + parameters.primary + ' may still write to it, unless the fence is on their path.'
     + (size(test_clients) > 0 ? '' : ' No node has the role test_client, so no client confirms the fence.')
-  question: "([parameters.primary + situation + '.', findings] + doubts.map(d, 'Risk: ' + d + '.') + [fence_risk]).join('\\n')"
-  late: "parameters.primary + ' is fenced, but the loss has grown beyond the approved one. No cluster gets writes now.\\n' + fenced.loss"
+  question: "([parameters.primary + situation + '.', found.loss] + risks + doubts.map(d, 'Risk: ' + d + '.') + [fence_risk]).join('\\n')"
+  late: "parameters.primary + ' is fenced, but the loss exceeds the approved one. No cluster gets writes now.\\n' + fenced.loss"
   # The groups have their offsets by then, so producers need not wait for a gradual move.
   stages: >-
     steps.ask_eng_vp.succeeded ? [[dyn('producers'), 0, 100], ['consumers', 0, 10], ['consumers', 10, 50], ['consumers', 50, 100]]

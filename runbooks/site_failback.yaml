@@ -113,7 +113,7 @@ steps:
     approve:
       message: |
         ${{ parameters.primary }} holds records that were written before the failover and never mirrored:
-        ${{ steps.what_is_only_there.results.map(r, r.stdout.trim()) }}
+        ${{ steps.what_is_only_there.results.map(r, r.stdout.trim()).join(' ') }}
         Their offsets now belong to other records. Export them to files and overwrite them?
       from: [role:cto]
       needed: 1
