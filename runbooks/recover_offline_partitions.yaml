@@ -106,7 +106,7 @@ steps:
         if_failed: &not_back
           escalate: >-
             No election was held in ${{ cluster.name }}, because the last in-sync copies may still return:
-            ${{ first.last_copies }}. Stopped at ${{ run.step }}: ${{ run.reason }}. Repair and start ${{ intact }}. To give up a
+            ${{ first.last_copies }}. Stopped: ${{ run.reason }}. Repair and start ${{ intact }}. To give up a
             broker's copies, run this runbook with --param give_up=NAME.
       - id: read_disks_again
         title: Read their log directories after the approval

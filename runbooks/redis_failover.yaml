@@ -96,7 +96,7 @@ steps:
           every: 1s
           consecutive: 2
         timeout: 90s                       # a replica notices a silent primary after repl-timeout, 60s by default
-        if_timed_out: &not_promoted { escalate: "No replica was promoted. Stopped at ${{ run.step }}: ${{ run.reason }}" }
+        if_timed_out: &not_promoted { escalate: "No replica was promoted. Stopped: ${{ run.reason }}" }
       - title: Select the replica with the most data
         set:
           chosen: "[steps.links_are_down.results.sortBy(r, -r.offset)[0].target]"
@@ -233,5 +233,5 @@ on_failure:
   - finish:
       outcome: failed
       message: >-
-        The Redis failover failed at ${{ run.step }}: ${{ run.reason }}. A replica may have been promoted: check the role of
+        The Redis failover failed: ${{ run.reason }}. A replica may have been promoted: check the role of
         every server before you start ${{ parameters.primary }}.

@@ -181,7 +181,7 @@ steps:
         if_failed: &no_vote
           escalate: >-
             ${{ parameters.node }} of ${{ cluster.name }} was started, but may have no vote, so the quorum tolerates one failure less.
-            Stopped at ${{ run.step }}: ${{ run.reason }}. Finish with remove-controller and add-controller of kafka-metadata-quorum.
+            Stopped: ${{ run.reason }}. Finish with remove-controller and add-controller of kafka-metadata-quorum.
       - id: replace_voter
         title: Give the vote to its new directory
         when: steps.follows_leader.results[0].quorum_role == 'observer'

@@ -58,7 +58,7 @@ properties:
 report_to: [oncall]
 if_failed:
   escalate: &stopped >-
-    Fencing on ${{ cluster.name }} stopped at ${{ run.step }}: ${{ run.reason }}. Retired members may still serve clients.
+    Fencing on ${{ cluster.name }} stopped: ${{ run.reason }}. Retired members may still serve clients.
 steps:
   - title: Are there no retired hosts?
     if: size(retired) == 0

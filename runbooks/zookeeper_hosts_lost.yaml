@@ -70,7 +70,7 @@ properties:
 report_to: [oncall]
 if_failed:
   escalate: &stopped >-
-    The recovery of ${{ cluster.name }} stopped at ${{ run.step }}: ${{ run.reason }}. Do not start empty members manually.
+    The recovery of ${{ cluster.name }} stopped: ${{ run.reason }}. Do not start empty members manually.
     Fix the cause, stop ZooKeeper on every member, and run this runbook again.
 steps:
   - title: Check that the hosts are lost
@@ -364,7 +364,7 @@ steps:
         timeout: 10m
         if_failed: &not_validated
           escalate: >-
-            The new ensemble of ${{ cluster.name }} failed validation at ${{ run.step }}. Expected: one leader, cluster id ${{ cluster.id }},
+            The new ensemble of ${{ cluster.name }} failed validation. Expected: one leader, cluster id ${{ cluster.id }},
             and equal znode counts. Found:
             ${{ (steps.validate.outcome == '' ? steps.survivor_leads.results : steps.validate.results).map(r, r.problem != ''
             ? [r.target.name, r.problem] : r.serving ? [r.target.name, r.mode, r.cluster_id, string(r.node_count) + ' znodes']

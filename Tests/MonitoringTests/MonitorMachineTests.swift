@@ -118,8 +118,7 @@ import WatchSettings
             Issue.record("the first step asks nobody")
             return
         }
-        #expect(ask.message.text.contains("Trigger: active for 20s; "))
-        #expect(ask.message.text.contains(" nodes serving. Approval is needed because"))
+        #expect(ask.message.text.hasPrefix("Not serving: ") && ask.message.text.hasSuffix("Start 'heal'?"))
         #expect(watching.decision()?.reason.contains("approval is needed first") == true)
     }
 

@@ -90,9 +90,9 @@ package struct OutboxMessage: Hashable, Sendable, Codable {
         self.id = id
         self.incident = incident
         self.runbook = runbook
-        self.title = title
+        self.title = title.maskingCredentials
         self.severity = severity
-        self.text = String(decoding: text.utf8.prefix(OutboxLimits.textBytes), as: UTF8.self)
+        self.text = String(decoding: text.utf8.prefix(OutboxLimits.textBytes), as: UTF8.self).maskingCredentials
         self.at = at
     }
 

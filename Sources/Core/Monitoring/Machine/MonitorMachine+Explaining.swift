@@ -50,7 +50,9 @@ extension MonitorMachine {
         guard self.schedule.nodes.contains(node) else {
             return []
         }
-        let problems = self.openProblems.filter { $0.nodes.contains(node) }.map { "problem \($0.id): \($0.summary)" }
+        let problems = self.openProblems.filter { $0.nodes.contains(node) }.flatMap {
+            ["problem \($0.id): \($0.summary)"] + ($0.state == .needsOperator ? [$0.detail] : [])
+        }
         let runbooks = self.runbooks.filter { $0.scope.contains(node) }.map(\.name)
         let details =
             problems + [self.nodes[node].stored.work.first?.text].compactMap { $0 }

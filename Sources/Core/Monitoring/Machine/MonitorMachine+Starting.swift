@@ -170,17 +170,20 @@ extension MonitorMachine {
             let suspects =
                 failing.isEmpty || plan.isForMassFailure
                 ? self.nodes.all(.withFinding).intersection(runbook.scope).union(failing).sorted() : failing
-            let cause = self.nodes.cause(among: suspects).map { "\($0). " } ?? ""
-            let facts = "\(self.troubles(of: runbook))\(cause)Trigger: \(summary)."
-            let need = "Approval is needed because \(why)."
+            let troubles = self.troubles(of: runbook)
+            let question = StartQuestion(
+                runbook: runbook.name,
+                situation: waiting == nil && !failing.isEmpty && !troubles.isEmpty
+                    ? troubles : "\(troubles)Trigger: \(summary)",
+                cause: self.nodes.cause(among: suspects),
+                objection: why == Rules.Approval.reason ? nil : why
+            )
             // The number of nodes that will be down at approval time is not known yet.
             plan = (plan.isForMassFailure ? plan.oneAtATime : plan).asking(
                 self.settings.entryApprovers,
                 for: self.settings.approvalTimeout,
                 notifying: self.settings.channels,
-                because:
-                    "Start '\(plan.title)'? "
-                    + (ProblemPhrase.dataRisk.begins(why) ? "\(need) \(facts)" : "\(facts) \(need)")
+                because: question.text
             )
         }
         self.problems.expectRun(for: [key])

@@ -16,12 +16,14 @@ extension Rules {
     }
 
     struct Approval: Rule {
+        static let reason = "the runbook has 'autonomy: approve'"
+
         let name = "approval"
         let text = "With `autonomy: approve`, a trigger needs an approval, unless it starts on evidence."
 
         func answer(to start: TriggeredStart) -> Answer {
             start.runbook.plan.autonomy == .approve && !start.isTrusted
-                ? .ask("the runbook has 'autonomy: approve'") : .pass
+                ? .ask(Self.reason) : .pass
         }
     }
 

@@ -1,0 +1,43 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// The question whether a triggered run may start, to which the engine adds its forecast.
+struct StartQuestion {
+    /// The words that leave room for the title and the forecast within 80.
+    private static let wordLimit = 32
+    /// A shorter excerpt of a cause would say nothing.
+    private static let shortestCause = 6
+
+    let runbook: String
+    /// The failing nodes, or else the trigger.
+    let situation: String
+    let cause: String?
+    /// The reason for asking, or `nil` if the runbook always asks.
+    let objection: String?
+
+    var text: String {
+        let need = self.objection.map { "Approval is needed because \($0)." }
+        let isRisk = self.objection.map(ProblemPhrase.dataRisk.begins) == true
+        let action = [isRisk ? nil : need, "Start '\(self.runbook)'?"].compactMap { $0 }.joined(separator: " ")
+        guard !isRisk else {
+            // The gravest risk comes first.
+            return Briefing(risk: need, action: Briefing(self.situation, action: action).line).line
+        }
+        let room = Self.wordLimit - "\(self.situation) \(action)".split(separator: " ").count
+        return Briefing(self.situation, error: self.cause(within: room), action: action).line
+    }
+
+    /// Shortens the cause in the middle, because it begins with its node and ends with the log's error.
+    private func cause(within room: Int) -> String? {
+        guard let cause, self.objection?.contains(cause.trimmingPrefix("Cause: ")) != true else { return nil }
+        let words = cause.split(separator: " ")
+        guard words.count > room else { return cause }
+        return room < Self.shortestCause
+            ? nil : (words.prefix(3) + ["…"] + words.suffix(room - 4)).joined(separator: " ")
+    }
+}
