@@ -93,6 +93,13 @@ import Testing
         #expect(told.map(\.recipients) == [[], ["+2"], ["+1"]])
     }
 
+    @Test func `each of two repairs asks on the phone, under one alert`() {
+        let other = Self.message("other", .approvalRequest) { $0.run = "run-2" }
+        let told = Self.told([Self.message("ask", .approvalRequest), other, other], Self.phone)
+
+        #expect(told.map(\.id) == ["ask", "other"] && told.map(\.alerts) == [["p"], ["p"]])
+    }
+
     @Test func `a quiet message wakes no one, and an inbox gets it without an end`() {
         let quiet = Self.message("ask", .approvalRequest, .question) { $0.isQuiet = true }
 

@@ -102,6 +102,18 @@ import Testing
         #expect(try Self.forecast(of: run.retry()).text.hasPrefix("If you approve, this retry expects to start zk3.\n"))
     }
 
+    @Test func `a roll and its retry keep their order`() throws {
+        let steps = ["a", "b"].map { "{ id: \($0), run: { targets: node, command: [\($0)], effect: changes } }" }
+        var run = try Self.asking(
+            Self.gate(),
+            "{ id: each, for_each: { as: node, in: ensemble }, steps: [\(steps.joined(separator: ", "))] }"
+        )
+        #expect(try Self.forecast(of: run).text.contains("to work on zk1, zk2 and zk3 in turn ('a', 'b')."))
+        try run.vote("lin")
+        try run.drain(failing: "b on zk2")
+        #expect(try Self.forecast(of: run.retry()).text.contains("to run 'b' on zk2, then work on zk3 ('a', 'b')."))
+    }
+
     @Test func `it survives a restart, and leaves the digest and the scope as they were`() throws {
         var run = try Self.asking(Self.gate(), Self.change("mend"))
         let before = try #require(run.machine.openGates.first?.gate)

@@ -137,7 +137,7 @@ import Testing
             let records = try await store.records(of: run, from: 1)
             return records.count > 1 ? records.map(\.kind) : nil
         }
-        #expect(kinds == ["run.started", "notice.told"])
+        #expect(kinds == ["run.started", "gate.forecasted", "notice.told"])
         await store.close()
         _ = try await Self.post(Self.alert("a", "resolved"), to: service)
         #expect(try await service.logs("run_ended") == "run \(run) ended as cancelled")

@@ -71,7 +71,8 @@ import Testing
         try await host.start()
         try await expectCheck(after: .minutes(60), "1 passed")
         try await waitUntil("the resolution") { try await !isOpen() }
-        #expect(notices().count == 1)
+        try await waitUntil("the end of the warning") { notices().count == 2 }
+        #expect(notices()[1].contains(#""severity":"info""#))
         try await service.stop()
     }
 }

@@ -141,7 +141,7 @@ import WatchSettings
         await engine.close()
     }
 
-    @Test func `a problem is stored with its page, and resolved on the channels that take follow-ups`() async throws {
+    @Test func `a problem is stored with its page, and resolved on every channel that got it`() async throws {
         let fixture = Fixture()
         let (engine, attempts) = try Self.open(fixture)
         let now = engine.clock.now
@@ -163,9 +163,11 @@ import WatchSettings
         }
         #expect(stored == [0, 1, 0])
         await engine.finishDeliveries(within: .minutes(5))
-        let sent = await Self.take(3, from: attempts).map(\.row)
-        #expect(sent.filter { $0.channel == "app" }.map(\.message.kind) == [.message, .resolved])
-        #expect(try await engine.store.outbox(.latest).count { !$0.channel.isEmpty } == 3)
+        let sent = await Self.take(4, from: attempts).map(\.row)
+        for channel in ["app", "hook"] {
+            #expect(sent.filter { $0.channel == channel }.map(\.message.kind) == [.message, .resolved])
+        }
+        #expect(try await engine.store.outbox(.latest).count { !$0.channel.isEmpty } == 4)
         await engine.close()
     }
 

@@ -162,6 +162,18 @@ class Stories(Story):
             self.observe(REPORT_AFTER + 5)
         self.assertIsNone(shop.release("web3"), "web3 was started without an approval")
 
+    def test_stop_that_a_script_does_not_end(self) -> None:
+        shop = Shop(self)
+        self.configure(shop.configuration(), [RESTART], ["upgrade"])
+        with self.play(pages=1):
+            self.follow("run", "upgrade")
+            self.wait_for_end("upgrade", "succeeded")
+            self.phone.recovery = lambda: shop.release("web3") is not None
+            self.wait_for_page()
+            self.vote("approve", RESTART)
+            self.wait_for_end(RESTART, "succeeded")
+        self.expect_in_page("web3 is down")
+
 
 def leads(member: str) -> bool:
     try:

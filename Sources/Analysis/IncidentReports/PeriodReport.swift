@@ -147,6 +147,11 @@ package struct PeriodReport {
             return
         }
         page.add("## \(heading)")
+        if case let denied = runbooks.values.map(\.denied).reduce(0, +), denied > 0 {
+            page.add(
+                "The success rates leave out \(denied.counted("run")) that ended only because an approver said no."
+            )
+        }
         page.table(
             [
                 "Runbook", "Runs", "Success rate", "Succeeded", "Failed", "Escalated", "Not needed", "Cancelled",

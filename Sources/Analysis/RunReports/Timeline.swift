@@ -104,7 +104,9 @@ package struct Timeline: Sendable {
             return [Line(at: at, weight: .main, text: "trigger resolved; the run continues: \(what)")]
         case .notified(let notice, let deliveries, _):
             return deliveries.map { delivery in
-                let text = delivery.failure.map { "delivery failed: \($0)" } ?? delivery.warning ?? "delivered"
+                let text =
+                    delivery.failure.map { "delivery failed: \($0)" } ?? delivery.warning ?? delivery.omission
+                    ?? "delivered"
                 let weight: Weight = delivery.problem == nil ? .detail : .alarm
                 let what = notice.isApprovalRequest ? "approval request " : ""
                 return Line(at: at, weight: weight, text: "\(delivery.channel): \(text) (\(what)\(notice))")

@@ -44,7 +44,11 @@ struct RecipientMemory: Hashable, Codable {
             // The update of an open alert wakes no one.
             guard isPage, self.isNews(message) || !isRepeat || message.purpose == .requested else { return nil }
         case .phones:
-            let isDue = message.purpose == .requested || message.purpose == .question && !isRepeat
+            // The link of one run's question does not lead to that of another.
+            let isOtherQuestion =
+                message.kind == .approvalRequest && self.topic?.hasPrefix("question ") == true
+                && self.topic?.hasPrefix("question \(message.run) ") == false
+            let isDue = message.purpose == .requested || message.purpose == .question && !isRepeat || isOtherQuestion
             guard isPage && self.isNews(message) || isDue && message.isQuiet != true else {
                 // The open alert now stands for this page too.
                 self.questions = isPage && message.kind != .approvalRequest ? nil : self.questions

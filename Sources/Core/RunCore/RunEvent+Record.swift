@@ -145,6 +145,9 @@ extension RunEvent {
             if let failure = delivery.failure {
                 writer.field("failure", failure)
             }
+            if let omission = delivery.omission {
+                writer.field("omission", omission)
+            }
             if let warning = delivery.warning {
                 writer.field("warning", warning)
             }
@@ -264,7 +267,8 @@ struct RecordReader {
                 Delivery(
                     channel: try reader.text("channel"),
                     failure: reader.optionalText("failure"),
-                    warning: reader.optionalText("warning")
+                    warning: reader.optionalText("warning"),
+                    omission: reader.optionalText("omission")
                 )
             )
         }

@@ -143,8 +143,11 @@ package struct Delivery: Hashable, Sendable {
     package var failure: String?
     /// The recipients that were refused although the channel delivered to others.
     package var warning: String?
+    /// The reason that it was left out on purpose.
+    package var omission: String?
 
-    package init(channel: String, failure: String?, warning: String? = nil) {
+    package init(channel: String, failure: String?, warning: String? = nil, omission: String? = nil) {
+        self.omission = omission
         self.channel = channel
         self.failure = failure
         self.warning = warning

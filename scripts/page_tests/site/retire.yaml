@@ -2,7 +2,6 @@ runbook: retire
 title: Retire a server
 targets:
   server: { nodes: [web3] }
-assume: { left_stopped: [server] }
 report_to: [oncall]
 steps:
   - id: stop_server

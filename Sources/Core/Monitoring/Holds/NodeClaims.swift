@@ -265,7 +265,7 @@ package struct NodeClaims: Sendable {
         for effect in effects {
             switch effect {
             case .note(.summary(let summary)):
-                stopped = summary.leftovers.stopped.map { self.name(of: $0.node, in: binding) }
+                stopped = binding.plan.intendedStops(in: summary).map { self.name(of: $0, in: binding) }
             case .note(.tookDown(let node, _)): self.claim(node, for: binding, at: event.moment)
             case .note(.returned(let node)):
                 let name = self.name(of: node, in: binding)
@@ -282,8 +282,7 @@ package struct NodeClaims: Sendable {
             case .note(.unpaused): self.waiting[binding.run] = nil
             case .finish(let outcome, _):
 
-                let isIntended = outcome == .succeeded && !stopped.isEmpty && binding.plan.mayLeaveNodesStopped
-                self.lapse(binding.run, at: event.moment, intending: isIntended ? stopped : [])
+                self.lapse(binding.run, at: event.moment, intending: outcome == .succeeded ? stopped : [])
             default: break
             }
         }
@@ -406,9 +405,12 @@ package struct NodeClaims: Sendable {
 }
 
 extension Plan {
-    /// Whether it declares that it leaves nodes stopped, or has no step that could start one.
-    fileprivate var mayLeaveNodesStopped: Bool {
-        self.assumptions?.leftStopped != nil
-            || !self.states.contains { [.starts, .restarts].contains($0.state.action.acting?.effect) }
+    /// Returns the stopped nodes that it declares to leave so, or else those that none of its steps could have started.
+    fileprivate func intendedStops(in summary: EndingSummary) -> [NodeName] {
+        guard self.assumptions?.leftStopped == nil else {
+            return summary.leftovers.stopped.map(\.node)
+        }
+        return self.states.contains { [.starts, .restarts].contains($0.state.action.acting?.effect) }
+            ? [] : summary.retired
     }
 }

@@ -172,7 +172,7 @@ extension MonitorMachine {
         let state =
             firing.map { "its trigger has been true for \(self.now.elapsed(since: $0.since).rounded)" }
             ?? "its trigger has not been seen to clear"
-        let text = "\(ending), but \(state)"
+        let text = "ended as \(last.outcome.rawValue), but \(state)"
         let outlook = "will not start again until the trigger has cleared"
         self.problems.obstruct(
             problem.key,

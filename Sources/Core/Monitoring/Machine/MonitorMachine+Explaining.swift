@@ -51,11 +51,12 @@ extension MonitorMachine {
             return []
         }
         let problems = self.openProblems.filter { $0.nodes.contains(node) }.flatMap {
-            ["problem \($0.id): \($0.summary)"] + ($0.state == .needsOperator ? [$0.detail] : [])
+            ["problem \($0.id): \($0.summary)"]
+                + ($0.state == .needsOperator && !$0.detail.hasPrefix("no watched runbook") ? [$0.detail] : [])
         }
         let runbooks = self.runbooks.filter { $0.scope.contains(node) }.map(\.name)
         let details =
-            problems + [self.nodes[node].stored.work.first?.text].compactMap { $0 }
+            problems + [self.nodes[node].stored.work.first?.text ?? self.nodes.lapse(on: node)].compactMap { $0 }
             + (runbooks.isEmpty ? ["no watched runbook has a condition on it"] : [])
         return ["\(node) \(self.nodes.state(of: node).text)"] + details.map { Self.indent + $0 }
             + runbooks.flatMap { self.lines(about: $0, at: moment) }

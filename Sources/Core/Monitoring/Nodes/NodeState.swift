@@ -83,6 +83,8 @@ struct NodeState: Hashable, Sendable {
     private(set) var finding: String?
     /// The lapsed hold that has left the node down, in words; no hold is active then.
     private(set) var leftDownBy: LapsedHold?
+    /// The service's cause during the previous failure.
+    private var earlierCause: String?
     /// The latest answer of the `service` probe during this failure, and the time of the latest question.
     private var service: [String: Fact] = [:]
     private var inspectedAt: Instant?
@@ -99,9 +101,17 @@ struct NodeState: Hashable, Sendable {
     var hold: PlannedWork? { self.stored.work.first { $0.kind == .hold } }
     var window: PlannedWork? { self.stored.work.first { $0.kind == .window } }
 
-    /// The reason that its service is not running, with the line from its log.
+    /// The reason that its service is not running, without the log lines of the process that failed before it last served.
     var serviceCause: String? {
-        if case .string(let cause)? = self.service["cause"], !cause.isEmpty { String(cause.prefix(500)) } else { nil }
+        guard case .string(let cause)? = self.service["cause"], !cause.isEmpty else { return nil }
+        guard let earlier = self.earlierCause, let lead = cause.firstRange(of: "; its log ends: ") else {
+            return String(cause.prefix(500))
+        }
+        let lines = cause[lead.upperBound...].split(separator: " | ").filter { !earlier.contains($0) }
+        let text =
+            lines.isEmpty
+            ? "\(cause[..<lead.lowerBound])" : "\(cause[..<lead.upperBound])\(lines.joined(separator: " | "))"
+        return String(text.prefix(500))
     }
 
     var hasBlindMonitor: Bool {
@@ -195,6 +205,7 @@ struct NodeState: Hashable, Sendable {
         if self.stored.hasOutage || self.health.latest.isOutage {
             self.stored.failingSince = self.failureStart(at: moment)
         } else if self.stored.failingSince != nil {
+            self.earlierCause = self.service["cause"]?.text ?? self.earlierCause
             (self.stored.failingSince, self.service, self.inspectedAt) = (nil, [:], nil)
         }
     }

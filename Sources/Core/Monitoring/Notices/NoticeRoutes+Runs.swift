@@ -91,7 +91,7 @@ extension NoticeRoutes {
         case .failed where run.remarks.hasNotified || daemon?.isFollowed != false:
             // The report of a denial woke no one, and the run has then turned out to leave harm.
             let reported = run.remarks.isDenied ? plan.reportTo ?? [] : []
-            run.add(message, to: reported.filter(self.escalation.wakingChannels.contains), &changes)
+            run.add(message, to: reported, &changes)
         case .failed, .refused:
             guard let daemon, !daemon.isFollowed else { break }
             var notice = IncidentNotice(event)

@@ -13,6 +13,7 @@ extension OutageSurvey {
         var details = OutageDetails(self.inaction(on: nodes, symptom: symptoms.first?.outage?.finding?.symptom, group))
         details.troubles = self.nodes.troubles(among: nodes).droppingFinalPeriod
         details.lapse = nodes.lazy.compactMap(self.nodes.lapse).first
+        details.isLeftByRun = nodes.compactMap { self.nodes[$0].leftDownBy }.first?.run != nil
         let losses = self.losses(around: nodes)
         details.loss = nodes.lazy.compactMap { self.loss(of: $0, losses) }.first?.text
         // Only the findings name the nodes behind a service that a symptom shows to be lost.

@@ -70,7 +70,7 @@ extension ProblemMachine {
             }
         }
         if let text = details.lapse {
-            sentences.append("The outage outlasts its hold: \(text)")
+            sentences.append(details.isLeftByRun ? text : "The outage outlasts its hold: \(text)")
         }
         if !symptoms.isEmpty {
             let texts = symptoms.prefix(self.symptomsListed).map { problem in

@@ -92,10 +92,11 @@ extension ProblemMachine {
         self.owners[run]?.first.flatMap { self.open[$0]?.incident }
     }
 
-    /// Returns the incident that an ended run has left open.
+    /// Returns the incident that an ended run has left open, unless an earlier run has already paged for less.
     func incident(leftBy run: RunID) -> String? {
         let problems = [Problem.Source.run, .schedule, .webhook, .trigger, .alert].lazy.flatMap(self.problems(of:))
-        return problems.first { $0.endedRuns.contains { $0.run == run && !$0.isUnremarkable } }?.incident
+        return problems.first { $0.endedRuns.contains { $0.run == run && !$0.isUnremarkable && $0.isRepeat != true } }?
+            .incident
     }
 
     /// Handles the end of a run; a `nil` outcome means that it was interrupted.
@@ -151,8 +152,11 @@ extension ProblemMachine {
             hasAsked: remarks.hasAsked ? true : nil,
             leftBehind: remarks.leftBehind.map { String($0.prefix(500)) },
             error: outcome.isEarly
-                ? remarks.reason.map { String(Briefing(String($0.prefix(500))).line.droppingFullStop) } : nil,
-            isDismissed: remarks.isDismissed(outcome) ? true : nil
+                ? (remarks.isDenied ? remarks.denial : remarks.reason).map {
+                    String(Briefing(String($0.prefix(500))).line.droppingFullStop)
+                } : nil,
+            isDismissed: remarks.isDismissed(outcome) ? true : nil,
+            isRepeat: known.isEmpty ? nil : true
         )
         self.open[key]?.work.ended = known.suffix(Self.endedRunLimit - 1) + [ended]
         self.check(key, at: self.now + self.settings.settleTime)

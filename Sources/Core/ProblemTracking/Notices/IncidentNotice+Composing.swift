@@ -78,12 +78,15 @@ extension IncidentNotice {
         case .refused(let run, let reason):
             self.init(failureOf: run, Briefing("\(run.name) did not start, and no action was taken: \(reason)").text)
         case .authored(let notice): self.init(notice.severity, notice.message, .requested)
-        case .reported(let run, let notice) where notice.severity == .critical && !run.remarks.isDenied:
+        case .reported(let run, let notice) where run.remarks.isDenied && notice.severity == .critical:
+            self.init(.info, notice.message.replacing("Failed at ", with: "Stopped at ", maxReplacements: 1))
+            self.isQuiet = true
+        case .reported(let run, let notice) where notice.severity == .critical:
             self.init(failureOf: run, notice.message)
             self.isQuiet = run.remarks.concernsOnlyItsStarter
         case .reported(let run, let notice):
             self.init(notice.severity, notice.message)
-            self.isQuiet = run.remarks.concernsOnlyItsStarter || run.remarks.isDenied
+            self.isQuiet = run.remarks.concernsOnlyItsStarter
         case .asked(let run, let gate):
             let request = Notice(asking: gate, of: run.binding.run)
             self.init(request.severity, request.message, gate.kind == .failure ? .failure : nil)
@@ -111,7 +114,10 @@ extension IncidentNotice {
 
     private init(failureOf run: RunIncident, _ text: String) {
         self.init(.critical, text, .failure)
-        self.title = (run.binding.headline.map { "\($0); " } ?? "") + "\(run.binding.plan.runbook) needs an operator"
+        let out = run.remarks.nodesOut.sorted()
+        let harm = out.isEmpty ? nil : "\(out.abbreviatedList) may be out of service"
+        self.title =
+            ((run.binding.headline ?? harm).map { "\($0); " } ?? "") + "\(run.binding.plan.runbook) needs an operator"
     }
 
     private init(pause report: PauseReport, of run: RunIncident, for span: Milliseconds) {

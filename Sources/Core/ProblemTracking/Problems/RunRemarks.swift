@@ -34,8 +34,10 @@ package struct RunRemarks: Hashable, Sendable {
     package private(set) var hasClosedGate = false
     /// Whether a `notify` step has delivered a notice since the last step that did any work.
     package private(set) var hasNotified = false
-    /// Whether its latest question was denied.
-    private var hasDenial = false
+    /// The denial of its latest question, with the approver.
+    private(set) var denial: String?
+    /// The nodes that it has out of service.
+    private(set) var nodesOut: Set<NodeName> = []
     /// Whether a command or a wait has failed since its first change.
     private var hasFailed = false
     /// Whether it has sent an undo.
@@ -67,7 +69,7 @@ package struct RunRemarks: Hashable, Sendable {
         case .notify(let notice) where notice.severity != .info:
             self.lastPage = notice.message
             self.hasPaged = self.hasPaged || !notice.reportsEnding
-        case .openGate: (self.hasAsked, self.hasDenial) = (true, false)
+        case .openGate: (self.hasAsked, self.denial) = (true, nil)
         case .closeGate: self.hasClosedGate = true
         case .finish(_, let reason): self.reason = reason.isEmpty ? nil : String(reason.prefix(Self.textLimit))
         case .note(let note): self.add(note)
@@ -87,7 +89,10 @@ package struct RunRemarks: Hashable, Sendable {
             if !self.isFinishing, verb != "notify", !PlanAction.evaluatingVerbs.contains(verb) {
                 self.lastPage = nil
             }
-        case .left(_, .refused, let reason?) where reason.hasPrefix(Gate.denialLead): self.hasDenial = true
+        case .left(_, .refused, let reason?) where reason.hasPrefix(Gate.denialLead):
+            self.denial = String(reason.prefix(Self.textLimit))
+        case .tookDown(let node, _): self.nodesOut.insert(node)
+        case .returned(let node): self.nodesOut.remove(node)
         case .left(_, .timedOut, _): (self.hasNotified, self.hasFailed) = (false, self.hasActed)
         case .targetEnded(_, _, let outcome, _) where [.failed, .timedOut, .inDoubt].contains(outcome):
             self.hasFailed = self.hasActed
@@ -97,13 +102,14 @@ package struct RunRemarks: Hashable, Sendable {
 
     /// Whether an approver has said no to a run in which nothing had failed.
     package var isDenied: Bool {
-        self.hasDenial && !self.hasFailed && self.stoppedCleanup == nil
+        self.denial != nil && !self.hasFailed && self.stoppedCleanup == nil
     }
 
     /// Whether a person has ended it early and it has left no harm: a denial, or a completed rollback on request.
     package func isDismissed(_ outcome: RunOutcome?) -> Bool {
         guard self.leftBehind == nil, self.stoppedCleanup == nil, !self.statuses.contains(.halfDone) else {
-            return false
+            // A retry inherits the leftovers of the earlier run, whose problem stays open.
+            return self.isDenied && !self.hasActed
         }
         guard outcome == .cancelled, !self.isDenied else {
             return outcome?.isEarly == true && self.isDenied

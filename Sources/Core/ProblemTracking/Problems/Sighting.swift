@@ -55,6 +55,7 @@ package struct OutageDetails {
     package var troubles = ""
     /// The hold that has left a node down.
     package var lapse: String?
+    package var isLeftByRun = false
     /// The lost service, with its counts.
     package var loss: String?
     package var cause: String?

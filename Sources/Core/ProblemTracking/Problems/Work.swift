@@ -21,6 +21,8 @@ package struct Work: Hashable, Sendable {
         package internal(set) var error: String?
         /// Whether a person has ended it without harm; `nil` means `false`.
         package internal(set) var isDismissed: Bool?
+        /// Whether its problem had an earlier run; `nil` means `false`.
+        var isRepeat: Bool?
 
         /// Whether it may have left a change half done.
         package var hasFailedHalfway: Bool {
@@ -46,6 +48,7 @@ package struct Work: Hashable, Sendable {
             case leftBehind = "left_behind"
             case error = "error"
             case isDismissed = "is_dismissed"
+            case isRepeat = "is_repeat"
         }
     }
 

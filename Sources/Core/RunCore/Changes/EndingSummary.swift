@@ -32,6 +32,8 @@ package struct EndingSummary: Hashable, Sendable {
 
     package var results: [Result]
     package var leftovers: Leftovers
+    /// The stopped nodes whose last change was their stop, so that no later step can have been meant to start them.
+    package var retired: [NodeName] = []
 
     /// Whether it says more than that nodes are done.
     package var isRemarkable: Bool {
@@ -91,7 +93,8 @@ extension RunContext {
             guard let node = result.node else { return result.status != .tolerated }
             return result.status == .done && self.inventory[node] == nil
         }
-        return EndingSummary(results: results.sorted { $0.name < $1.name }, leftovers: leftovers)
+        let retired = leftovers.stopped.filter { log[$0.node].entries.last?.key == $0.step }.map(\.node)
+        return EndingSummary(results: results.sorted { $0.name < $1.name }, leftovers: leftovers, retired: retired)
     }
 
     private func result(ofSuccessOn node: NodeName?, _ log: ChangeLog) -> EndingSummary.Result? {
@@ -167,7 +170,7 @@ extension RunContext {
         var seen: Set<String> = []
         let names = steps.map { key in
             let reversal = ["undo", "cleanup"].first { key.text.hasPrefix("\($0)/") }
-            return "\(reversal.map { "the \($0) of " } ?? "")'\(self.title(of: key) ?? key.stepName.text)'"
+            return "\(reversal.map { "the \($0) of " } ?? "")'\(self.words(for: key) ?? key.stepName.text)'"
         }
         return Leftovers.limited(names.filter { seen.insert($0).inserted }).joined(separator: ", ")
     }

@@ -53,14 +53,14 @@ struct ForecastWork: Sendable {
     }
 
     var text: String {
+        self.nodesText.map { "\(self.verb)\(self.link) \($0)" } ?? self.verb
+    }
+
+    var nodesText: String? {
         let shown = self.nodes.prefix(self.nodes.count > Self.nodeLimit ? Self.nodeLimit - 1 : Self.nodeLimit)
         let more = shown.count < self.nodes.count ? "\(self.nodes.count - shown.count) more" : nil
         let names = shown.map(\.text) + [more, self.unknownNodes].compactMap { $0 }
-        guard let last = names.last else {
-            return self.verb
-        }
-        return
-            "\(self.verb)\(self.link) \(names.dropLast().joined(separator: ", "))\(names.count > 1 ? " and " : "")\(last)"
+        return names.last.map { "\(names.dropLast().joined(separator: ", "))\(names.count > 1 ? " and " : "")\($0)" }
     }
 }
 

@@ -25,6 +25,8 @@ package struct GateDryRun: Sendable {
     private static let eventLimit = 50_000
 
     private(set) var changes: [Change] = []
+    /// The same changes, one for each command, in their order.
+    private(set) var commands: [Change] = []
     /// `nil` if the dry run has not reached its end.
     private(set) var ending: Ending?
     private var machine: RunMachine
@@ -143,6 +145,7 @@ package struct GateDryRun: Sendable {
             return
         }
         let work = ForecastWork(act, at: planned.id, in: self.machine.binding.plan)
+        self.commands.append(Change(work: work, isCertain: conditions.isEmpty))
         if let index = self.changes.firstIndex(where: {
             $0.work.verb == work.verb && $0.isCertain == conditions.isEmpty
         }) {

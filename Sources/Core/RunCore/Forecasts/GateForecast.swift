@@ -35,8 +35,9 @@ package struct GateForecast {
                 self.worst(of: permitted, besides: shown),
             ]
             let action = sentences.compactMap { $0 }.joined(separator: " ")
+            // Of equal steps the earlier ones are left out, because they usually prepare the last.
             guard action.wordCount > room, shown.count > 1,
-                let least = shown.indices.reversed().min(by: { shown[$0].work.effect.harm < shown[$1].work.effect.harm }
+                let least = shown.indices.min(by: { shown[$0].work.effect.harm < shown[$1].work.effect.harm }
                 )
             else {
                 return Briefing(action: action, deadline: deadline).text
@@ -58,7 +59,15 @@ package struct GateForecast {
             }
             return "\(lead) expects to \(isEarly ? "stop early, without a change" : "change nothing")."
         }
-        let work = shown.map(\.work.text).joined(separator: ", then ")
+        let verbs = Set(shown.map(\.work.verb))
+        let stages = ForecastStage.all(
+            of: approved.commands.filter { $0.isCertain == first.isCertain && verbs.contains($0.work.verb) }.map(\.work)
+        )
+        // A loop that alternates between hosts has too many stages to list.
+        let work =
+            stages.count > shown.count + 1
+            ? "repeat these steps in turn: \(shown.map(\.work.text).joined(separator: "; "))"
+            : stages.map(\.text).joined(separator: ", then ")
         let bound = first.isCertain && !approved.changes.allSatisfy(\.isCertain) ? "up to " : ""
         let more = omitted == 0 ? "" : " (and \(bound)\(omitted.counted("other step")))"
         let next = if case .asks = ending { ", then ask again" } else { "" }
@@ -125,6 +134,9 @@ package struct GateForecast {
         }
         guard case .finishes = refused.ending, !refused.mayAsk else {
             return "it may ask another question"
+        }
+        if case let stopped = self.machine.knowledge.stopped.all.filter(\.isInForce).map(\.node), !stopped.isEmpty {
+            return "the run leaves \(Set(stopped).sorted().abbreviatedList) out of service"
         }
         return "nothing \(self.machine.knowledge.hasChanged ? "more " : "")is changed"
     }

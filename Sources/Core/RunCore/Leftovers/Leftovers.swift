@@ -90,7 +90,7 @@ extension RunContext {
             let isUndo = self.binding.followsFourthRules && self.wording == .values && key.text.hasPrefix("undo/")
             leftovers.names[key] = (isUndo ? "the undo of " : "") + self.name(of: key)
         }
-        for key in leftovers.notUndone + leftovers.cleanup where leftovers.names[key] == nil {
+        for key in keys where leftovers.names[key] == nil {
             leftovers.names[key] = self.leftoverName(of: key)
         }
         return leftovers
@@ -101,9 +101,10 @@ extension RunContext {
         guard self.binding.followsFourthRules, self.wording == .values else {
             return nil
         }
-        // Only its key names an iteration of the earlier run.
-        let hasName = key.iteration == nil ? self.title(of: key) != nil : self.iteration(of: key) != nil
-        return hasName ? self.name(of: key) : nil
+        // Only its key has the element of an iteration of the earlier run.
+        let element =
+            self.iteration(of: key) == nil ? key.text.split(separator: "[").dropFirst().last?.prefix { $0 != "]" } : nil
+        return self.name(of: key) + (element.map { " for \($0)" } ?? "")
     }
 
     /// Returns the run's outcome, given that of its steps.

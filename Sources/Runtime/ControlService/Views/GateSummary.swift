@@ -16,9 +16,10 @@ extension PlannedChange {
             return nil
         }
         let id = StateID(region: step.region, index: index)
+        let owner = step.state.title == nil ? plan.owner(of: step.region) : nil
         let bound = gate.nodes(affectedBy: id)
         self.init(
-            title: step.state.displayName,
+            title: owner.map { "\(plan[step.region].role.rawValue) of \($0.displayName)" } ?? step.state.displayName,
             effect: effect.rawValue,
             nodes: (bound ?? step.targets?.candidates)?.map(\.text)
         )

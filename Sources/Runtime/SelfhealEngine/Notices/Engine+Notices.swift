@@ -18,6 +18,7 @@ package enum DaemonProblem {
     package static let configuration = "configuration"
     package static let discovery = "discovery"
     package static let missingVoters = "missing-voters"
+    package static let exit = "exit"
     package static let memory = "memory"
     package static let inventoryLoss = "inventory-loss"
 }

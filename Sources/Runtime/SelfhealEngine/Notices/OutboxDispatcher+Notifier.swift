@@ -28,5 +28,6 @@ extension OutboxDispatcher: Notifier {
 extension Delivery {
     fileprivate init(_ row: OutboxRow, on channel: String) {
         self.init(channel: channel, failure: row.result.failure, warning: row.result.warning)
+        self.omission = row.state == .cancelled && !row.mayHaveArrived ? "not sent: no page is needed now" : nil
     }
 }

@@ -54,6 +54,11 @@ extension Engine {
             try await self.store.appendAudit([], with: setting, outbox: changes)
             self.outbox.didStore(changes)
         } catch {
+            var changes = changes
+            // The next daemon may not know these incidents, but it resolves the page about this one's exit.
+            for index in changes.added.indices where self.storeFailure != nil && !self.hasLostSharedStore {
+                changes.added[index].message.incident = DaemonProblem.exit
+            }
             await self.outbox.submit(changes)
             throw error
         }
