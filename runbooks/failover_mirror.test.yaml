@@ -27,6 +27,26 @@ cases:
       - { row: start is in doubt, parameters: { action: start }, commands: [{ on: mirror1, doubtful: always }] }
     expect: { outcome: failed, path: [..., not_done] }
 
+  - case: only the nodes that do not answer are left out
+    cluster: { nodes: { mirror2: { roles: mirror, service: mirror_maker, datacenter: west } } }
+    parameters: { action: stop, skip_unreachable: true }
+    timeline: [{ at: 1s, cut: mirror1 }]
+    table:
+      - { row: a host }
+      - row: a Connect worker
+        cluster: { nodes: { mirror1: { roles: mirror, labels: { connect_url: "http://connect:8083", connectors: source } } } }
+    expect: { outcome: succeeded, reason: the unreachable mirror1, commands: [{ mirror2: stop mirror_maker }] }
+
+  - case: a host that answers must still stop
+    cluster: { nodes: { mirror2: { roles: mirror, service: mirror_maker, datacenter: west } } }
+    parameters: { action: stop, skip_unreachable: true }
+    timeline: [{ at: 1s, cut: mirror1 }]
+    table:
+      - { row: it fails, commands: [{ on: mirror2, fails: always }] }
+      - { row: it hangs, commands: [{ on: mirror2, hangs: always }] }
+      - { row: it is in doubt, commands: [{ on: mirror2, doubtful: always }] }
+    expect: { outcome: failed, reason: may still be running }
+
   - case: the login may not control the service
     answers: [{ service: mirror_maker, controllable: false }]
     expect: { outcome: failed, reason: cannot be controlled, commands: [] }
@@ -87,3 +107,8 @@ cannot_be_walked:
   - { step: read_rights, on: refused, because: *known }
   - { step: stop_service, on: refused, because: *known }
   - { step: start_service, on: refused, because: *known }
+  - { step: reach_workers, on: refused, because: *known }
+  - { step: reach_hosts, on: refused, because: *known }
+  - { step: each_connector, on: refused, because: &listed the problem of a probe is always known }
+  - { step: each_follows, on: refused, because: *listed }
+  - { step: stop_remaining_service, on: refused, because: *listed }

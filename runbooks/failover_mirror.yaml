@@ -16,6 +16,7 @@ parameters:
     default: ready
     description: What to do; ready changes nothing, and succeeds if the mirror can be controlled
   datacenter: { type: string, description: The datacenter that the mirror copies into and runs in }
+  skip_unreachable: { type: bool, default: false, description: Whether ready and stop leave out a node that does not answer }
 
 targets:
   mirrors: { role: mirror, cluster: "${{ parameters.datacenter }}" }
@@ -23,9 +24,12 @@ targets:
 deadline: 30m
 
 define:
-  workers: mirrors.filter(n, 'connect_url' in n.labels)
+  all_workers: mirrors.filter(n, 'connect_url' in n.labels)
   hosts: mirrors.filter(n, !('connect_url' in n.labels))
-  misnamed: workers.filter(n, !n.labels.?connectors.orValue('').split(',').all(name, name.trim().matches(r'^\w[\w.>-]*$')))
+  workers: all_workers.filter(n, !(parameters.skip_unreachable && n.name in lost_workers))
+  lost_workers: "steps.reach_workers.succeeded ? steps.reach_workers.results.filter(r, r.problem != '').map(r, r.target.name) : []"
+  lost_hosts: "steps.reach_hosts.succeeded ? steps.reach_hosts.results.filter(r, r.problem != '').map(r, r.target.name) : []"
+  misnamed: all_workers.filter(n, !n.labels.?connectors.orValue('').split(',').all(name, name.trim().matches(r'^\w[\w.>-]*$')))
   # Connector names often contain '->'.
   connectors: >-
     workers.map(n, n.labels.?connectors.orValue('').split(',').map(name,
@@ -44,6 +48,15 @@ steps:
           message: >-
             ${{ size(mirrors) == 0 ? 'no node of ' + parameters.datacenter + ' has the role mirror'
             : misnamed[0].name + ' needs the label connectors, with names of letters, digits and _.-> that are separated by commas' }}
+
+  - id: reach_workers
+    when: parameters.skip_unreachable && size(all_workers) > 0
+    probe: { targets: all_workers, http: { url: "${{ target.labels.connect_url }}" } }
+    timeout: 5s
+  - id: reach_hosts
+    when: parameters.skip_unreachable && size(hosts) > 0
+    probe: { targets: hosts, ssh: { command: ["true"] } }
+    timeout: 5s
 
   # Every connector gets its request before any is waited for, because one whose source is gone can take minutes.
   - id: each_connector
@@ -93,12 +106,12 @@ steps:
     if_failed: not_done
 
   - id: log_in
-    when: parameters.action == 'ready' && size(hosts) > 0
+    when: parameters.action == 'ready' && size(hosts) > 0 && size(lost_hosts) == 0
     wait: { targets: hosts, ssh: { command: ["true"] }, until: result.exit_status == 0, every: 10s }
     timeout: 20s
     if_failed: not_done
   - id: read_rights
-    when: parameters.action == 'ready' && size(hosts) > 0
+    when: parameters.action == 'ready' && size(hosts) > size(lost_hosts)
     probe: { targets: hosts, service: { name: mirror_maker, rights: true } }
     timeout: 20s
     if_failed: not_done
@@ -110,11 +123,22 @@ steps:
           message: "the mirror into ${{ parameters.datacenter }} cannot be controlled: ${{ problems(steps.read_rights.results) }}"
     if_unknown: continue                   # polkit's rules and a service's own commands cannot be checked
   - id: stop_service
-    when: parameters.action == 'stop' && size(hosts) > 0
+    when: parameters.action == 'stop' && size(hosts) > 0 && !parameters.skip_unreachable
     run: { targets: hosts, service: mirror_maker, do: stop, batch: { size: 100% } }
     timeout: 2m
     if_failed: not_done
     if_in_doubt: not_done
+  # With targets that depend on a probe, the preflight check would demand SSH access to Connect's workers too.
+  - id: each_remaining_host
+    when: parameters.action == 'stop' && size(hosts) > 0 && parameters.skip_unreachable
+    for_each: { as: host, in: hosts }
+    steps:
+      - id: stop_remaining_service
+        when: "!(host.name in lost_hosts)"
+        run: { targets: host, service: mirror_maker, do: stop }
+        timeout: 2m
+        if_in_doubt: [finish: { outcome: failed, message: "the mirror on ${{ host.name }} may still be running: ${{ run.reason }}" }]
+    if_failed: not_done
   - id: start_service
     when: parameters.action == 'start' && size(hosts) > 0
     run: { targets: hosts, service: mirror_maker, do: start }
@@ -127,7 +151,8 @@ steps:
       outcome: succeeded
       message: >-
         the mirror into ${{ parameters.datacenter }}
-        ${{ parameters.action == 'ready' ? 'can be controlled'
+        ${{ size(lost_workers + lost_hosts) > 0 ? 'was left out on the unreachable ' + (lost_workers + lost_hosts).join(', ')
+        : parameters.action == 'ready' ? 'can be controlled'
         : size(hosts) > 0 ? 'was told to ' + parameters.action + ', and the command of its service succeeded'
         : parameters.action == 'stop' ? 'is stopped' : 'is started' }}
   - id: not_done

@@ -12,13 +12,23 @@ severity: critical
 owner: kafka-platform
 
 parameters:
-  brokers: { type: string, description: "The brokers to check, as HOST:PORT,HOST:PORT" }
-  other_brokers: { type: string, description: The brokers of the other cluster }
+  datacenter: { type: string, default: "*", description: The cluster to check or its datacenter }
+  other_datacenter: { type: string, default: "*", description: The other cluster or its datacenter }
+  brokers: { type: string, default: "", description: "In place of datacenter, the brokers to check, as HOST:PORT,HOST:PORT" }
+  other_brokers: { type: string, default: "", description: "In place of other_datacenter, its brokers" }
   expect: { type: enum, values: [isolated, reachable], default: isolated, description: The result that a majority of the witnesses must report }
   period: { type: duration, default: 0s, description: How long the brokers must stay isolated }
 
 targets:
   witnesses: { role: witness, cluster: "*" }
+  checked: { role: kafka_broker, cluster: "${{ parameters.datacenter }}" }
+  others: { role: kafka_broker, cluster: "${{ parameters.other_datacenter }}" }
+
+define:
+  checked_servers: checked.map(n, n.host + ':' + string(n.ports.broker)).join(',')
+  other_servers: others.map(n, n.host + ':' + string(n.ports.broker)).join(',')
+  addresses: "parameters.brokers != '' ? parameters.brokers : checked_servers"
+  other_addresses: "parameters.other_brokers != '' ? parameters.other_brokers : other_servers"
 
 deadline: 24h
 
@@ -52,8 +62,8 @@ steps:
         esac'''
       mistake: >-
         size(witnesses) < 2 ? 'at least 2 nodes need the role witness, and the configuration has ' + string(size(witnesses))
-        : [parameters.brokers, parameters.other_brokers].all(list, list.split(',').all(a, a.matches(r'^[\w\[:][\w.:\]-]*:\d+$'))) ? ''
-        : 'write the brokers as HOST:PORT,HOST:PORT'
+        : [addresses, other_addresses].all(list, list.split(',').all(a, a.matches(r'^[\w\[:][\w.:\]-]*:\d+$'))) ? ''
+        : 'name both datacenters, or write the brokers as HOST:PORT,HOST:PORT'
   - id: is_valid
     choose:
       - when: mistake == ''
@@ -66,7 +76,7 @@ steps:
     when: parameters.expect == 'isolated' && parameters.period > duration('0s')
     wait:
       targets: witnesses.filter(n, mistake == '')
-      ssh: { command: [sh, -c, "${{ script }}", can-reach, "${{ parameters.brokers }}", "${{ parameters.other_brokers }}"] }
+      ssh: { command: [sh, -c, "${{ script }}", can-reach, "${{ addresses }}", "${{ other_addresses }}"] }
       until: size(results.filter(r, r.problem == '' && r.exit_status == 0)) * 2 >= size(witnesses)
       every: 10s
     timeout: parameters.period
@@ -82,7 +92,7 @@ steps:
     title: Ask every witness
     probe:
       targets: witnesses.filter(n, mistake == '')
-      ssh: { command: [sh, -c, "${{ script }}", can-reach, "${{ parameters.brokers }}", "${{ parameters.other_brokers }}"] }
+      ssh: { command: [sh, -c, "${{ script }}", can-reach, "${{ addresses }}", "${{ other_addresses }}"] }
     timeout: 30s
   - id: summarize
     set:

@@ -39,6 +39,7 @@ cases:
       reason: east is the primary again
       commands:
         - { engine: selfheal failover lock west }
+        - { west_mirror: stop mirror_maker }
         - { engine: selfheal failover position-mirror west east }
         - { east_mirror: start mirror_maker }
         - ...
@@ -122,6 +123,8 @@ cases:
     table:
       - { row: the lock cannot be taken, commands: [{ step: take_lock, fails: always }] }
       - { row: taking it hangs, commands: [{ step: take_lock, hangs: always }] }
+      - { row: the old mirror does not stop, commands: [{ on: west_mirror, fails: always }], expect: { avoids: [copy_back] } }
+      - { row: a group falls behind during the approval, answers: [{ failover: west, from: 3m, skips_covered: false }] }
       - { row: the mirror cannot be positioned, commands: [{ step: position_mirror_back, fails: always }] }
       - { row: positioning it hangs, commands: [{ step: position_mirror_back, hangs: always }] }
       - { row: it neither starts nor stops, commands: [{ on: east_mirror, fails: always }] }
@@ -165,10 +168,25 @@ cases:
       commands: [..., { east_mirror: stop mirror_maker }, { engine: selfheal failover unlock }]
       notices: [..., was rolled back, ...]
 
+  - case: a group that exceeds its bound behind the fence needs another approval within two minutes
+    table:
+      - row: it is given
+        answers: [{ failover: west, from: 3m22s, skips_covered: false }]
+        expect: { outcome: succeeded, ends_after: 3m }
+      - row: it is denied
+        people: { mary: { roles: on_call, answer: deny, after: { min: 10s, max: 3m } } }
+        seed: 7                            # in time for only the last approval
+        answers: [{ failover: west, from: 3m22s, skips_covered: false }]
+        expect: { outcome: escalated, path: [..., may_groups_skip, ...], avoids: [apply_offsets] }
+      - row: it comes too late
+        people: { vera: { after: 3m } }
+        answers: [{ failover: west, from: 7m22s, skips_covered: false }, { ssh: [is-fenced, west], from: 8m, exit_status: 1 }]
+        expect: { outcome: escalated, ends_within: 9m, notices: [..., was rolled back, ...] }
+
   - case: a rollback that cannot be completed is reported
     table:
       - { row: the fence can be neither installed nor removed, commands: [{ on: router, fails: always }] }
-      - { row: the mirror back does not stop, commands: [{ step: stop_service, fails: always }] }
+      - { row: the mirror back does not stop, commands: [{ step: stop_service, on: east_mirror, fails: always }] }
     expect: { outcome: escalated, notices: [..., The rollback is incomplete, ...] }
 
   - case: a failure after the primary is opened keeps the fence and the lock
@@ -186,7 +204,7 @@ cases:
         expect: { avoids: [mirror_forward] }
       - { row: the mirror cannot be positioned, commands: [{ step: position_mirror_forward, fails: always }] }
       - { row: positioning it hangs, commands: [{ step: position_mirror_forward, hangs: always }] }
-      - { row: it does not start, commands: [{ on: west_mirror, fails: always }] }
+      - { row: it does not start, commands: [{ on: west_mirror, do: start, fails: always }] }
       - { row: the lock cannot be released, commands: [{ step: release_lock, fails: always }] }
       - { row: releasing it hangs, commands: [{ step: release_lock, hangs: always }] }
     expect: { outcome: escalated, avoids: [unfence_secondary, give_lock_back], reason: keeps the lock }
@@ -212,10 +230,11 @@ cases:
 
 cannot_be_walked:
   - { step: ask_eng_vp, on: refused, because: a mirror counts as caught up only if the consumers' lag is known }
-  - { step: switch_clients, on: skipped, because: its list is never empty }
   - { step: is_fenced, on: refused, because: &known the probe has either all results or an obstacle }
   - { step: may_we_begin, on: refused, because: *known }
   - { step: may_we_finish, on: refused, because: *known }
   - { step: copy_back, on: refused, because: *known }
   - { step: stop_mirror, on: refused, because: *known }
   - { step: mirror_again, on: refused, because: *known }
+  - { step: stop_old_mirror, on: refused, because: *known }
+  - { step: may_groups_skip, on: refused, because: *known }

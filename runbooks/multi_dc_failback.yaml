@@ -2,12 +2,13 @@
 runbook: multi_dc_failback
 title: Move the clients to the other cluster without losing a record
 description: |
-  A planned move between two mirrored Kafka clusters: a failback after a failover, or a switchover in either direction. The active
-  cluster is fenced, and its last record and every group's offsets are copied, before the other one is opened to clients and mirrored
-  back. Only the role cto can give up records that are not copied in time.
+  A planned move between two mirrored Kafka clusters: a failback after a failover, or a switchover in either direction.
+  The active cluster is fenced, and its last record and every group's offsets are copied, before the other one is opened
+  to clients and mirrored back. Only the role cto can give up records that are not copied in time. If the copies have
+  other names, the approvers must accept the records that each group would skip.
 
-  From the lock until its release, the engine checks the lock before each change. A run that stops before the other cluster is opened
-  is rolled back. The ids of the steps call the cluster that takes over the primary, as it is in a failback.
+  From the lock until its release, the engine checks the lock before each change. A run that stops before the other
+  cluster is opened is rolled back. The ids of the steps call the cluster that takes over the primary, as in a failback.
 severity: warning
 owner: kafka-platform
 
@@ -17,20 +18,39 @@ parameters:
   to: { type: string, default: "", description: The one of the two that takes over; by default the primary }
   site_folder: { type: string, default: /opt/failover, description: The directory of the site's programs if it has any }
   copy_time: { type: duration, default: 12h, description: How long copying back may take }
-  drain_time: { type: duration, default: 10m, description: The longest time that producers may be paused while the last records are copied }
-  share_pause: { type: duration, default: 10m, description: The pause between two stages of a gradual move of the consumers }
+  drain_time:
+    type: duration
+    default: 10m
+    description: The longest time that producers may be paused while the last records are copied
+  share_pause:
+    type: duration
+    default: 10m
+    description: The pause between two stages of a gradual move of the consumers
 
 settings:
-  tolerated_lag: { type: duration, default: 1h, description: The largest consumer lag at which all consumers move at once }
+  tolerated_lag:
+    type: duration
+    default: 1h
+    description: The largest consumer lag at which all consumers move at once
   resume_within: { type: duration, default: 2m, description: How long the applications may take to resume }
   # The probes 'failover' and 'takeover', and the 'selfheal failover' commands, read the rest.
   primary_alias: { type: string, default: "", description: MirrorMaker's alias of the primary; by default its name }
   secondary_alias: { type: string, default: "", description: MirrorMaker's alias of the secondary; by default its name }
-  mirror_policy: { type: enum, values: [default, identity], default: default, description: MirrorMaker's replication policy }
+  mirror_policy:
+    type: enum
+    values: [default, identity]
+    default: default
+    description: MirrorMaker's replication policy
   ignored_topics: { type: string, default: "", description: "The topics that need no copy, as in: logs-*, scratch" }
   ignored_groups: { type: string, default: "", description: The consumer groups that need not move }
-  ignored_users: { type: string, default: "", description: The users whose passwords and ACLs need not exist on both clusters }
-  pattern_groups: { type: string, default: "", description: The groups that also subscribe to the mirrored names of their topics }
+  ignored_users:
+    type: string
+    default: ""
+    description: The users whose passwords and ACLs need not exist on both clusters
+  pattern_groups:
+    type: string
+    default: ""
+    description: The groups that also subscribe to the mirrored names of their topics
 
 targets:
   primary_brokers: { role: kafka_broker, cluster: "${{ parameters.primary }}" }
@@ -60,11 +80,12 @@ properties:
       the mirror copies back:
         from_calls: [{ runbook: failover_mirror, with: { action: "'start'", datacenter: to } }]
         until_calls: [{ runbook: failover_mirror, with: { action: "'stop'", datacenter: to } }]
-      the mirror copies forward: { from_calls: [{ runbook: failover_mirror, with: { action: "'start'", datacenter: active } }] }
+      the mirror copies forward:
+        from_calls: [{ runbook: failover_mirror, with: { action: "'start'", datacenter: active } }]
   - every_change: { after: [may_we_begin, may_we_finish] }
   - every_change: { after: take_lock, until: [release_lock, give_lock_back] }
   - before: { first: [is_fenced, position_mirror_back], then: copy_back }
-  - before: { first: [catch_up, may_producers_stop], then: fence_secondary }
+  - before: { first: [catch_up, may_producers_stop, skips_are_accepted], then: fence_secondary }
   - before: { first: fence_secondary, then: [drain, stop_copying_back] }
   - before: { first: stop_copying_back, then: apply_offsets }
   - exclusive:                             # a retry reaches was_fenced only after an earlier run's apply_offsets
@@ -78,29 +99,31 @@ define:
   to: "is_outbound ? parameters.secondary : parameters.primary"
   active: "is_outbound ? parameters.primary : parameters.secondary"
   to_brokers: "is_outbound ? secondary_brokers : primary_brokers"
-  active_brokers: "is_outbound ? primary_brokers : secondary_brokers"
-  to_servers: to_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
-  active_servers: active_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
+  programs: parameters.site_folder
   found: steps.assess.results[0]
-  to_listeners: (to_servers.split(',') + found.target_addresses).distinct().join(',')
-  active_listeners: (active_servers.split(',') + found.source_addresses).distinct().join(',')
   copied: steps.catch_up.results[0]
+  after_approval: steps.kept_up.results[0]
   drained: steps.drain.results[0]
-  untested: "size(test_clients) > 0 ? [] : ['No node has the role test_client, so no client confirms the fence.']"
+  at_the_end: steps.applications.results[0]
+  to_listeners: found.target_addresses.join(',')
+  active_listeners: found.source_addresses.join(',')
   is_retry: found.handed_over              # the other cluster may be open, so the only way is forward
-  # The groups have their offsets by then, so producers need not wait for a gradual move.
-  stages: >-
-    steps.ask_eng_vp.succeeded ? [[dyn('producers'), 0, 100], ['consumers', 0, 10], ['consumers', 10, 50], ['consumers', 50, 100]]
-    : [[dyn('consumers'), 0, 100], ['producers', 0, 100]]
+  untested: "size(test_clients) > 0 ? [] : ['Risk: No test_client confirms the fence.']"
+  copying: "to + (found.mirrored ? ' is the mirror of ' : ' lacks the new records of ') + active + '.'"
 
 report_to: [oncall]
-if_failed: { escalate: "${{ steps.assess.succeeded && is_retry ? 'Still unfinished: the' : 'No' }} move to ${{ to }}: ${{ run.reason }}", severity: warning }
+if_failed:
+  severity: warning
+  escalate: >-
+    ${{ steps.assess.succeeded && is_retry ? 'Still unfinished: the' : 'No' }} move to ${{ to }}: ${{ run.reason }}
 steps:
   - title: Check the clusters
     steps:
       - title: The cluster that takes over is one of the pair
         ensure: parameters.to in ['', parameters.primary, parameters.secondary]
-        else: { escalate: "No move: the parameter 'to' must be ${{ parameters.primary }} or ${{ parameters.secondary }}.", severity: warning }
+        else:
+          severity: warning
+          escalate: "No move: the parameter 'to' must be ${{ parameters.primary }} or ${{ parameters.secondary }}."
       - id: assess
         title: Compare the clusters
         probe: { failover: &pair { source: "${{ active }}", target: "${{ to }}", purpose: failback } }
@@ -109,18 +132,21 @@ steps:
         ensure: size(found.obstacles) == 0
         else: { escalate: "No move to ${{ to }}: ${{ found.obstacles.join('\\n') }}", severity: warning }
       - title: Check that the witnesses reach the other cluster
-        call: { runbook: failover_witnesses, with: { brokers: to_servers, other_brokers: active_servers, expect: "'reachable'" } }
+        call: { runbook: failover_witnesses, with: { datacenter: to, other_datacenter: active, expect: "'reachable'" } }
       - id: is_fenced
         title: Check that the other cluster is still fenced, if it has ever had clients
         when: "!is_retry && !found.first_move"
         call:
           runbook: failover_fence
-          with: { action: "'check'", datacenter: to, brokers: to_listeners, site_folder: parameters.site_folder }
+          with: { action: "'check'", datacenter: to, brokers: to_listeners, site_folder: programs }
         if_failed:
           severity: warning
-          escalate: "No move to ${{ to }}: ${{ run.reason }}. If ${{ to }} is the active cluster, move with to=${{ active }}."
+          escalate: >-
+            No move to ${{ to }}: ${{ run.reason }}. If ${{ to }} is the active cluster, move with to=${{ active }}.
       - title: Check that the active cluster can be fenced
-        call: { runbook: failover_fence, with: { datacenter: active, brokers: active_listeners, site_folder: parameters.site_folder } }
+        call:
+          runbook: failover_fence
+          with: { datacenter: active, brokers: active_listeners, site_folder: programs }
       - title: Check that the mirror into the other cluster can be controlled
         call: { runbook: failover_mirror, with: { datacenter: to } }
       - title: Check that the mirror into the active cluster can be controlled
@@ -128,7 +154,7 @@ steps:
       - title: Check that the clients can be switched
         call:
           runbook: failover_clients
-          with: { clients: "'all'", datacenter: to, bootstrap_servers: to_servers, site_folder: parameters.site_folder }
+          with: { clients: "'all'", datacenter: to, bootstrap_servers: found.target_servers, site_folder: programs }
 
   - title: Ask for approval, and take the lock
     steps:
@@ -137,9 +163,9 @@ steps:
         when: "!is_retry"
         approve:
           message: |-
-            ${{ to }} is reachable${{ found.first_move ? '' : ' and still fenced' }}.
-            ${{ ((found.mirrored ? found.risks : found.site_risks) + found.notes).filter(n, !n.startsWith('Topics that are left out')).map(n, 'Risk: ' + n).join('\n') }}
-            ${{ found.mirrored ? 'Prepare the move from' : 'Start copying the new records of' }} ${{ active }} to ${{ to }}? You will be asked again before clients move.
+            ${{ ([copying] + found.skips + found.warnings).join('\n') }}
+            ${{ found.mirrored ? 'Prepare' : 'Start copying them for' }} a move to ${{ to }}?
+            No failover can start until it ends. You will be asked again before clients move.
           from: [role:on_call, role:eng_vp]
           needed: 2
           timeout: 2h
@@ -161,9 +187,16 @@ steps:
   - title: Copy the records
     if: "!is_retry"
     then:
+      - id: stop_old_mirror
+        title: Stop the mirror into the active cluster, which a failover may not have reached
+        when: "!found.mirrored"
+        call: { runbook: failover_mirror, with: { action: "'stop'", datacenter: active } }
       - id: position_mirror_back
         title: Make the mirror copy only the records that the other cluster lacks
-        run: { local: true, command: [selfheal, failover, position-mirror, "${{ active }}", "${{ to }}"], effect: changes }
+        run:
+          local: true
+          command: [selfheal, failover, position-mirror, "${{ active }}", "${{ to }}"]
+          effect: changes
         timeout: 5m
       - id: copy_back
         title: Start the mirror into the other cluster, unless it runs
@@ -184,7 +217,10 @@ steps:
         title: Move the consumers in stages?
         when: copied.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
         approve:
-          message: Consumers are ${{ copied.consumer_lag_seconds }} s behind. Move them in three stages, ${{ parameters.share_pause }} apart? Producers move first.
+          message: >-
+            Consumers are ${{ copied.consumer_lag_seconds }} s behind. Move them in three stages? ${{ active }} will be
+            fenced, so 90% cannot read for ${{ parameters.share_pause }}, and half for twice as long. A refusal ends
+            the move.
           from: [role:eng_vp]
           timeout: 2h
           on_timeout: refused
@@ -193,29 +229,42 @@ steps:
         title: Pause the producers now?
         approve:
           message: |-
-            ${{ to }} has caught up.
-            ${{ (copied.site_risks + untested + copied.notes).filter(n, !n.startsWith('Topics that are left out')).map(n, 'Risk: ' + n).join('\n') }}
-            Block all clients of ${{ active }} for up to ${{ parameters.drain_time }}, and then move them to ${{ to }}? Consumers may read some records again.
+            ${{ ([to + ' has caught up.'] + copied.skip_warnings + copied.warnings + untested).join('\n') }}
+            Block all clients of ${{ active }} for up to ${{ parameters.drain_time }}, and then move them to ${{ to }}?
+            Consumers ${{ steps.ask_eng_vp.succeeded ? 'wait for their stage, and ' : '' }}may read some records again.
           from: [role:on_call, role:eng_vp]
           needed: 2
           timeout: 12h
           on_timeout: refused
           channels: [oncall]
-      - title: Check that the copy has kept up during the approval
+      - id: kept_up
+        title: Check that the copy has kept up during the approval
         wait:
-          failover: *pair
-          until: result.caught_up && result.measured && size(result.groups_without_checkpoint) == 0 && size(result.obstacles) == 0
+          failover: &approved
+            source: ${{ active }}
+            target: ${{ to }}
+            purpose: failback
+            approved_skips: ${{ copied.skip_allowance }}
+          until: result.caught_up && result.measured && size(result.groups_without_checkpoint + result.obstacles) == 0
           every: 3s
         timeout: 2m
+      - id: skips_are_accepted
+        title: No group would skip more than was accepted
+        ensure: after_approval.skips_covered
+        else:
+          severity: warning
+          escalate: |-
+            No move to ${{ to }}: consumers would skip more than was accepted. Let them catch up, and start again.
+            ${{ after_approval.skips.join('\n') }}
       - id: fence_secondary
         title: Block the active cluster's clients
         call:
           runbook: failover_fence
-          with: { action: "'fence'", datacenter: active, brokers: active_listeners, site_folder: parameters.site_folder }
+          with: { action: "'fence'", datacenter: active, brokers: active_listeners, site_folder: programs }
       - id: drain
         title: Wait for the last record
         wait:
-          failover: *pair
+          failover: *approved
           until: result.measured && size(result.groups_without_checkpoint) == 0 && result.missing_records == 0
           every: 1s
           consecutive: 2
@@ -226,13 +275,28 @@ steps:
           - id: ask_cto
             title: Move the clients and lose the records that were not copied?
             approve:
-              message: |-
-                ${{ active }} is fenced, but ${{ drained.missing_records }} of its records were not copied within ${{ parameters.drain_time }}. No cluster gets writes now.
+              message: >-
+                ${{ active }} is fenced, but ${{ drained.missing_records }} of its records were not copied within
+                ${{ parameters.drain_time }}. No cluster gets writes now.
+
                 Move the clients to ${{ to }} without them? A refusal removes the fence.
               from: [role:cto]
               timeout: 5m
               on_timeout: refused
               channels: [oncall]
+      - id: may_groups_skip
+        title: Let the groups skip more records?
+        when: "!drained.skips_covered"
+        approve:
+          message: |-
+            ${{ active }} is fenced, but consumers would skip more than was accepted. No cluster gets writes now.
+            ${{ drained.skips.join('\n') }}
+            Move the clients to ${{ to }} anyway? A refusal removes the fence.
+          from: [role:on_call, role:eng_vp]
+          needed: 2
+          timeout: 2m
+          on_timeout: refused
+          channels: [oncall]
       - id: stop_copying_back
         title: Stop the mirror
         call: { runbook: failover_mirror, with: { action: "'stop'", datacenter: to } }
@@ -241,67 +305,77 @@ steps:
         run: { local: true, command: [selfheal, failover, hand-over, "${{ active }}", "${{ to }}"], effect: changes }
         timeout: 5m
         retry: { attempts: 3, initial: 2s }
-      # Only the records show whether the fence has missed a client. Writes after the handover are found by 'applications'.
+      # Only the records show whether the fence has missed a client. Later writes are found by 'applications'.
       - id: nothing_followed
         title: Check that no record has been written behind the fence
-        wait: { failover: *pair, until: result.measured && result.missing_records <= drained.missing_records, every: 1s }
+        wait:
+          failover: *pair
+          until: result.measured && result.missing_records <= drained.missing_records
+          every: 1s
         timeout: 20s
     else:
       - id: was_fenced
         title: Check that the fence of the earlier run still holds
         call:
           runbook: failover_fence
-          with: { action: "'check'", datacenter: active, brokers: active_listeners, site_folder: parameters.site_folder }
+          with: { action: "'check'", datacenter: active, brokers: active_listeners, site_folder: programs }
 
   - title: Move the clients
     if_failed:
       escalate: >-
-        The move stopped halfway, at ${{ run.step }}: ${{ run.reason }}. Clients may have no cluster to write to. ${{ active }} was
-        fenced, and this run keeps the lock. Fix the cause, and continue with 'selfheal retry ${{ run.id }}'.
+        The move stopped halfway, at ${{ run.step }}: ${{ run.reason }}. Clients may have no cluster to write to.
+        ${{ active }} was fenced, and this run keeps the lock. Fix the cause, and continue with
+        'selfheal retry ${{ run.id }}'.
     steps:
       - id: open_primary
         title: Unblock the other cluster's clients
         call:
           runbook: failover_fence
-          with: { action: "'unfence'", datacenter: to, brokers: to_servers, site_folder: parameters.site_folder }
+          with: { action: "'unfence'", datacenter: to, brokers: to_listeners, site_folder: programs }
       - id: switch_clients
         title: Switch the consumers and the producers
-        for_each: { as: stage, in: stages }
-        steps:
-          - id: write_key
-            title: Write the clients' key
-            run: { local: true, command: [selfheal, failover, switch, "${{ stage[0] }}", "${{ to }}", "${{ stage[2] }}"], effect: changes }
-          - id: move_clients
-            title: Move the clients that do not read the key
-            call:
-              runbook: failover_clients
-              with:
-                { action: "'switch'", clients: "string(stage[0])", previous_share: "int(stage[1])", share: "int(stage[2])",
-                  datacenter: to, bootstrap_servers: to_servers, site_folder: parameters.site_folder }
-          - when: int(stage[2]) < 100
-            pause: parameters.share_pause
+        call:
+          runbook: failover_switch
+          with:
+            datacenter: to
+            bootstrap_servers: found.target_servers
+            gradual: steps.ask_eng_vp.succeeded
+            share_pause: parameters.share_pause
+            site_folder: programs
       - id: canary
         title: Write and read a test record
-        run: { local: true, command: [selfheal, kafka, canary, "${{ to_brokers[0].name }}"], effect: changes, repeat: safe }
+        run:
+          local: true
+          command: [selfheal, kafka, canary, "${{ to_brokers[0].name }}"]
+          effect: changes
+          repeat: safe
         retry: { attempts: 3, initial: 5s }
       - id: record
         title: Record the active cluster
         run: { local: true, command: [selfheal, failover, record, "${{ to }}"], effect: changes }
       - id: applications
         title: Wait for the applications to resume
-        wait: { takeover: { source: "${{ active }}", target: "${{ to }}" }, until: result.resumed && !result.mirror_running, every: 3s }
+        wait:
+          takeover: { source: "${{ active }}", target: "${{ to }}" }
+          until: result.resumed && !result.mirror_running
+          every: 3s
         timeout: settings.resume_within
         if_failed: continue
 
   - title: Mirror in the other direction
-    if_failed: { escalate: "The clients were pointed at ${{ to }}, but it is not mirrored, and this run keeps the lock: ${{ run.reason }}" }
+    if_failed:
+      escalate: >-
+        The clients were pointed at ${{ to }}, but it is not mirrored, and this run keeps the lock: ${{ run.reason }}
     steps:
       - title: The old mirror has stayed stopped
-        ensure: "!steps.applications.results[0].mirror_running"
-        else: "${{ to }} is active but not mirrored, and this run keeps the lock.\n${{ steps.applications.results[0].applications }}"
+        ensure: "!at_the_end.mirror_running"
+        else: "${{ to }} is active but not mirrored, and this run keeps the lock.\n${{ at_the_end.applications }}"
       - id: position_mirror_forward
         title: Make the mirror copy only the records written since the move
-        run: { local: true, command: [selfheal, failover, position-mirror, "${{ to }}", "${{ active }}"], effect: changes }
+        run:
+          local: true
+          command: [selfheal, failover, position-mirror, "${{ to }}", "${{ active }}"]
+          effect: changes
         timeout: 5m
       - id: mirror_forward
         title: Start the mirror
@@ -322,10 +396,12 @@ steps:
     if_failed: { escalate: "${{ to }} is active, but its mirror has not caught up: ${{ run.reason }}" }
   - title: The applications have resumed
     ensure: steps.applications.succeeded
-    else: "The clients were pointed at ${{ to }}, but not all is well.\n${{ steps.applications.results[0].applications }}"
+    else: "The clients were pointed at ${{ to }}, but not all is well.\n${{ at_the_end.applications }}"
   - finish:
       outcome: succeeded
-      message: "${{ to }} is ${{ is_outbound ? 'active' : 'the primary again' }}, and is mirrored to ${{ active }}.\n${{ steps.applications.results[0].applications }}"
+      message: |-
+        ${{ to }} is ${{ is_outbound ? 'active' : 'the primary again' }}, and is mirrored to ${{ active }}.
+        ${{ ((is_retry ? found.skips : drained.skips) + [at_the_end.applications]).join('\n') }}
 
 # Until the other cluster is opened, no client has written to it. A step that fails here does not keep the lock taken.
 finally:
@@ -336,21 +412,27 @@ finally:
         when: steps.fence_secondary.outcome != ''
         call:
           runbook: failover_fence
-          with: { action: "'unfence'", datacenter: active, brokers: active_listeners, site_folder: parameters.site_folder }
+          with: { action: "'unfence'", datacenter: active, brokers: active_listeners, site_folder: programs }
         if_failed:
           - notify:
               channels: [oncall]
               severity: critical
-              message: "The rollback is incomplete, and producers may be blocked: ${{ run.reason }}. Unless another move needs the fence, run builtin:failover_fence with action=unfence."
+              message: >-
+                The rollback is incomplete, and producers may be blocked: ${{ run.reason }}. Unless another move needs
+                the fence, run builtin:failover_fence with action=unfence.
       - id: stop_mirror
         when: steps.copy_back.outcome != '' && !found.mirrored
         call: { runbook: failover_mirror, with: { action: "'stop'", datacenter: to } }
-        if_failed: [notify: { channels: [oncall], severity: critical, message: "The rollback is incomplete: ${{ run.reason }}" }]
+        if_failed: &incomplete
+          - notify: { channels: [oncall], severity: critical, message: "The rollback is incomplete: ${{ run.reason }}" }
       - id: mirror_again
         when: steps.stop_copying_back.outcome != '' && found.mirrored
         call: { runbook: failover_mirror, with: { action: "'start'", datacenter: to } }
-        if_failed: [notify: { channels: [oncall], severity: critical, message: "The rollback is incomplete: ${{ run.reason }}" }]
+        if_failed: *incomplete
       - id: give_lock_back
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
       - when: steps.unfence_secondary.succeeded
-        notify: { channels: [oncall], severity: warning, message: "The move was rolled back: the fence is removed from ${{ active }}, and this run has released the lock." }
+        notify:
+          channels: [oncall]
+          severity: warning
+          message: "The move was rolled back: ${{ active }} is no longer fenced, and the lock is released."

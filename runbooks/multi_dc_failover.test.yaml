@@ -27,7 +27,7 @@ given:
     - { ssh: can-reach, exit_status: 1 }
     - { ssh: [is-fenced, east] }
     - { ssh: [is-fenced, west], exit_status: 1 }
-    - { failover: east, source_serving: false, tolerated: false }
+    - { failover: east, source_serving: false, tolerated: false, mirrored: true }
     - { takeover: west, resumed: true }
 
 cases:
@@ -37,7 +37,7 @@ cases:
         expect: { path: [..., ask_cto, ...], reason: west has taken over }
         people: { ada: { answer: deny }, vera: { answer: deny } }
       - row: the loss is tolerated
-        answers: [&tolerated { failover: east, from: 1s, source_serving: false, tolerated: true }]
+        answers: [&tolerated { failover: east, from: 1s, source_serving: false, tolerated: true, mirrored: true }]
         people: { cleo: { answer: deny }, vera: { answer: deny } }
       - row: the loss is tolerated, and consumers are more than an hour behind
         answers: [&lagging { failover: east, from: 1s, source_serving: false, tolerated: true, consumer_lag_seconds: 3601 }]
@@ -214,14 +214,43 @@ cases:
       - { row: the mirror runs again, answers: [{ takeover: west, from: 1s, resumed: true, mirror_running: true }] }
     expect: { outcome: escalated, avoids: [unfence_primary] }
 
-  - case: with one more dead host, a mirror that cannot be stopped is named
+  - case: with one more dead host, the role cto confirms that the mirror is off
     timeline: [{ at: 1s, cut: west_mirror }]
-    expect: { outcome: escalated, commands: [], reason: west_mirror }
+    answers: [&silent { failover: east, from: 1s, source_serving: false, mirror_silent: true }]
+    table:
+      - row: it is silent
+        expect: { outcome: succeeded, path: [..., cto_confirms_mirror_off, mirror_is_silent, ...] }
+      - { row: cleo cannot confirm it, people: { cleo: { answer: deny } }, expect: { outcome: escalated, commands: [] } }
+      - { row: cleo does not answer, people: { cleo: { answer: never } }, expect: { outcome: escalated, commands: [] } }
+      - row: it still writes
+        answers: [{ failover: east, from: 2s, source_serving: false, mirror_silent: false }]
+        expect: { outcome: escalated, commands: [], reason: may still be writing }
+      - row: it returns during the approval
+        answers:
+          - { failover: east, from: 8m, source_serving: false, mirror_silent: false }
+          - { ssh: [is-fenced, east], from: 8m42s, exit_status: 1 }
+        expect: { outcome: escalated, avoids: [apply_offsets], notices: [..., was rolled back, ...] }
+      - row: a readiness check names it
+        answers: [{ ssh: can-reach, from: 1s }, { failover: east, from: 2s, source_serving: true }]
+        expect: { outcome: escalated, avoids: [cto_confirms_mirror_off], reason: west_mirror }
+
+  - case: no one overrules a mirror that answers and cannot be controlled
+    answers: [*silent, { service: mirror_maker, controllable: false }]
+    expect: { outcome: escalated, avoids: [cto_confirms_mirror_off], commands: [] }
+
+  - case: parameters that contradict the coordinator are refused at once
+    answers: [{ failover: east, from: 1s, source_serving: false, source_passive: true }]
+    expect: { outcome: escalated, avoids: [ask_witnesses], commands: [] }
+
+  - case: a rollback starts no mirror that did not run
+    answers: [{ failover: east, from: 1s, source_serving: false, mirrored: false }]
+    commands: [{ step: apply_offsets, fails: always }]
+    expect: { outcome: escalated, avoids: [mirror_again/start_service] }
 
 cannot_be_walked:
   - { step: ask_cto, on: refused, because: &known the probe has either all results or an obstacle }
   - { step: ask_eng_vp, on: refused, because: *known }
   - { step: ask_on_call, on: refused, because: *known }
   - { step: ask_on_call_again, on: refused, because: the gate before it reads the same results }
-  - { step: switch_clients, on: skipped, because: its list is never empty }
   - { step: check_that_the_witnesses_reach_the_primary, on: refused, because: the condition around it reads the same result }
+  - { step: mirror_again, on: refused, because: *known }

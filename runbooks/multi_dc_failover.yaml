@@ -2,7 +2,8 @@
 runbook: multi_dc_failover
 title: Fail over from an isolated primary cluster to the secondary
 description: |
-  Moves the clients of an isolated Kafka cluster to the cluster that mirrors it. While the primary serves, it only checks readiness.
+  Moves the clients of an isolated Kafka cluster to the cluster that mirrors it. Here the primary is the cluster that
+  the coordinator names as active. While it serves, the run only checks readiness.
 
   Nothing changes before the approval. From the lock until its release, the engine checks the lock before each change.
   A run that stops before the secondary is opened is rolled back. After that, returning needs a failback.
@@ -10,30 +11,67 @@ severity: critical
 owner: kafka-platform
 
 parameters:
-  primary: { type: string, default: us-east-1, description: The unreachable cluster or its datacenter }
+  primary:
+    type: string
+    default: us-east-1
+    description: The cluster to leave or its datacenter; by default the one of the pair that is active
   secondary: { type: string, default: us-west-2, description: The cluster that takes over or its datacenter }
   site_folder: { type: string, default: /opt/failover, description: The directory of the site's programs if it has any }
-  detection_threshold: { type: duration, default: 5m, description: How long the primary must be isolated before approvers are asked }
-  isolated_for: { type: duration, default: 0s, description: The part of detection_threshold that has passed before the run starts }
-  overrule_witnesses: { type: bool, default: false, description: Whether the role cto is asked although only Selfheal cannot connect }
-  share_pause: { type: duration, default: 10m, description: The pause between two stages of a gradual move of the consumers }
+  detection_threshold:
+    type: duration
+    default: 5m
+    description: How long the primary must be isolated before approvers are asked
+  isolated_for:
+    type: duration
+    default: 0s
+    description: The part of detection_threshold that has passed before the run starts
+  overrule_witnesses:
+    type: bool
+    default: false
+    description: Whether the role cto is asked although only Selfheal cannot connect
+  share_pause:
+    type: duration
+    default: 10m
+    description: The pause between two stages of a gradual move of the consumers
 
 settings:
-  tolerated_lag: { type: duration, default: 1h, description: The largest consumer lag at which all consumers move at once }
+  tolerated_lag:
+    type: duration
+    default: 1h
+    description: The largest consumer lag at which all consumers move at once
   resume_within: { type: duration, default: 2m, description: How long the applications may take to resume }
-  restart_time: { type: duration, default: 30s, description: The time to stop the mirror and restart the clients; only for estimates }
+  restart_time:
+    type: duration
+    default: 30s
+    description: The time to stop the mirror and restart the clients; only for estimates
   # The probes 'failover' and 'takeover', the 'selfheal failover' commands and the daemon read the rest.
   tolerated_loss: { type: int, default: 0, description: The most records that the role on_call may give up }
-  peak_write_rate: { type: int, default: 0, description: The records per second that estimates assume if the measured rate is lower }
+  peak_write_rate:
+    type: int
+    default: 0
+    description: The records per second that estimates assume if the measured rate is lower
   fence_within: { type: duration, default: 5m, description: The time of further writes that an approval covers }
   primary_alias: { type: string, default: "", description: MirrorMaker's alias of the primary; by default its name }
   secondary_alias: { type: string, default: "", description: MirrorMaker's alias of the secondary; by default its name }
-  mirror_policy: { type: enum, values: [default, identity], default: default, description: MirrorMaker's replication policy }
-  mirror_stale_after: { type: duration, default: 60s, description: The age at which a measurement or an uncopied record is too old }
+  mirror_policy:
+    type: enum
+    values: [default, identity]
+    default: default
+    description: MirrorMaker's replication policy
+  mirror_stale_after:
+    type: duration
+    default: 60s
+    description: The age at which a measurement or an uncopied record is too old
   ignored_topics: { type: string, default: "", description: "The topics that need no copy, as in: logs-*, scratch" }
   ignored_groups: { type: string, default: "", description: The consumer groups that need not move }
-  ignored_users: { type: string, default: "", description: The users whose passwords and ACLs need not exist on both clusters }
-  pattern_groups: { type: string, default: "", description: The groups that also subscribe to the mirrored names of their topics }
+  ignored_users:
+    type: string
+    default: ""
+    description: The users whose passwords and ACLs need not exist on both clusters
+  pattern_groups:
+    type: string
+    default: ""
+    description: The groups that also subscribe to the mirrored names of their topics
 
 targets:
   primary_brokers: { role: kafka_broker, cluster: "${{ parameters.primary }}" }
@@ -57,65 +95,82 @@ assume:
   cancels: 1
   nodes: { primary_brokers: 1, secondary_brokers: 1, test_clients: 1 }
   summarized: [failover_witnesses, failover_fence, failover_mirror, failover_clients]
+# A retry reaches was_fenced only after an earlier run has stopped the mirror and set the offsets.
 properties:
   - exclusive:
       the primary accepts writes:
         initially: true
         until_calls:
-          - { runbook: failover_fence, with: { action: "'fence'", datacenter: parameters.primary, brokers: primary_listeners } }
-          - { runbook: failover_fence, with: { action: "'check'", datacenter: parameters.primary, brokers: primary_listeners } }
-        from_calls: [{ runbook: failover_fence, with: { action: "'unfence'", datacenter: parameters.primary } }]
+          - { runbook: failover_fence, with: { action: "'fence'", datacenter: primary, brokers: primary_listeners } }
+          - { runbook: failover_fence, with: { action: "'check'", datacenter: primary, brokers: primary_listeners } }
+        from_calls: [{ runbook: failover_fence, with: { action: "'unfence'", datacenter: primary } }]
       the secondary accepts writes: &opened
         from: switch_clients
-        from_calls: [{ runbook: failover_fence, with: { action: "'unfence'", datacenter: parameters.secondary } }]
-  - exclusive:                             # a retry reaches was_fenced only after an earlier run has stopped the mirror
+        from_calls: [{ runbook: failover_fence, with: { action: "'unfence'", datacenter: secondary } }]
+  - exclusive:
       the mirror runs:
         initially: true
         until: was_fenced
-        until_calls: [{ runbook: failover_mirror, with: { action: "'stop'", datacenter: parameters.secondary } }]
-        from_calls: [{ runbook: failover_mirror, with: { action: "'start'", datacenter: parameters.secondary } }]
+        until_calls:
+          - runbook: failover_mirror
+            with: { action: "'stop'", datacenter: secondary, skip_unreachable: is_mirror_lost }
+        from_calls: [{ runbook: failover_mirror, with: { action: "'start'", datacenter: secondary } }]
       clients write to its copies: *opened
+  - exclusive:
+      an unreachable mirror runs (assumed off once cto confirms it and it is silent):
+        initially: true
+        until: [reach_mirror, mirror_is_silent, was_fenced]
+      clients write beside it: *opened
+  - before: { first: cto_confirms_mirror_off, then: mirror_is_silent }
   - every_change: { after: [ask_on_call, ask_cto, ask_eng_vp] }
   - every_change: { after: take_lock, until: [release_lock, give_lock_back] }
   - before: { first: stop_mirroring, then: apply_offsets }
-  - exclusive:                             # a retry reaches was_fenced only after an earlier run's apply_offsets
+  - exclusive:
       the groups lack their offsets: { initially: true, until: [apply_offsets, was_fenced] }
       clients use the secondary: *opened
   - possible: { ends: succeeded }
 
 define:
-  primary_servers: primary_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
-  secondary_servers: secondary_brokers.map(n, n.host + ':' + string(n.ports.broker)).join(',')
-  primary_listeners: (primary_servers.split(',') + steps.assess.results[0].source_addresses).distinct().join(',')
+  primary: parameters.primary
+  secondary: parameters.secondary
+  programs: parameters.site_folder
   remaining: parameters.detection_threshold - parameters.isolated_for
-  is_retry: steps.assess.results[0].handed_over   # the secondary may be open, so the only way is forward
-  is_outage: "!steps.assess.results[0].source_serving"
+  at_first: steps.assess.results[0]
   found: steps.measure.results[0]
-  is_overruled: size(doubts) > 0           # the witnesses do not confirm the outage, so only the role cto may go on
   fenced: steps.measure_again.results[0]
-  findings: "([found.loss] + (found.risks + unready).map(r, 'Risk: ' + r) + found.notes).join('\\n')"
-  risks: "(found.risks + unready + found.notes).filter(n, !n.startsWith('Topics that are left out')).map(n, 'Risk: ' + n)"
-  situation: "is_retry ? ' was fenced by a failover that stopped halfway' : (is_overruled ? ' has taken no writes from Selfheal' : ' has been isolated') + ' for more than ' + string(parameters.detection_threshold)"
+  at_the_end: steps.applications.results[0]
+  primary_listeners: at_first.source_addresses.join(',')
+  secondary_listeners: at_first.target_addresses.join(',')
+  is_retry: at_first.handed_over           # the secondary may be open, so the only way is forward
+  is_outage: "!at_first.source_serving"
+  is_overruled: size(doubts) > 0           # the witnesses do not confirm the outage, so only the role cto may go on
+  is_mirror_lost: "!is_retry && !steps.reach_mirror.succeeded"
+  findings: "([found.loss] + found.skips + found.warnings + unready + doubts).join('\\n')"
+  outage: "is_overruled ? 'takes no writes from Selfheal' : 'is isolated'"
+  situation: "is_retry ? 'was fenced by a failover that stopped halfway' : outage"
   fence_it: "is_retry ? 'Keep it fenced' : 'Fence it'"
-  fence_risk: >-
-    'Risk: Clients inside ' + parameters.primary + ' may still write to it, unless the fence is on their path.'
-    + (size(test_clients) > 0 ? '' : ' No node has the role test_client, so no client confirms the fence.')
-  question: "([parameters.primary + situation + '.', found.loss] + risks + doubts.map(d, 'Risk: ' + d + '.') + [fence_risk]).join('\\n')"
-  late: "parameters.primary + ' is fenced, but the loss exceeds the approved one. No cluster gets writes now.\\n' + fenced.loss"
-  # The groups have their offsets by then, so producers need not wait for a gradual move.
-  stages: >-
-    steps.ask_eng_vp.succeeded ? [[dyn('producers'), 0, 100], ['consumers', 0, 10], ['consumers', 10, 50], ['consumers', 50, 100]]
-    : [[dyn('consumers'), 0, 100], ['producers', 0, 100]]
+  untested: "size(test_clients) > 0 ? '' : ' No test_client confirms the fence.'"
+  fence_risk: "'Risk: Clients inside ' + primary + ' may bypass the fence and write to it.' + untested"
 
 report_to: [oncall]
-if_failed: { escalate: "${{ steps.assess.succeeded && is_retry ? 'Still unfinished: the' : 'No' }} failover of ${{ parameters.primary }}: ${{ run.reason }}" }
+if_failed:
+  escalate: >-
+    ${{ steps.assess.succeeded && is_retry ? 'Still unfinished: the' : 'No' }} failover of ${{ primary }}:
+    ${{ run.reason }}
 steps:
   - title: Check the clusters
     steps:
       - id: assess
         title: Compare the primary with its copy
-        probe: { failover: &pair { source: "${{ parameters.primary }}", target: "${{ parameters.secondary }}" } }
+        probe: { failover: &pair { source: "${{ primary }}", target: "${{ secondary }}" } }
         timeout: 1m
+      - title: The failover leaves the active cluster
+        ensure: "!at_first.source_passive"
+        else:
+          severity: warning
+          escalate: >-
+            No failover of ${{ primary }}: ${{ at_first.obstacles.join(' ') }}
+            Run it without the parameters primary and secondary.
       - set: { blocked: "[]", unready: "[]", doubts: "[]" }
       - title: Has Selfheal lost the primary?
         if: is_outage && !is_retry
@@ -124,23 +179,28 @@ steps:
             notify:
               channels: [oncall]
               severity: critical
-              message: ${{ parameters.primary }} takes no writes from Selfheal. Unless it returns within ${{ remaining }}, approval for a failover will be requested.
+              message: >-
+                ${{ primary }} takes no writes from Selfheal. Unless it returns within ${{ remaining }}, approval for a
+                failover will be requested.
           # A failure of Selfheal's own link must not cause a failover.
           - id: ask_witnesses
             title: Wait for the witnesses to reach the primary
             call:
               runbook: failover_witnesses
-              with: { brokers: primary_servers, other_brokers: secondary_servers, period: remaining }
-            if_failed: [set: { doubts: "[run.reason]" }]
-          - if: steps.ask_witnesses.outcome == 'not_needed'
+              with: { datacenter: primary, other_datacenter: secondary, period: remaining }
+            if_failed: [set: { doubts: "['Risk: ' + run.reason + '.']" }]
+          - title: Do the witnesses reach it?
+            if: steps.ask_witnesses.outcome == 'not_needed'
             then:
               - title: Is only Selfheal cut off?
-                if: "!steps.assess.results[0].source_port_open && !parameters.overrule_witnesses"
+                if: "!at_first.source_port_open && !parameters.overrule_witnesses"
                 then:
                   - finish: &reachable
                       outcome: not_needed
                       severity: warning
-                      message: A witness reaches ${{ parameters.primary }}. No failover. If it takes no writes, run again with overrule_witnesses=true.
+                      message: >-
+                        A witness reaches ${{ primary }}. No failover. If it takes no writes, run again with
+                        overrule_witnesses=true.
               # An open port proves nothing: brokers hang, and a proxy accepts connections for dead ones.
               - id: await_writes
                 title: Wait for the primary to take writes
@@ -148,43 +208,90 @@ steps:
                 wait: { failover: *pair, until: result.source_serving, every: 10s }
                 timeout: remaining - run.elapsed + duration('1s')
                 if_timed_out: continue
-              - if: steps.await_writes.succeeded
-                then: [finish: &recovered { outcome: not_needed, severity: warning, message: "${{ parameters.primary }} takes writes again. No failover." }]
-              - set: { doubts: "['the witnesses still connect to ' + parameters.primary + ', so its clients may be writing']" }
+              - title: Has it recovered?
+                if: steps.await_writes.succeeded
+                then:
+                  - finish: &recovered
+                      outcome: not_needed
+                      severity: warning
+                      message: ${{ primary }} takes writes again. No failover.
+              - set:
+                  doubts: "['Risk: the witnesses still connect to ' + primary + ', so its clients may be writing.']"
         else:
           - title: Check that the witnesses reach the primary
             when: "!is_retry"
-            call: { runbook: failover_witnesses, with: { brokers: primary_servers, other_brokers: secondary_servers, expect: "'reachable'" } }
-            if_failed: [set: { blocked: "blocked + [run.reason]" }]
+            call:
+              runbook: failover_witnesses
+              with: { datacenter: primary, other_datacenter: secondary, expect: "'reachable'" }
+            if_failed: &note_obstacle [set: { blocked: "blocked + [run.reason]" }]
       - title: Check that the primary can be fenced
-        call: { runbook: failover_fence, with: { datacenter: parameters.primary, brokers: primary_listeners, site_folder: parameters.site_folder } }
-        if_failed: [set: { blocked: "blocked + [run.reason]" }]
-      - title: Check that the mirror can be stopped
-        call: { runbook: failover_mirror, with: { datacenter: parameters.secondary } }
-        if_failed: [set: { blocked: "blocked + [run.reason]" }]
+        call:
+          runbook: failover_fence
+          with: { datacenter: primary, brokers: primary_listeners, site_folder: programs }
+        if_failed: *note_obstacle
+      - id: reach_mirror
+        title: Check that the mirror can be stopped
+        call: { runbook: failover_mirror, with: { datacenter: secondary } }
+        if_failed:
+          - title: Check again, in an outage without the hosts that do not answer
+            call: { runbook: failover_mirror, with: { datacenter: secondary, skip_unreachable: is_outage || is_retry } }
+            if_failed: *note_obstacle
+            next: continue
       - title: Check that the clients can be switched
         call:
           runbook: failover_clients
-          with: { clients: "'all'", datacenter: parameters.secondary, bootstrap_servers: secondary_servers, site_folder: parameters.site_folder }
-        if_failed: [set: { unready: "[run.reason]" }]
+          with:
+            clients: "'all'"
+            datacenter: secondary
+            bootstrap_servers: at_first.target_servers
+            site_folder: programs
+        if_failed: [set: { unready: "['Risk: ' + run.reason]" }]
+      # This comes before the measurement, because the loss grows while a person looks at the host.
+      - title: Is the mirror out of reach?
+        if: is_outage && is_mirror_lost && size(blocked) == 0
+        then:
+          - id: cto_confirms_mirror_off
+            title: Is the mirror switched off?
+            confirm:
+              message: |-
+                ${{ primary }} ${{ outage }}, and Selfheal cannot reach the mirror into ${{ secondary }}.
+                Risk: If that mirror runs again, it appends old records after new ones.
+                Make sure that it is off and stays off. A failover still needs approval.
+              from: [role:cto]
+              timeout: 15m
+              channels: [oncall]
+          - id: mirror_is_silent
+            title: Wait until the secondary shows no recent write of the mirror
+            wait: { failover: *pair, until: result.mirror_silent, every: 3s }
+            timeout: settings.mirror_stale_after + duration('2m')
+            if_failed: &mirror_writes
+              escalate: >-
+                No failover of ${{ primary }}: the mirror into ${{ secondary }} may still be writing. Switch its host
+                off, and run the failover again.
       - id: measure
         title: Measure the loss
         probe: { failover: *pair }
         timeout: 1m
       - title: Nothing prevents a failover
         ensure: size(found.obstacles + blocked) == 0
-        else: "${{ parameters.secondary }} cannot take over from ${{ parameters.primary }}:\n${{ (found.obstacles + blocked + found.risks + unready).join('\\n') }}"
+        else: |-
+          ${{ secondary }} cannot take over from ${{ primary }}:
+          ${{ (found.obstacles + blocked + found.risks + unready).join('\n') }}
       - title: Is this only a check?
         if: "!is_outage && !is_retry"
         then:
           - title: No risk was found
             ensure: size(found.risks + unready) == 0
-            else: { escalate: "${{ parameters.primary }} is serving, but a failover would be at risk.\n${{ findings }}", severity: warning }
+            else:
+              severity: warning
+              escalate: "${{ primary }} is serving, but a failover would be at risk.\n${{ findings }}"
           - finish:
               outcome: not_needed
-              message: |-
-                ${{ parameters.primary }} is serving, and ${{ parameters.secondary }} is ready to take over. ${{ findings }}
-                Expected time without writes: ${{ parameters.detection_threshold + settings.restart_time }}, plus the time that the approvers take. Not checked: writing offsets, topics and the canary record.
+              message: >-
+                ${{ primary }} is serving, and ${{ secondary }} is ready to take over. ${{ findings }}
+
+                Expected time without writes: ${{ parameters.detection_threshold + settings.restart_time }}, plus the
+                time that the approvers take. Not checked: writing offsets, topics and the canary record.
 
   - title: Ask for approval, and take the lock
     steps:
@@ -192,13 +299,25 @@ steps:
         title: Fail over to the secondary and lose the unmirrored records?
         when: "!found.tolerated || is_overruled"
         approve:
-          { message: "${{ question }}\n${{ fence_it }} and fail over to ${{ parameters.secondary }}, and accept this loss? Returning needs a failback.",
-            from: [role:cto], timeout: 15m, on_timeout: refused, channels: [oncall] }
+          message: |-
+            ${{ primary }} ${{ situation }}.
+            ${{ findings }}
+            ${{ fence_risk }}
+            ${{ fence_it }}, fail over to ${{ secondary }}, and accept this loss? Returning needs a failback.
+          from: [role:cto]
+          timeout: 15m
+          on_timeout: refused
+          channels: [oncall]
       - id: ask_eng_vp
         title: Fail over to the secondary and move its consumers in stages?
         when: found.tolerated && !is_overruled && found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
         approve:
-          message: "${{ question }}\nConsumers are ${{ found.consumer_lag_seconds }} s behind. ${{ fence_it }}, and move them in three stages, ${{ parameters.share_pause }} apart?"
+          message: |-
+            ${{ primary }} ${{ situation }}. Consumers are ${{ found.consumer_lag_seconds }} s behind.
+            ${{ findings }}
+            ${{ fence_risk }}
+            ${{ fence_it }} and fail over to ${{ secondary }}?
+            Consumers move in three stages, ${{ parameters.share_pause }} apart, and cannot read until then.
           from: [role:eng_vp]
           timeout: 15m
           on_timeout: refused
@@ -207,11 +326,18 @@ steps:
         title: Fail over to the secondary?
         when: found.tolerated && !is_overruled && !steps.ask_eng_vp.succeeded
         approve:
-          { message: "${{ question }}\n${{ fence_it }} and fail over to ${{ parameters.secondary }}? Returning needs a failback.",
-            from: [role:on_call], timeout: 15m, on_timeout: refused, channels: [oncall] }
+          message: |-
+            ${{ primary }} ${{ situation }}.
+            ${{ findings }}
+            ${{ fence_risk }}
+            ${{ fence_it }} and fail over to ${{ secondary }}? Returning needs a failback.
+          from: [role:on_call]
+          timeout: 15m
+          on_timeout: refused
+          channels: [oncall]
       - id: take_lock
         title: Take the failover lock
-        run: { local: true, command: [selfheal, failover, lock, "${{ parameters.primary }}"], effect: changes }
+        run: { local: true, command: [selfheal, failover, lock, "${{ primary }}"], effect: changes }
 
   - title: Fence the primary
     if: "!is_retry"
@@ -219,40 +345,59 @@ steps:
       - id: confirm
         title: Check that the primary is still isolated
         when: "!is_overruled"
-        call: { runbook: failover_witnesses, with: { brokers: primary_servers, other_brokers: secondary_servers } }
-      - if: steps.confirm.outcome == 'not_needed'
+        call: { runbook: failover_witnesses, with: { datacenter: primary, other_datacenter: secondary } }
+      - title: Do the witnesses reach it again?
+        if: steps.confirm.outcome == 'not_needed'
         then: [finish: *reachable]
       - id: confirm_outage
         title: Check that the primary still takes no writes
         when: is_overruled
         probe: { failover: *pair }
         timeout: 1m
-      - if: is_overruled && steps.confirm_outage.results[0].source_serving
+      - title: Does it take writes again?
+        if: is_overruled && steps.confirm_outage.results[0].source_serving
         then: [finish: *recovered]
       - id: fence_primary
         title: Block the primary's clients
         call:
           runbook: failover_fence
-          with: { action: "'fence'", datacenter: parameters.primary, brokers: primary_listeners, site_folder: parameters.site_folder }
+          with: { action: "'fence'", datacenter: primary, brokers: primary_listeners, site_folder: programs }
       # A primary that returns would otherwise append old records after new ones.
       - id: stop_mirroring
         title: Stop the mirror
-        call: { runbook: failover_mirror, with: { action: "'stop'", datacenter: parameters.secondary } }
+        call:
+          runbook: failover_mirror
+          with: { action: "'stop'", datacenter: secondary, skip_unreachable: is_mirror_lost }
       - id: measure_again
         title: Measure the final loss
-        probe: { failover: { source: "${{ parameters.primary }}", target: "${{ parameters.secondary }}", approved_loss: "${{ found.allowance }}" } }
+        probe:
+          failover: { source: "${{ primary }}", target: "${{ secondary }}", approved_loss: "${{ found.allowance }}" }
         timeout: 1m
+      - title: A mirror that is out of reach has stayed silent
+        ensure: "!is_mirror_lost || fenced.mirror_silent"
+        else: *mirror_writes
       - id: ask_cto_again
         title: Continue the failover with a larger loss?
         when: "!fenced.covered && !fenced.tolerated"
-        approve: { message: "${{ late }}\nContinue? A refusal removes the fence.", from: [role:cto], timeout: 15m, on_timeout: refused, channels: [oncall] }
+        approve:
+          message: &larger_loss |-
+            ${{ primary }} is fenced, but the loss exceeds the approved one. No cluster gets writes now.
+            ${{ ([fenced.loss] + fenced.skips).join('\n') }}
+            Continue? A refusal removes the fence.
+          from: [role:cto]
+          timeout: 15m
+          on_timeout: refused
+          channels: [oncall]
       - id: ask_on_call_again
         title: Continue the failover with a larger loss?
         when: "!fenced.covered && fenced.tolerated"
-        approve: { message: "${{ late }}\nContinue? A refusal removes the fence.", from: [role:on_call], timeout: 15m, on_timeout: refused, channels: [oncall] }
+        approve: { message: *larger_loss, from: [role:on_call], timeout: 15m, on_timeout: refused, channels: [oncall] }
       - id: apply_offsets
         title: Create the missing topics, and set the groups' offsets
-        run: { local: true, command: [selfheal, failover, hand-over, "${{ parameters.primary }}", "${{ parameters.secondary }}"], effect: changes }
+        run:
+          local: true
+          command: [selfheal, failover, hand-over, "${{ primary }}", "${{ secondary }}"]
+          effect: changes
         timeout: 5m
         retry: { attempts: 3, initial: 2s }
     else:
@@ -260,48 +405,48 @@ steps:
         title: Check that the fence of the earlier run still holds
         call:
           runbook: failover_fence
-          with: { action: "'check'", datacenter: parameters.primary, brokers: primary_listeners, site_folder: parameters.site_folder }
+          with: { action: "'check'", datacenter: primary, brokers: primary_listeners, site_folder: programs }
 
   - id: canary
     title: Write and read a test record in the secondary
-    run: { local: true, command: [selfheal, kafka, canary, "${{ secondary_brokers[0].name }}"], effect: changes, repeat: safe }
+    run:
+      local: true
+      command: [selfheal, kafka, canary, "${{ secondary_brokers[0].name }}"]
+      effect: changes
+      repeat: safe
     retry: { attempts: 3, initial: 5s }
 
   - title: Move the clients
     if_failed:
       escalate: >-
-        The failover stopped halfway, at ${{ run.step }}: ${{ run.reason }}. Clients may have no cluster to write to. ${{ parameters.primary }} was
-        fenced, the mirror is stopped, and this run keeps the lock. Fix the cause, and continue with 'selfheal retry ${{ run.id }}'.
+        The failover stopped halfway, at ${{ run.step }}: ${{ run.reason }}. Clients may have no cluster to write to.
+        ${{ primary }} was fenced, the mirror is stopped, and this run keeps the lock. Fix the cause, and continue with
+        'selfheal retry ${{ run.id }}'.
     steps:
       - id: open_secondary
         title: Unblock the secondary's clients, which a failback leaves blocked
         call:
           runbook: failover_fence
-          with: { action: "'unfence'", datacenter: parameters.secondary, brokers: secondary_servers, site_folder: parameters.site_folder }
+          with: { action: "'unfence'", datacenter: secondary, brokers: secondary_listeners, site_folder: programs }
       - id: switch_clients
         title: Switch the consumers and the producers
-        for_each: { as: stage, in: stages }
-        steps:
-          - id: write_key
-            title: Write the clients' key
-            run: { local: true, command: [selfheal, failover, switch, "${{ stage[0] }}", "${{ parameters.secondary }}", "${{ stage[2] }}"], effect: changes }
-          - id: move_clients
-            title: Move the clients that do not read the key
-            call:
-              runbook: failover_clients
-              with:
-                { action: "'switch'", clients: "string(stage[0])", previous_share: "int(stage[1])", share: "int(stage[2])", skip_unreachable: "true",
-                  datacenter: parameters.secondary, bootstrap_servers: secondary_servers, site_folder: parameters.site_folder }
-          - when: int(stage[2]) < 100
-            pause: parameters.share_pause
+        call:
+          runbook: failover_switch
+          with:
+            datacenter: secondary
+            bootstrap_servers: at_first.target_servers
+            gradual: steps.ask_eng_vp.succeeded
+            share_pause: parameters.share_pause
+            skip_unreachable: "true"
+            site_folder: programs
       - id: still_fenced
         title: Check that the primary is still fenced
         call:
           runbook: failover_fence
-          with: { action: "'check'", datacenter: parameters.primary, brokers: primary_listeners, site_folder: parameters.site_folder }
+          with: { action: "'check'", datacenter: primary, brokers: primary_listeners, site_folder: programs }
       - id: record
         title: Record the secondary as active
-        run: { local: true, command: [selfheal, failover, record, "${{ parameters.secondary }}"], effect: changes }
+        run: { local: true, command: [selfheal, failover, record, "${{ secondary }}"], effect: changes }
       - id: release_lock
         title: Release the lock
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
@@ -310,11 +455,14 @@ steps:
     title: Wait for the applications to resume
     wait: { takeover: *pair, until: result.resumed && !result.mirror_running, every: 3s }
     timeout: settings.resume_within
-    if_failed: { escalate: "The clients were pointed at ${{ parameters.secondary }}, but not all is well.\n${{ steps.applications.results[0].applications }}" }
+    if_failed:
+      escalate: "The clients were pointed at ${{ secondary }}, but not all is well.\n${{ at_the_end.applications }}"
   - finish:
       outcome: succeeded
       severity: critical
-      message: "${{ parameters.secondary }} has taken over. ${{ parameters.primary }} must stay fenced until a failback.\n${{ steps.applications.results[0].applications }}"
+      message: |-
+        ${{ secondary }} has taken over, and has no copy. ${{ primary }} must stay fenced until a failback.
+        ${{ at_the_end.applications }}
 
 # Until the secondary is opened, only the primary has all records. A step that fails here does not keep the lock taken.
 finally:
@@ -325,17 +473,24 @@ finally:
         when: steps.fence_primary.outcome != ''
         call:
           runbook: failover_fence
-          with: { action: "'unfence'", datacenter: parameters.primary, brokers: primary_listeners, site_folder: parameters.site_folder }
+          with: { action: "'unfence'", datacenter: primary, brokers: primary_listeners, site_folder: programs }
         if_failed:
           - notify:
               channels: [oncall]
               severity: critical
-              message: "The rollback is incomplete: ${{ run.reason }}. Unless another failover needs the fence, run builtin:failover_fence with action=unfence."
+              message: >-
+                The rollback is incomplete: ${{ run.reason }}. Unless another failover needs the fence, run
+                builtin:failover_fence with action=unfence.
+      # A mirror that did not run has no position, and would copy old records back.
       - id: mirror_again
-        when: steps.stop_mirroring.outcome != ''
-        call: { runbook: failover_mirror, with: { action: "'start'", datacenter: parameters.secondary } }
-        if_failed: [notify: { channels: [oncall], severity: critical, message: "The rollback is incomplete: ${{ run.reason }}" }]
+        when: steps.stop_mirroring.outcome != '' && found.mirrored
+        call: { runbook: failover_mirror, with: { action: "'start'", datacenter: secondary } }
+        if_failed:
+          - notify: { channels: [oncall], severity: critical, message: "The rollback is incomplete: ${{ run.reason }}" }
       - id: give_lock_back
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
       - when: steps.unfence_primary.succeeded
-        notify: { channels: [oncall], severity: warning, message: "The failover was rolled back: the fence is removed from ${{ parameters.primary }}, and this run has released the lock." }
+        notify:
+          channels: [oncall]
+          severity: warning
+          message: "The failover was rolled back: ${{ primary }} is no longer fenced, and the lock is released."

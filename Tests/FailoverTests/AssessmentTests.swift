@@ -164,6 +164,67 @@ import Testing
         #expect(notes.joined().contains("billing") == isNamed)
     }
 
+    /// The group billing reads orders, which gets two records per second.
+    private static func backlog(_ unread: Int64, isCompacted: Bool = false) -> Measurement {
+        var measurement = self.measurement
+        measurement.topics["orders"]?.rate = 2
+        measurement.topics["orders"]?.isCompacted = isCompacted
+        measurement.groups["billing"] = .init(topics: ["orders"], progress: 5, activeAt: nil, hasCheckpoints: true)
+        measurement.groups["billing"]?.unread = unread
+        return measurement
+    }
+
+    @Test func `an approval accepts a named group up to a minute of further writes`() throws {
+        let settings = try Self.direction().settings
+        let shown = Skips(Self.backlog(77), settings)
+        #expect(shown.lines(withBounds: true).joined().hasSuffix(": billing 77 (you accept up to 197)."))
+        #expect(!shown.isCovered(by: "") && Skips(Self.backlog(197), settings).isCovered(by: shown.allowance))
+        var other = Self.backlog(1)
+        other.groups["search"] = other.groups["billing"]
+        for later in [Self.backlog(198), Self.backlog(1, isCompacted: true), other] {
+            #expect(!Skips(later, settings).isCovered(by: shown.allowance))
+        }
+    }
+
+    @Test func `skipped records and incomplete topics count as loss, unless consumers read the copies`() throws {
+        func isTolerated(_ measurement: Measurement, _ more: [String: String] = [:]) throws -> Bool {
+            try Self.loss(measurement, at: 120, more.merging(["tolerated_loss": "240"]) { $1 }).isTolerated
+        }
+        #expect(try isTolerated(Self.backlog(10)) && !isTolerated(Self.backlog(11)))
+        #expect(try isTolerated(Self.backlog(11), ["pattern_groups": "billing"]))
+        #expect(try !isTolerated(Self.backlog(0, isCompacted: true)))
+        #expect(try isTolerated(Self.backlog(11, isCompacted: true), ["mirror_policy": "identity"]))
+    }
+
+    @Test func `a topic that is written in bursts is not expected to resume`() {
+        var measurement = Self.backlog(0)
+        #expect(measurement.busyTopics == ["orders"])
+        measurement.topics["orders"]?.isBursty = true
+        #expect(measurement.busyTopics == [])
+    }
+
+    @Test func `a mirror is silent only if that was read, and has returned with its next heartbeat`() throws {
+        let settings = try Self.direction().settings
+        var target = TargetState()
+        (target.heartbeat, target.checkpoints) = (Self.second(40), [:])
+        #expect(!target.isMirrorSilent(at: Self.second(101), settings))
+        target.isMirrorRead = true
+        #expect([100, 101].map { target.isMirrorSilent(at: Self.second($0), settings) } == [false, true])
+
+        var handover = Handover(
+            at: Self.second(101),
+            token: 1,
+            ends: [:],
+            topics: [],
+            groups: [:],
+            expectsWrites: false
+        )
+        handover.wasMirrorSilent = true
+        #expect(!target.hasMirrorReturned(since: handover, at: Self.second(200), settings))
+        target.heartbeat = Self.second(199)
+        #expect(target.hasMirrorReturned(since: handover, at: Self.second(200), settings))
+    }
+
     @Test func `a takeover needs writes and every group that was consuming`() {
         let groups = ["billing": true, "search": true, "old": false].mapValues {
             Handover.Group(progress: 5, wasConsuming: $0)

@@ -13,13 +13,15 @@ import Testing
     @Test(
         .enabled("it needs a network namespace with nftables") { await canFilterInPrivateNetwork() },
         .serialized,
-        arguments: [["identity"], (ConsulServer.program == nil ? [] : ["--consul"]) + ["failback"]]
+        arguments: [["identity"], ["other-side"], (ConsulServer.program == nil ? [] : ["--consul"]) + ["failback"]]
     )
     func `clients move to the other cluster, and only one side accepts writes`(words: [String]) async throws {
         let script = "\(Selfheal.repository)/scripts/failover-lab"
         let running = try Running(words, program: script, environment: ["SELFHEAL": Selfheal.path])
         // Each stage is a wait of its own, because a whole story takes minutes on a slow machine.
-        for stage in ["approves ask_", "approves may_we_begin", "approves may_producers_stop", "only one cluster"] {
+        for stage in [
+            "approves", "approves ask_", "approves may_we_begin", "approves may_producers_stop", "only one cluster",
+        ] {
             try await running.writes(stage)
         }
         let story = try await running.end()

@@ -36,7 +36,7 @@ import Testing
             cluster: { name: site }
             clusters:
               east: { kafka_brokers: [{ name: east1, host: 127.0.0.1, port: 1, id: 1 }] }
-              west: { kafka_brokers: [{ name: west1, host: 127.0.0.1, port: 2, id: 1 }] }
+              west: { kafka_brokers: [{ name: west1, host: 127.0.0.1, port: 2, ports: { clients: 3 }, id: 1 }] }
             multi_datacenter: { coordination: { primary_dc: east, secondary_dc: west, \(keys) } }
             """
         let empty = Dictionary(uniqueKeysWithValues: files.map { ($0, "") })
@@ -57,7 +57,7 @@ import Testing
         #expect(late.runOutcome == "failed" && late.mentions("east is not the active datacenter"), "\(late)")
         #expect(engines.compactMap { $0.0.text("log") } == ["first\nsecond\n"])
         let producers = try await coordinator.object("producers")
-        #expect(producers["bootstrap_servers"] as? String == "127.0.0.1:2" && producers["share"] as? Int == 100)
+        #expect(producers["bootstrap_servers"] as? String == "127.0.0.1:3" && producers["share"] as? Int == 100)
         #expect(try await coordinator.object("active")["token"] as? Int == #require(producers["token"] as? Int))
         #expect(try await coordinator.value("lock") == nil)
     }
@@ -97,6 +97,17 @@ import Testing
             )
         }
         #expect(record >= 10 && refusals >= 1)
+    }
+
+    @Test(arguments: Coordinator.Kind.installed)
+    func `a dead member of the coordinator is passed over`(kind: Coordinator.Kind) async throws {
+        let (dead, coordinator) = try await (Coordinator(kind), Coordinator(kind))
+        let keys = "coordination_service: \(kind.rawValue), url: '\(dead.url), \(coordinator.url)'"
+        let (project, words) = try Self.project(keys)
+        dead.stop()
+        let run = try await Selfheal.run(words)
+        #expect(run.runOutcome == "succeeded" && project.text("log") == "first\nsecond\n", "\(run)")
+        #expect(try await coordinator.object("active")["datacenter"] as? String == "west")
     }
 
     @Test func `a retry continues under the lock of the run that failed`() async throws {

@@ -19,7 +19,10 @@ import Testing
         #expect(!Self.names.isEmpty)
     }
 
-    @Test(arguments: ["zookeeper_quorum_loss", "cascade_failure", "kraft_quorum_loss", "restart_service"])
+    @Test(arguments: [
+        "zookeeper_quorum_loss", "cascade_failure", "kraft_quorum_loss", "restart_service", "multi_dc_failover",
+        "multi_dc_failback",
+    ])
     func `a recovery has few list expressions, and short lines`(name: String) throws {
         let text = try String(contentsOf: Self.directory.appending(path: "\(name).yaml"), encoding: .utf8)
         #expect(text.matches(of: /\.(filter|map|exists|exists_one|all|sortBy)\(/).count <= 10)

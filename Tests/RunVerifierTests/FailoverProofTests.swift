@@ -85,11 +85,15 @@ import Testing
 
     @Test(arguments: [
         (
-            "multi_dc_failover", "fence_primary", "datacenter: parameters.primary", "datacenter: parameters.secondary",
+            "multi_dc_failover", "fence_primary", "datacenter: primary", "datacenter: secondary",
             writers
         ),
-        ("multi_dc_failover", "fence_primary", "brokers: primary_listeners", "brokers: secondary_servers", writers),
+        ("multi_dc_failover", "fence_primary", "brokers: primary_listeners", "brokers: secondary_listeners", writers),
         ("multi_dc_failover", "stop_mirroring", "'stop'", "'start'", "never at the same time: the mirror runs"),
+        (
+            "multi_dc_failover", "stop_mirroring", "is_mirror_lost", "is_outage",
+            "never at the same time: the mirror runs"
+        ),
         ("multi_dc_failback", "fence_secondary", "'fence'", "'ready'", writers),
         ("multi_dc_failback", "unfence_secondary", "datacenter: active", "datacenter: \"'east'\"", writers),
     ])
@@ -107,11 +111,18 @@ import Testing
         #expect(report.violated.contains { $0.hasPrefix(property) }, "\(report.violated)")
     }
 
+    @Test func `passing over a mirror that no one has confirmed to be off is found`() throws {
+        let (text, condition) = (try Prover.shipped("multi_dc_failover"), "is_mirror_lost && size(blocked) == 0")
+        try #require(text.contains(condition))
+        let report = try Self.report(on: text.replacing(condition, with: "\(condition) && is_overruled"), faults: 1)
+        #expect(report.violated.contains { $0.contains("an unreachable mirror runs") }, "\(report.violated)")
+    }
+
     @Test func `a summary of a call that changes something is a change`() throws {
-        let check = "with: { datacenter: parameters.secondary } }"
+        let check = "with: { datacenter: secondary } }"
         let text = try Prover.shipped("multi_dc_failover")
         try #require(text.contains(check))
-        let stop = "with: { action: \"'stop'\", datacenter: parameters.secondary } }"
+        let stop = "with: { action: \"'stop'\", datacenter: secondary } }"
         #expect(
             try Self.report(on: text.replacing(check, with: stop), faults: 0).violated.contains {
                 $0.hasPrefix(Self.approval)

@@ -3,6 +3,7 @@ cluster:                                   # the nodes outside both clusters
   name: site
   nodes:
     - { name: witness1, host: 10.3.0.1, roles: [witness] }
+    - { name: witness2, host: 10.3.0.3, roles: [witness] }
     - { name: router1, host: 10.3.0.2, roles: [fence] }
     - { name: app1, host: 10.4.0.1, roles: [test_client] }   # tries the fence from the clients' network
 clusters:
@@ -25,14 +26,14 @@ clusters:
     nodes:
       - name: west-mirror
         host: 10.2.0.9
-        roles: [mirror, witness]
+        roles: [mirror]
         #labels: { connect_url: "http://10.2.0.9:8083", connectors: "east-to-west-source,east-to-west-checkpoint,east-to-west-heartbeat" }
 multi_datacenter:
   failover: { automatic: false, detection_threshold: 300 }
   coordination: { primary_dc: east, secondary_dc: west, coordination_service: etcd, url: "http://10.3.0.5:2379" }
 settings:
   fence_allow: "10.3.0.0/24, 10.1.0.9, 10.2.0.9"   # Selfheal, the witnesses and the mirrors
-  #mirror_policy: identity
+  mirror_policy: identity
 services: { mirror_maker: { systemctl: mirror_maker, sudo: true } }
 ssh: { user: selfheal, become: root, identity_file: /etc/selfheal/id_ed25519, known_hosts: /etc/selfheal/known_hosts }
 people:                                    # unix_user is the person's login on the daemon's machine

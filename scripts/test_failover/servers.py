@@ -1,6 +1,6 @@
 """Builds the site of examples/mirrormaker: two datacenters with real Kafka and MirrorMaker, and a router between them.
 
-The harness, Selfheal, etcd and the first witness run on the router. Each datacenter and the applications have their
+The harness, Selfheal, etcd and the witnesses run on the router. Each datacenter and the applications have their
 own network namespace, so the fence and a cut link act on forwarded packets.
 """
 
@@ -181,7 +181,7 @@ class Site:
         self.uses_connect = uses_connect
         self.is_identity = is_identity
         self._workers: dict[str, Process] = {}
-        for host in (1, 2, 5):
+        for host in (1, 2, 3, 5):
             run("ip", "address", "add", f"10.3.0.{host}/32", "dev", "lo")
         self.east = Datacenter("east", "10.1.0", 1, kafka, is_secured=is_secured)
         self.west = Datacenter("west", "10.2.0", west_brokers, kafka, is_secured=is_secured)
@@ -235,8 +235,8 @@ class Site:
 
     def _install_service(self, host: Datacenter) -> None:
         text = self._shipped(f"dedicated/{host.flow}.properties")
-        if self.is_identity:
-            text = replace(text, "^#(replication.policy.class)", r"\1")
+        if not self.is_identity:
+            text = replace(text, "^(replication.policy.class)", r"#\1")
         topics = ["checkpoints.topic", "heartbeats.topic", "offset-syncs.topic"]
         topics += ["config.storage", "offset.storage", "status.storage"]
         text = replace(text, "^replication.factor = 3", f"replication.factor = {len(host.ids)}")
@@ -265,8 +265,8 @@ class Site:
         wait_until(f"Connect serves in {host.name}", lambda: host.connect("connectors") is not None)
         for name in CONNECTORS:
             text = self._shipped(f"connect/{host.flow}/{name}.json")
-            if self.is_identity:
-                text = text.replace("DefaultReplicationPolicy", "IdentityReplicationPolicy")
+            if not self.is_identity:
+                text = text.replace("IdentityReplicationPolicy", "DefaultReplicationPolicy")
             connector = json.loads(text)
             for prefix in ("", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic."):
                 connector["config"][f"{prefix}replication.factor"] = str(len(host.ids))
@@ -284,8 +284,8 @@ class Site:
             text = replace(text, rf"^.*name: {datacenter.name}[{len(datacenter.ids) + 1}-3],.*\n", "")
         if self.uses_connect:
             text = replace(text, "#labels:", "labels:")
-        if self.is_identity:
-            text = replace(text, "#mirror_policy:", "mirror_policy:")
+        if not self.is_identity:
+            text = replace(text, "mirror_policy:", "#mirror_policy:")
         if not self.east.is_secured:
             text = replace(text, r"^.*roles: \[test_client\].*\n", "")
         lab = Path.cwd()

@@ -17,6 +17,11 @@ package struct Direction: Hashable, Sendable {
     package var sourceAlias: String { self.settings.alias(of: self.source) }
     package var targetAlias: String { self.settings.alias(of: self.target) }
 
+    /// The sentence for a source that no mirror copies.
+    package var missingCopy: String {
+        "\(self.source) has no copy: no mirror copies its new records to \(self.target)."
+    }
+
     /// Returns the name of a topic's copy on the target.
     package func copyName(of topic: String) -> String {
         self.settings.keepsNames ? topic : "\(self.sourceAlias).\(topic)"

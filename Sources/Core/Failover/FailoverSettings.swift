@@ -15,7 +15,8 @@ package struct FailoverSettings: Hashable, Sendable {
 
     /// The coordinator, or `nil` if none is configured.
     package let service: Service?
-    package let url: String
+    /// The URLs of the coordinator's members; at least one.
+    package let urls: [String]
     package let prefix: String
     /// Whether topics keep their names, as with `IdentityReplicationPolicy`.
     package let keepsNames: Bool
@@ -62,7 +63,9 @@ package struct FailoverSettings: Hashable, Sendable {
         }
         self.service = Service(rawValue: text("coordination_service"))
         let url = text("coordination_url", or: "http://127.0.0.1:\(self.service == .consul ? 8500 : 2379)")
-        self.url = String(url.reversed().drop { $0 == "/" }.reversed())
+        self.urls = url.split(separator: ",", omittingEmptySubsequences: false).map {
+            String($0.drop(while: \.isWhitespace).reversed().drop { $0 == "/" }.reversed())
+        }
         self.prefix = text("coordination_prefix", or: "selfheal/failover").split(separator: "/").joined(separator: "/")
         guard !self.prefix.isEmpty, !self.prefix.hasPrefix("."),
             self.prefix.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "_./-".contains($0)) })
@@ -83,6 +86,11 @@ package struct FailoverSettings: Hashable, Sendable {
             (primary, text("primary_alias", or: primary)), (secondary, text("secondary_alias", or: secondary)),
         ]
         self.aliases = Dictionary(aliases) { first, _ in first }
+    }
+
+    /// Whether Kafka, Connect, MirrorMaker or Selfheal owns a topic.
+    static func isInternal(topic: String) -> Bool {
+        NamePatterns(Self.internalTopics).matches(topic)
     }
 
     /// The primary and the secondary.

@@ -46,6 +46,8 @@ package struct Handover: Hashable, Sendable, Codable {
     package var busyTopics: [String]?
     /// Whether the move has gone on to mirror this cluster; `nil` if a released version wrote this.
     package var isMirrored: Bool?
+    /// Whether the mirror's heartbeats had ended earlier, as they do when its host is lost.
+    package var wasMirrorSilent: Bool?
 
     package init(
         at: Instant,
@@ -80,6 +82,7 @@ package struct Handover: Hashable, Sendable, Codable {
         case isSourceFinal = "source_final"
         case busyTopics = "busy_topics"
         case isMirrored = "mirrored"
+        case wasMirrorSilent = "mirror_silent"
     }
 }
 

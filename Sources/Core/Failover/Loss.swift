@@ -13,6 +13,7 @@ package struct Loss: Hashable, Sendable {
     /// Whether both numbers together describe the whole loss.
     package private(set) var isComplete = false
     package private(set) var text: String
+    package let skips: Skips
     private var rate = 0.0
     private let settings: FailoverSettings
 
@@ -25,6 +26,7 @@ package struct Loss: Hashable, Sendable {
         at now: Instant
     ) {
         self.settings = direction.settings
+        self.skips = Skips(measurement, direction.settings)
         guard let measurement else {
             self.text =
                 "The failover loses an unknown number of records: \(direction.source) cannot be measured now, "
@@ -74,14 +76,15 @@ package struct Loss: Hashable, Sendable {
 
     /// Whether the on-call engineer may approve it.
     package var isTolerated: Bool {
-        self.isComplete && self.total.map { $0 <= self.settings.toleratedLoss } == true
+        self.isComplete && self.skips.topics.isEmpty
+            && self.total.map { $0 + self.skips.largest <= self.settings.toleratedLoss } == true
     }
 
     /// The largest loss that an approval of this one covers, or `nil` if it covers any.
     package var allowance: Int64? {
         self.total.map { total in
             let grown = total + Self.records(self.rate, in: self.settings.fenceWithin)
-            return self.isTolerated ? min(grown, self.settings.toleratedLoss) : grown
+            return self.isTolerated ? min(grown, self.settings.toleratedLoss - self.skips.largest) : grown
         }
     }
 

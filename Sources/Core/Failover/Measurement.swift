@@ -51,6 +51,10 @@ package struct Measurement: Hashable, Sendable, Codable {
         /// The smoothed records per second, which an outage does not lower.
         package var rate: Double?
         package var passive: PassiveTopic?
+        /// Whether its writes had a pause in the last minute, so that none may follow soon.
+        package var isBursty: Bool?
+        /// It is read only if the copies have other names.
+        package var isCompacted: Bool?
 
         package init(partitions: [Partition], replicas: Int, isMirrored: Bool, isMeasured: Bool = true) {
             self.partitions = partitions
@@ -67,6 +71,8 @@ package struct Measurement: Hashable, Sendable, Codable {
             case id = "id"
             case rate = "rate"
             case passive = "passive"
+            case isBursty = "bursty"
+            case isCompacted = "compacted"
         }
     }
 
@@ -79,6 +85,9 @@ package struct Measurement: Hashable, Sendable, Codable {
         package var activeAt: Instant?
         /// Whether every offset that needs a checkpoint has one.
         package var hasCheckpoints: Bool
+        package var hasMembers: Bool?
+        /// The records after its offsets, which are counted only if it would not read their copies.
+        package var unread: Int64?
 
         package init(topics: [String], progress: Int64, activeAt: Instant?, hasCheckpoints: Bool) {
             self.topics = topics
@@ -92,6 +101,8 @@ package struct Measurement: Hashable, Sendable, Codable {
             case progress = "progress"
             case activeAt = "active_at"
             case hasCheckpoints = "has_checkpoints"
+            case hasMembers = "has_members"
+            case unread = "unread"
         }
     }
 
@@ -160,6 +171,7 @@ package struct Measurement: Hashable, Sendable, Codable {
     package mutating func keepActivity(of previous: Measurement) {
         for (name, topic) in self.topics {
             self.topics[name]?.rate = max(topic.rate ?? 0, previous.topics[name]?.rate ?? 0)
+            self.topics[name]?.isBursty = previous.topics[name]?.isBursty ?? topic.isBursty
         }
         let pause = self.at.elapsed(since: previous.at)
         for (name, group) in self.groups where group.activeAt != self.at {
@@ -171,7 +183,7 @@ package struct Measurement: Hashable, Sendable, Codable {
     package static let busyRate = 0.1
 
     package var busyTopics: [String] {
-        self.topics.filter { $0.value.rate ?? 0 >= Self.busyRate }.keys.sorted()
+        self.topics.filter { $0.value.rate ?? 0 >= Self.busyRate && $0.value.isBursty != true }.keys.sorted()
     }
 
     /// The higher of the two rates, to two decimals.

@@ -25,6 +25,7 @@ package struct Risk: Hashable, Sendable {
         case access = "access"
         case canary = "canary"
         case rebuiltTopics = "rebuilt-topics"
+        /// Released versions raised it, so the daemon must still clear it.
         case direction = "direction"
 
         /// Whether it is harm that is being done, and so pages at once.
@@ -122,27 +123,23 @@ package struct Readiness {
     }
 
     package var notes: [String] {
-        let (ignored, unchecked) = (self.measurement?.ignoredTopics ?? [], self.measurement?.unchecked ?? [])
+        let ignored = (self.measurement?.ignoredTopics ?? []).filter { !FailoverSettings.isInternal(topic: $0) }
+        let unchecked = self.measurement?.unchecked ?? []
         return [
             self.renaming, ignored.isEmpty ? nil : "Topics that are left out: \(ignored.shortList).",
             unchecked.isEmpty ? nil : "Not checked: \(unchecked.joined(separator: "; ")).",
         ].compactMap { $0 }
     }
 
-    /// The warning that the copies have other names, with the groups that may therefore miss their backlog.
+    /// The warning about the groups whose ``Skips`` have not been counted.
     private var renaming: String? {
         let settings = self.direction.settings
-        let read = Set(self.groups.values.joined())
-        guard !settings.keepsNames, let topic = read.min() ?? self.topics.min() else {
-            return nil
-        }
         // Offsets in a copy prove nothing, because a handover gives them to every group.
-        let names = self.groups.keys.filter { !settings.patternGroups.matches($0) }
-        let text =
-            "In \(self.direction.target), producers write to topics such as \(topic), and the backlog is in copies such "
-            + "as \(self.direction.copyName(of: topic)). A consumer that subscribes by name misses its backlog."
-        let doubt = " Not known to use a pattern: \(names.shortList). List those that do in settings.pattern_groups."
-        return text + (names.isEmpty ? "" : doubt)
+        let names = self.groups.keys.filter {
+            !settings.patternGroups.matches($0) && self.measurement?.groups[$0]?.unread == nil
+        }
+        return settings.keepsNames || names.isEmpty
+            ? nil : "Risk: Groups that subscribe by name skip an unknown number of records: \(names.shortList)."
     }
 
     // MARK: The mirror

@@ -42,12 +42,14 @@ package struct TargetState: Hashable, Sendable {
     package var checkpoints: [String: Checkpoints]?
     /// The groups that have members on this cluster.
     package var activeGroups: Set<String> = []
-    /// The age of the oldest record that a group would read here.
+    /// The age of the oldest record that a group with members would read here.
     package var consumerLag: Milliseconds?
     /// The time of the mirror's last heartbeat on this cluster.
     package var heartbeat: Instant?
     /// The time at which a dedicated MirrorMaker last started a copying task that it reports as running.
     package var copyingSince: Instant?
+    /// Whether the heartbeats and the tasks could be read.
+    package var isMirrorRead = false
     /// The failed tasks of the mirror, with the first line of their error.
     package var failedTasks: [String: String] = [:]
     /// The state of each connector, if the mirror runs in Kafka Connect.
@@ -61,6 +63,23 @@ package struct TargetState: Hashable, Sendable {
     package static func error(in status: JSON) -> String? {
         status["state"] == "FAILED"
             ? (status["trace"]?.stringValue ?? "").prefix(200).prefix { !$0.isNewline }.printable : nil
+    }
+
+    /// Whether the mirror has written no heartbeat, checkpoint or start of a task lately, and no connector runs.
+    package func isMirrorSilent(at now: Instant, _ settings: FailoverSettings) -> Bool {
+        guard self.isMirrorRead, let checkpoints = self.checkpoints else {
+            return false
+        }
+        let writes = [self.heartbeat, self.copyingSince].compactMap { $0 } + checkpoints.values.map(\.newest)
+        return writes.allSatisfy { now.elapsed(since: $0) > settings.staleAfter }
+            && !self.connectors.values.contains("RUNNING")
+    }
+
+    /// Whether a mirror that was silent at the handover writes again, which after a partition needs no new task.
+    package func hasMirrorReturned(since handover: Handover, at now: Instant, _ settings: FailoverSettings) -> Bool {
+        // Once the mirror back is positioned, it may write the same heartbeats.
+        handover.wasMirrorSilent == true && handover.uncopied == nil
+            && self.heartbeat.map { $0 > handover.at && now.elapsed(since: $0) <= settings.staleAfter } == true
     }
 
     /// Whether the mirror into this cluster was seen to run after it was stopped at `time`.

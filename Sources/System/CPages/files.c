@@ -437,6 +437,12 @@ static const cpages_file files[] = {
 {"runbooks/failover_readiness.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_readiness.yaml" suffix(,)
 0}},
+{"runbooks/failover_switch.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_switch.test.yaml" suffix(,)
+0}},
+{"runbooks/failover_switch.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_switch.yaml" suffix(,)
+0}},
 {"runbooks/failover_witnesses.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_witnesses.test.yaml" suffix(,)
 0}},

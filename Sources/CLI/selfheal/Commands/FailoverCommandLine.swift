@@ -121,7 +121,10 @@ struct FailoverCommandLine: AsyncParsableCommand {
         let loss = isCopying ? found.loss : nil
         let losses = (try? await site.openLosses(direction)) ?? []
         let uncopied = losses.contains { $0.uncopied == found.uncopied } ? nil : found.uncopied
-        let notes = found.notes + [uncopied?.text(of: direction.target)].compactMap { $0 } + losses.map(\.text)
+        let copy = isReturn && found.isCoordinatorRead && found.lock == nil ? [direction.missingCopy] : []
+        let skips = loss?.skips.lines(withBounds: false) ?? []
+        let notes =
+            copy + skips + found.notes + [uncopied?.text(of: direction.target)].compactMap { $0 } + losses.map(\.text)
         let switchover = try? await site.lastSwitchover()
         switch self.format {
         case .text:
@@ -141,8 +144,7 @@ struct FailoverCommandLine: AsyncParsableCommand {
                     switchover.map { "The last planned move, to \($0.to), succeeded at \(CalendarText.utc($0.at))." }
                         ?? "No planned move is recorded. To practise one: selfheal run builtin:multi_dc_switchover --param to=\(direction.target)",
                     "The witnesses, the fence and the clients are checked by: selfheal run builtin:multi_dc_\(move) --dry-run"
-                        + (isReturn || direction == forward
-                            ? "" : " --param primary=\(direction.source) --param secondary=\(direction.target)"),
+                        + (isReturn && direction == forward ? " --param to=\(direction.target)" : ""),
                 ]
             Terminal.output(lines.joined(separator: "\n"))
         case .json:

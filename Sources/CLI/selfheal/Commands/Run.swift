@@ -129,7 +129,16 @@ struct Run: AsyncParsableCommand {
             secretFiles: self.parameterFiles,
             configuration
         ).binding
-        let order = self.order(binding.plan, binding.parameters, binding.secrets, from: file)
+        let given = try ParameterValues.parse(self.parameters, for: binding.plan)
+        // A daemon asks the coordinator itself, with its own credentials.
+        let open = FailoverPair(of: binding.plan) == nil ? [] : ["primary", "secondary"].filter { given[$0] == nil }
+        let order = self.order(
+            binding.plan,
+            binding.parameters.filter { !open.contains($0.key) },
+            binding.secrets,
+            from: file
+        )
+        try await binding.followCoordinator(beside: given, configuration)
         if self.dryRun {
             if await self.configuration.leavesProbes(toDaemonOf: all) {
                 do {

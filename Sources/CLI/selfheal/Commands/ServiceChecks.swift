@@ -31,12 +31,14 @@ struct ServiceChecks: Sendable {
             findings += await Self.etcd(gateway, at: server, key: "selfheal/doctor/leader", for: "the leader's lease")
         }
         if let failover = self.failover, failover.service == .etcd {
-            findings += await Self.etcd(
-                gateway,
-                at: failover.url,
-                key: "\(failover.prefix)/lock",
-                for: "the failover lock"
-            )
+            for server in failover.urls {
+                findings += await Self.etcd(
+                    gateway,
+                    at: server,
+                    key: "\(failover.prefix)/lock",
+                    for: "the failover lock"
+                )
+            }
         }
         await transfer.shutdown()
         return await findings + bucket

@@ -118,7 +118,7 @@ extension KeyTable {
             Key(
                 "url",
                 .text,
-                "The coordinator's URL. Defaults to port 8500 (Consul) or 2379 (etcd) of this machine. Credentials belong under 'endpoints'."
+                "The coordinator's URL, or those of its members, separated by commas. Defaults to port 8500 (Consul) or 2379 (etcd) of this machine. Credentials belong under 'endpoints'."
             ),
             Key("prefix", .text, "The prefix of the coordinator's keys. Defaults to selfheal/failover."),
         ]

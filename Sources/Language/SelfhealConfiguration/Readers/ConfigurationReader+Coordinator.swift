@@ -23,7 +23,11 @@ extension ConfigurationReader {
             }
             return
         }
-        if let url, WebURL(url.value)?.hasUserInfo != false || url.value.contains(where: "?# ".contains) {
+        let members = (url?.value ?? "").split(separator: ",", omittingEmptySubsequences: false).map {
+            String($0.drop(while: \.isWhitespace))
+        }
+        if let url, members.contains(where: { WebURL($0)?.hasUserInfo != false || $0.contains(where: "?# ".contains) })
+        {
             let help = "write http(s)://HOST[:PORT][/PATH], and put credentials under 'endpoints'"
             self.sink.report(.badEndpoint("the coordinator's URL is not valid", at: url.span, help: help))
         }

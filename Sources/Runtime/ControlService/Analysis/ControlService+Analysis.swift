@@ -65,7 +65,7 @@ extension ControlService {
                 return AnalysisInput(plan: binding.plan, parameters: binding.parameters, inventory: binding.inventory)
             }
         case .runbook(let name, let options):
-            let binding = try self.binding(toRead: name, options, as: principal)
+            let binding = try await self.binding(toRead: name, options, as: principal)
             return AnalysisInput(plan: binding.plan, parameters: binding.parameters, inventory: binding.inventory)
         }
     }

@@ -17,9 +17,9 @@ extension ControlService {
         as principal: Principal
     ) async throws(ControlFailure) -> DryRunResult {
         try principal.require(.start, on: runbook, in: .anyCluster)
-        let order = try self.order(runbook, options, for: principal)
+        let order = try await self.order(runbook, options, for: principal)
         let configuration = try self.configuration.cluster(named: order.cluster)
-        var draft = try self.binding(toRead: runbook, options, as: principal)
+        var draft = try await self.binding(toRead: runbook, options, as: principal)
         try principal.require(.start, on: runbook, inEach: configuration.clusterNames(of: draft))
         try self.requireListed(runbook, in: configuration)
         draft.run = self.engine.daemon?.nextRun() ?? draft.run

@@ -143,8 +143,9 @@ extension ControlService {
             throw ControlFailure(.forbidden, "only the engine's user may start a runbook that has secret parameters")
         }
         var order = order
+        let direction = await self.engine.failoverDefaults(of: settled.plan, beside: order.parameters)
         for parameter in settled.plan.parameters where order.parameters[parameter.name] == nil {
-            order.parameters[parameter.name] = parameter.defaultValue
+            order.parameters[parameter.name] = direction[parameter.name] ?? parameter.defaultValue
         }
         if let mismatch = order.mismatch ?? settled.plan.refusal(of: order.parameters) {
             throw ControlFailure(.invalid, mismatch)

@@ -58,6 +58,11 @@ extension ControlService {
             parameters: plan.parameters.map(ValueField.init)
         )
         detail.description = plan.description
+        // A form sends back the defaults that it shows.
+        let direction = await self.engine.failoverDefaults(of: plan)
+        for (index, field) in detail.parameters.enumerated() {
+            detail.parameters[index].defaultText = direction[field.name]?.text ?? field.defaultText
+        }
         return detail
     }
 
@@ -79,9 +84,9 @@ extension ControlService {
         toRead runbook: String,
         _ options: RunOptions,
         as principal: Principal
-    ) throws(ControlFailure) -> RunBinding {
+    ) async throws(ControlFailure) -> RunBinding {
         try principal.require(.read, on: runbook, in: .anyCluster)
-        let (order, configuration) = (try self.order(runbook, options, for: principal), self.configuration)
+        let (order, configuration) = (try await self.order(runbook, options, for: principal), self.configuration)
         let binding = order.preview(in: try configuration.cluster(named: order.cluster), for: principal)
         try principal.require(.read, on: runbook, inEach: configuration.clusterNames(of: binding))
         if let problem = binding.plan.problem(withNodesIn: binding.parameters, binding.inventory) {
@@ -97,7 +102,7 @@ extension ControlService {
         as principal: Principal
     ) async throws(ControlFailure) -> RunEntry {
         try principal.require(.start, on: runbook, in: .anyCluster)
-        let order = try self.order(runbook, options, for: principal)
+        let order = try await self.order(runbook, options, for: principal)
         if let secret = order.plan.parameters.first(where: { $0.kind == .secret }) {
             throw ControlFailure(
                 .invalid,
@@ -229,8 +234,11 @@ extension ControlService {
     }
 
     /// Resolves a remote request to the daemon's own plan and typed parameters.
-    func order(_ name: String, _ options: RunOptions, for principal: Principal) throws(ControlFailure) -> ManualRunOrder
-    {
+    func order(
+        _ name: String,
+        _ options: RunOptions,
+        for principal: Principal
+    ) async throws(ControlFailure) -> ManualRunOrder {
         _ = try self.copies(of: name, for: principal, to: [.read, .start])
         let copies = self.loadedRunbooks.filter { $0.plan.runbook == name }
         // The copies differ in their clusters' values, and in their autonomy, which a simulation applies.
@@ -268,6 +276,8 @@ extension ControlService {
             }
             values[parameter.name] = value
         }
+        let chosen = values.filter { given[$0.key] != nil }
+        values.merge(await self.engine.failoverDefaults(of: plan, beside: chosen)) { $1 }
         if let refusal = plan.refusal(of: values) {
             throw ControlFailure(.invalid, refusal)
         }

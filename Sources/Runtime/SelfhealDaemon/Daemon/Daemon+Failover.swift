@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Failover
 import LiveProbes
 import Logging
@@ -17,6 +18,7 @@ import WatchSettings
 extension Daemon {
     private static let longestMeasurementPause = Milliseconds.seconds(10)
     private static let measurementTimeout = Milliseconds.seconds(45)
+    private static let directionPause = Duration.seconds(2)
 
     private struct PairWatch {
         var alarms = RiskAlarms()
@@ -24,11 +26,50 @@ extension Daemon {
         var hasReportedReturn = false
         /// The cluster that the coordinator named when it was last read.
         var active: String?
+        /// The last time at which a move held the lock.
+        var lockedAt: Instant?
         /// The partition counts in the coordinator's copy of the measurement, its time, and the least time until the next.
         var published: (topics: [String: Int], at: Instant, pause: Milliseconds)?
     }
 
     func watchFailoverReadiness() async {
+        // A measurement of a lost cluster is slow, and must not delay the trigger.
+        await withDiscardingTaskGroup { work in
+            work.addTask { await self.followActiveCluster() }
+            await self.measurePair()
+        }
+    }
+
+    /// Makes the failover's trigger watch the cluster that the coordinator names as active.
+    private func followActiveCluster() async {
+        while !Task.isCancelled {
+            for monitor in self.monitors {
+                for watched in monitor.current.watched {
+                    let direction = await self.engine.failoverDefaults(of: watched.plan)
+                    if direction.contains(where: { watched.parameters[$0.key] != $0.value }) {
+                        self.give(direction, to: monitor)
+                    }
+                }
+            }
+            try? await Task.sleep(for: Self.directionPause, clock: .continuous)
+        }
+    }
+
+    private func give(_ parameters: [String: Fact], to monitor: ClusterMonitor) {
+        let reloader = self.dependencies.reloader
+        let digests = reloader?.digests
+        var runbooks = reloader?.current.runbooks ?? monitor.current.all
+        for index in runbooks.indices where FailoverPair(of: runbooks[index].plan)?.names(parameters) == true {
+            runbooks[index].parameters.merge(parameters) { $1 }
+        }
+        monitor.adopt(runbooks)
+        // A reload in the meantime must not be lost.
+        if reloader?.digests != digests {
+            self.give(parameters, to: monitor)
+        }
+    }
+
+    private func measurePair() async {
         var watch = PairWatch()
         while !Task.isCancelled {
             let configuration = self.engine.configuration
@@ -73,6 +114,7 @@ extension Daemon {
             let passive: [Risk.Kind] = found.measurement == nil ? [] : [.passiveWrites]
             self.report(found.risks, among: passive, &watch)
             if let lock = found.lock {
+                watch.lockedAt = self.now
                 // A run that holds the lock stops and starts mirrors, and reports on its own.
                 let isOwn = (try? await self.engine.unfinished())?.contains { $0.id == lock } ?? false
                 return self.report(isOwn ? [] : found.obstacles, among: [.coordinator], &watch)
@@ -94,11 +136,14 @@ extension Daemon {
             }
             await self.publish(found, to: site, &watch)
             let canary = found.loss == nil ? nil : await site.testWrites(to: direction.target)
+            // After a move, the mirror is still starting, and the groups' old sessions have not expired.
+            let isSettling = watch.lockedAt.map { self.now.elapsed(since: $0) < site.settings.staleAfter } == true
+            let settled = others.filter { !isSettling || !$0.concernsCopying && $0 != .activeGroups }
             let risks =
                 found.obstacles + found.risks + [await site.mirrorBack(direction), canary].compactMap { $0 }
             // In an outage, the approver sees the risks.
             let isChecked = found.isSourceServing && found.loss != nil
-            self.report(risks, among: isChecked ? others : [.coordinator, .target, .approvers, .unmeasured], &watch)
+            self.report(risks, among: isChecked ? settled : [.coordinator, .target, .approvers, .unmeasured], &watch)
         } catch {
             self.report(
                 [Risk(.unknown, [String](), "Could not be checked: \(error.message).")],

@@ -26,7 +26,12 @@ extension FailoverContext {
         let values = Dictionary(texts) { _, last in last }.mapValues {
             (try? configuration.secrets.reveal($0, used: &used)) ?? $0
         }
-        let (primary, secondary) = configuration.failoverPair(or: binding.parameters)
+        // The aliases belong to the configured order, also in a failover from the secondary.
+        let pair = FailoverPair(of: binding.plan)
+        let isReversed = pair?.reversed.allSatisfy { binding.parameters[$0.key] == $0.value } == true
+        let (primary, secondary) = configuration.failoverPair(
+            or: (isReversed ? pair?.forward : nil) ?? binding.parameters
+        )
         self.init(
             settings: Result { () throws(FailoverSettings.Invalid) in
                 try FailoverSettings(values, primary: primary, secondary: secondary)

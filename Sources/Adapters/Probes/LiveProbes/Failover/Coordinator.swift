@@ -4,6 +4,7 @@
 import CurlTransfer
 import Failover
 import RunVocabulary
+import Synchronization
 
 /// The failover's lock and keys in Consul or etcd.
 ///
@@ -14,6 +15,11 @@ struct Coordinator {
     struct Entry {
         let value: String
         let index: Int64
+    }
+
+    /// The member that answered last, so that a dead one does not delay every request.
+    final class Member: Sendable {
+        let index = Atomic(0)
     }
 
     private enum Decision {
@@ -28,6 +34,8 @@ struct Coordinator {
     let site: FailoverSite
 
     private var settings: FailoverSettings { self.site.settings }
+    private var member: Int { self.site.context.member.index.load(ordering: .relaxed) }
+    private var url: String { self.settings.urls[self.member] }
 
     // MARK: Reading
 
@@ -41,10 +49,17 @@ struct Coordinator {
         let end = ContinuousClock.now + self.site.patience
         for attempt in 1... {
             let start = ContinuousClock.now
-            do throws(FailoverProblem) {
-                return try await service == .consul ? self.readConsul(key) : self.readEtcd(key)
-            } catch {
-                reason = error.message
+            let (urls, first) = (self.settings.urls, self.member)
+            for index in urls.indices.map({ ($0 + first) % urls.count }) {
+                do throws(FailoverProblem) {
+                    let url = urls[index]
+                    let entry =
+                        try await service == .consul ? self.readConsul(key, at: url) : self.readEtcd(key, at: url)
+                    self.site.context.member.index.store(index, ordering: .relaxed)
+                    return entry
+                } catch {
+                    reason = error.message
+                }
             }
             // An election ends soon, but a timeout has already used up the patience.
             guard attempt < Self.attemptLimit && ContinuousClock.now - start < .seconds(2) || .now < end,
@@ -53,13 +68,14 @@ struct Coordinator {
                 break
             }
         }
-        throw FailoverProblem("\(service.rawValue) at \(self.settings.url) cannot be read: \(reason)")
+        let urls = self.settings.urls.joined(separator: ", ")
+        throw FailoverProblem("\(service.rawValue) at \(urls) cannot be read: \(reason)")
     }
 
     private func path(_ key: String) -> String { "\(self.settings.prefix)/\(key)" }
 
-    private func readConsul(_ key: String) async throws(FailoverProblem) -> Entry? {
-        let response = try await self.site.send("GET", "\(self.settings.url)/v1/kv/\(self.path(key))?consistent")
+    private func readConsul(_ key: String, at url: String) async throws(FailoverProblem) -> Entry? {
+        let response = try await self.site.send("GET", "\(url)/v1/kv/\(self.path(key))?consistent")
         // Status 404 means that there is no such key, but only if it comes from Consul's key-value store.
         if response.status == 404, response.headers.contains(where: { $0.name.lowercased() == "x-consul-index" }) {
             return nil
@@ -70,9 +86,9 @@ struct Coordinator {
         return Entry(value: Self.decoded(entry["Value"]), index: index)
     }
 
-    private func readEtcd(_ key: String) async throws(FailoverProblem) -> Entry? {
+    private func readEtcd(_ key: String, at url: String) async throws(FailoverProblem) -> Entry? {
         let body: JSON = ["key": Self.encoded(self.path(key))]
-        let response = try await self.site.send("POST", "\(self.settings.url)/v3/kv/range", body)
+        let response = try await self.site.send("POST", "\(url)/v3/kv/range", body)
         // etcd omits empty values and lists, but always sends a revision.
         guard response.status == 200, let json = response.json, json["header"]?["revision"] != nil else {
             throw FailoverProblem(response.summary)
@@ -213,7 +229,7 @@ struct Coordinator {
             }
             try? await Task.sleep(for: Self.pause)
         }
-        throw FailoverProblem("\(self.settings.url) did not accept the write of \(self.path(key)): \(reason ?? "")")
+        throw FailoverProblem("\(self.url) did not accept the write of \(self.path(key)): \(reason ?? "")")
     }
 
     /// Returns `nil` if the write was accepted, and otherwise the reason.
@@ -239,7 +255,7 @@ struct Coordinator {
                 ]
                 let response = try await self.site.send(
                     "PUT",
-                    "\(self.settings.url)/v1/txn",
+                    "\(self.url)/v1/txn",
                     [["KV": check], ["KV": change]]
                 )
                 return response.status == 200 ? nil : response.summary
@@ -251,7 +267,7 @@ struct Coordinator {
                 value.map { ["request_put": ["key": Self.encoded(key), "value": Self.encoded($0)]] }
                 ?? ["request_delete_range": ["key": Self.encoded(key)]]
             let body: JSON = ["compare": .array(comparisons), "success": [change]]
-            let response = try await self.site.send("POST", "\(self.settings.url)/v3/kv/txn", body)
+            let response = try await self.site.send("POST", "\(self.url)/v3/kv/txn", body)
             return response.json?["succeeded"] == true
                 ? nil : response.status == 200 ? "the keys kept changing" : response.summary
         } catch {

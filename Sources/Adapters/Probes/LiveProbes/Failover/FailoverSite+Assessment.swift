@@ -31,6 +31,10 @@ package struct Assessment: Sendable {
     package var isSourceLost = false
     package var sourceAddresses: [String] = []
     package var targetAddresses: [String] = []
+    /// The bootstrap servers of the target's clients.
+    package var targetServers = ""
+    /// Whether the target shows no recent write of the mirror.
+    package var isMirrorSilent = false
     package var isCoordinatorRead = false
     /// The measurement that was just taken, if the source allowed it.
     package var measurement: Measurement?
@@ -59,6 +63,9 @@ extension FailoverSite {
     /// Checks a move; `isReturn` if it is planned, and so relies on what the target has kept.
     package func assess(_ direction: Direction, isReturn: Bool) async -> Assessment {
         var found = Assessment(direction: direction)
+        found.sourceAddresses = self.clientAddresses(of: direction.source, ports: nil)
+        found.targetAddresses = self.clientAddresses(of: direction.target, ports: nil)
+        found.targetServers = (try? self.bootstrapServers(of: direction.target)) ?? ""
         let handover = await self.readCoordinator(into: &found)
         let absent = await self.context.absentApprovers()
         if !absent.isEmpty {
@@ -158,25 +165,10 @@ extension FailoverSite {
             let isPrimary = found.direction.source == self.settings.primary
             found.isFirstMove = isPrimary && handover == nil && found.active == nil
             (found.isMirrored, found.isCoordinatorRead) = (handover?.isMirrored ?? isPrimary, true)
-            if !isPrimary, found.isMirrored, let handover {
-                self.addDirection(since: handover, to: &found)
-            }
             return handover
         } catch {
             found.obstacles.append(Risk(.coordinator, [], "\(error.message)."))
             return nil
-        }
-    }
-
-    /// A drill returns soon; a site that stays must have its trigger watch the other cluster.
-    private func addDirection(since handover: Handover, to found: inout Assessment) {
-        let text =
-            "\(found.direction.source) is active, but the failover's trigger watches \(found.direction.target). To stay there, "
-            + "exchange primary_dc and secondary_dc, and their aliases."
-        if self.now.elapsed(since: handover.at) > .minutes(60) {
-            found.risks.append(Risk(.direction, [], text))
-        } else {
-            found.notes.append(text)
         }
     }
 
@@ -232,6 +224,9 @@ extension FailoverSite {
         }
         found.groupsWithoutCheckpoints = readiness.groupsWithoutCheckpoints
         found.consumerLag = state.consumerLag
+        if state.isMirrorSilent(at: self.now, self.settings) {
+            found.isMirrorSilent = (try? await target.hasCopies(within: self.settings.staleAfter, direction)) == false
+        }
         found.loss = Loss(live ?? stored, isLive: live != nil, state, found.direction, at: self.now)
     }
 
@@ -273,7 +268,9 @@ extension FailoverSite {
             problem = error
         }
         var state = try await target.state(asTargetOf: direction)
-        await target.addGroups(to: &state, direction)
+        let consuming = try? await source?.groupsWithMembers()
+        let lastSeen = (stored?.groups ?? [:]).filter { $0.value.hasMembers != false }.keys
+        await target.addGroups(to: &state, direction, consuming: consuming ?? Set(lastSeen))
         var live: Measurement?
         do throws(KafkaProblem) {
             if let comparison {

@@ -65,9 +65,7 @@ extension FailoverSite {
             }
             return ["\(active) is recorded as active"]
         case .switchClients(let clients, let target, let share):
-            let servers = try self.brokers(of: target).map { "\($0.host):\($0.ports["broker"] ?? 0)" }.joined(
-                separator: ","
-            )
+            let servers = try self.bootstrapServers(of: target)
             try await self.coordinator.write(clients, as: holder) {
                 [
                     "bootstrap_servers": .string(servers), "datacenter": .string(target), "run": .string(holder),
@@ -131,8 +129,9 @@ extension FailoverSite {
                     (name, Handover.Group(progress: progress, wasConsuming: consuming.contains(name)))
                 }
             ),
-            expectsWrites: measurement?.recordsPerSecond ?? 0 >= Measurement.busyRate
+            expectsWrites: measurement?.busyTopics.isEmpty == false
         )
+        record.wasMirrorSilent = before.isMirrorSilent(at: self.now, self.settings)
         record.shareGroups = measurement?.shareGroups
         (record.source, record.isSourceFinal) = (measurement.map(Contents.init), live != nil)
         (record.busyTopics, record.isMirrored) = (measurement?.busyTopics, false)

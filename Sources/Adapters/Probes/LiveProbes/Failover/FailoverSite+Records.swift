@@ -51,7 +51,7 @@ extension FailoverSite {
     package func openLosses(_ direction: Direction) async throws(FailoverProblem) -> [OpenLoss] {
         var losses: [OpenLoss] = []
         for cluster in [direction.source, direction.target] {
-            let server = try self.brokers(of: cluster).map { "\($0.host):\($0.ports["broker"] ?? 0)" }[0]
+            let server = String(try self.bootstrapServers(of: cluster).prefix { $0 != "," })
             losses += try await self.leftBehind(on: cluster).map { left in
                 OpenLoss(
                     cluster: cluster,

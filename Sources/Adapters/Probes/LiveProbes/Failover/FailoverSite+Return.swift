@@ -81,7 +81,10 @@ extension FailoverSite {
     ) async throws -> Risk? {
         var state = try await target.state(asTargetOf: direction)
         await self.addConnectors(into: direction.target, to: &state)
-        return state.mirrorRuns(after: handover.at, at: self.now, self.settings) ? .revivedMirror(direction) : nil
+        let runs =
+            state.mirrorRuns(after: handover.at, at: self.now, self.settings)
+            || state.hasMirrorReturned(since: handover, at: self.now, self.settings)
+        return runs ? .revivedMirror(direction) : nil
     }
 
     /// Checks a pair after a failover: whether the mirror stays stopped, and what it never copied.

@@ -21,6 +21,7 @@ package struct FailoverContext: Sendable {
     package var measurement: @Sendable (_ source: String) async -> Measurement? = { _ in nil }
     /// Returns the approvers that the runbook needs and that cannot sign in, such as `role:cto`.
     package var absentApprovers: @Sendable () async -> [String] = { [] }
+    let member = Coordinator.Member()
 
     package init(settings: Result<FailoverSettings, FailoverSettings.Invalid>, holder: String?) {
         self.settings = settings
@@ -82,6 +83,12 @@ package struct FailoverSite: Sendable {
             return Set(read + named).sorted().map { "\(broker.host):\($0)" }
                 + LiveProbeRunner.names(in: broker.labels["client_addresses"])
         }
+    }
+
+    /// Returns the addresses that a cluster's clients are given.
+    func bootstrapServers(of cluster: String) throws(FailoverProblem) -> String {
+        try self.brokers(of: cluster).map { "\($0.host):\($0.ports["clients"] ?? $0.ports["broker"] ?? 0)" }
+            .joined(separator: ",")
     }
 
     func connect(to cluster: String) async throws(FailoverProblem) -> MirroredCluster {

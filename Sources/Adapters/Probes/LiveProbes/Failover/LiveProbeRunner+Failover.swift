@@ -24,7 +24,7 @@ extension LiveProbeRunner {
                 : Self.facts(
                     of: await site.assess(direction, isReturn: call["purpose"] == "failback"),
                     for: site.context,
-                    approvedLoss: call["approved_loss"].flatMap { Int64($0) }
+                    call
                 )
             facts["answered"] = .bool(true)
             facts["problem"] = .string("")
@@ -38,8 +38,16 @@ extension LiveProbeRunner {
     private static func facts(
         of found: Assessment,
         for context: FailoverContext,
-        approvedLoss: Int64?
+        _ call: ProbeCall<String>
     ) -> [String: Fact] {
+        let approvedLoss = call["approved_loss"].flatMap { Int64($0) }
+        let notes = found.notes + [found.uncopied?.text(of: found.direction.target)].compactMap { $0 }
+        let active = found.active ?? found.direction.source
+        let isPlanned = call["purpose"] == "failback"
+        let siteRisks = found.risks.filter { !$0.kind.concernsCopying }.map(\.text)
+        let risks = (isPlanned || found.isMirrored ? [] : [found.direction.missingCopy]) + found.risks.map(\.text)
+        // A planned move waits for the copy, so only the faults of a mirror that should already run are news.
+        let shown = isPlanned && (!found.isMirrored || found.lock != nil) ? siteRisks : risks
         var facts: [String: Fact] = [
             "source_serving": .bool(found.isSourceServing),
             "source_port_open": .bool(found.isSourcePortOpen),
@@ -49,9 +57,13 @@ extension LiveProbeRunner {
             "target_addresses": .strings(found.targetAddresses),
             "handed_over": .bool(found.isHandedOver && found.lock == context.holder),
             "obstacles": .strings(found.obstacles.map(\.text)),
-            "risks": .strings(found.risks.map(\.text)),
-            "site_risks": .strings(found.risks.filter { !$0.kind.concernsCopying }.map(\.text)),
-            "notes": .strings(found.notes + [found.uncopied?.text(of: found.direction.target)].compactMap { $0 }),
+            "risks": .strings(risks),
+            "site_risks": .strings(siteRisks),
+            "notes": .strings(notes),
+            "warnings": .strings(shown.map { "Risk: \($0)" } + notes),
+            "target_servers": .string(found.targetServers),
+            "source_passive": .bool(found.lock == nil && found.isCoordinatorRead && active != found.direction.source),
+            "mirror_silent": .bool(found.isMirrorSilent),
         ]
         if context.inheritsLock, !found.isCoordinatorRead {
             // A retry that took this for false could roll back a target that is open.
@@ -62,6 +74,10 @@ extension LiveProbeRunner {
         }
         let isMeasured = found.measurement != nil && loss.isComplete && found.isCoordinatorRead
         facts["loss"] = .string(loss.text)
+        facts["skips"] = .strings(loss.skips.lines(withBounds: false))
+        facts["skip_warnings"] = .strings(loss.skips.lines(withBounds: true))
+        facts["skip_allowance"] = .string(loss.skips.allowance)
+        facts["skips_covered"] = .bool(loss.skips.isCovered(by: call["approved_skips"] ?? ""))
         facts["missing_records"] = loss.missing.map { .int($0) }
         facts["estimated_records"] = loss.estimated.map { .int($0) }
         // Without the consumers' lag, it is unknown whether they must move in stages.

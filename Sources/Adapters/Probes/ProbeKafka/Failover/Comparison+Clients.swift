@@ -22,9 +22,40 @@ extension Comparison {
             measurement.missingAccess = self.previous?.missingAccess
             unchecked.append("users and ACLs (\(error))")
         }
+        let renamed = self.direction.settings.keepsNames ? [] : measurement.topics.keys.sorted()
+        do throws(KafkaProblem) {
+            for (name, values) in try await self.source.settings(["cleanup.policy"], of: renamed) {
+                measurement.topics[name]?.isCompacted = values["cleanup.policy"]?.contains("compact")
+            }
+        } catch {
+            for name in renamed { measurement.topics[name]?.isCompacted = self.previous?.topics[name]?.isCompacted }
+            unchecked.append("compacted topics (\(error))")
+        }
         measurement.unchecked = unchecked
         measurement.ignoredTopics = self.source.topics.keys.filter(self.direction.settings.ignoredTopics.matches)
             .sorted()
+    }
+
+    /// Marks the busy topics that got no record in one third of the last minute.
+    func markBursts(
+        in measurement: inout Measurement,
+        ends: [TopicPartition: Int64],
+        isInterrupted: Bool
+    ) async throws(KafkaProblem) {
+        let busy = Set(measurement.busyTopics)
+        let ends = ends.filter { busy.contains($0.key.topic) }
+        var (steady, later) = (busy, [String: Double]())
+        for third in 1...Int64(3) where !steady.isEmpty {
+            let start = measurement.at.milliseconds - Measurement.ratePeriod.count * third / 3
+            let counts = try await self.source.client.countOffsets(from: start, to: ends)
+            steady = steady.filter { counts[$0, default: 0] > later[$0, default: 0] }
+            later = counts
+        }
+        for name in busy {
+            // A fence or an outage makes a pause in every topic.
+            let wasSteady = isInterrupted && self.previous?.topics[name]?.isBursty == false
+            measurement.topics[name]?.isBursty = !steady.contains(name) && !wasSteady
+        }
     }
 
     /// Follows the end offsets of the applications' topics on the target; `isCopying` if a mirror into it may run.

@@ -12,6 +12,8 @@ package import RunVocabulary
 package struct Comparison {
     /// An older measurement says nothing about the current write rate.
     private static let rateMemory = Milliseconds.minutes(5)
+    /// The time for telling unread records from transaction markers during a move; after it, each offset counts.
+    private static let countingTime = Duration.seconds(2)
 
     let source: MirroredCluster
     let target: MirroredCluster
@@ -161,12 +163,20 @@ package struct Comparison {
                 !self.direction.settings.ignoredGroups.matches($0.key)
             }
             measurement.shareGroups = listed.filter(\.value.isShareGroup).keys.sorted()
-            measurement.groups = try await self.groups(listed, measurement, state, isFirst: recent == nil)
+            measurement.groups = try await self.groups(
+                listed,
+                measurement,
+                state,
+                ends: ends,
+                isFirst: recent == nil,
+                isExact: isInterrupted
+            )
         } catch {
             measurement.shareGroups = measurement.shareGroups ?? self.previous?.shareGroups
             (measurement.groups, measurement.groupProblem) = (self.previous?.groups ?? [:], "\(error)")
         }
         if let recent { measurement.follow(recent) }
+        try await self.markBursts(in: &measurement, ends: ends, isInterrupted: isInterrupted)
         if let previous = self.previous,
             measurement.at.elapsed(since: previous.at) > self.direction.settings.staleAfter
                 || isInterrupted && measurement.latestRate == 0
@@ -181,12 +191,15 @@ package struct Comparison {
         _ listed: [String: KafkaClient.ListedGroup],
         _ measurement: Measurement,
         _ state: TargetState,
-        isFirst: Bool
+        ends: [TopicPartition: Int64],
+        isFirst: Bool,
+        isExact: Bool
     ) async throws(KafkaProblem) -> [String: Measurement.Group] {
         let client = self.source.client
         let partitions = self.source.partitions(of: measurement.topics.keys)
         let starts = try await client.offsets(of: partitions, at: ListOffsetsRequest.earliest).mapValues(\.offset)
         var groups: [String: Measurement.Group] = [:]
+        let countingEnd = ContinuousClock.now + (isExact ? Self.countingTime : .zero)
         for (name, group) in listed where !group.isShareGroup {
             let all = try await client.committedOffsets(of: name, at: group.coordinator)
             let offsets = all.filter { starts[$0.key] != nil }
@@ -209,6 +222,19 @@ package struct Comparison {
                 activeAt: group.hasMembers || isFollowing ? measurement.at : nil,
                 hasCheckpoints: hasCheckpoints
             )
+            groups[name]?.hasMembers = group.hasMembers
+            guard !self.direction.settings.keepsNames, !self.direction.settings.patternGroups.matches(name) else {
+                continue
+            }
+            var unread: [TopicPartition: Range<Int64>] = [:]
+            for partition in self.source.partitions(of: groups[name]?.topics ?? []) {
+                let end = ends[partition] ?? 0
+                unread[partition] = min(max(offsets[partition] ?? 0, starts[partition] ?? 0), end)..<end
+            }
+            let counts =
+                ContinuousClock.now < countingEnd
+                ? await client.countRecords(in: unread) : unread.mapValues { Int64($0.count) }
+            groups[name]?.unread = counts.values.reduce(0, +)
         }
         return groups
     }

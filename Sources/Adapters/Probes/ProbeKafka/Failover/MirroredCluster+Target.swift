@@ -3,7 +3,7 @@
 
 package import Failover
 import Probes
-import RunVocabulary
+package import RunVocabulary
 
 /// Reads the cluster that the mirror copies to.
 extension MirroredCluster {
@@ -29,16 +29,17 @@ extension MirroredCluster {
         do throws(KafkaProblem) {
             state.heartbeat = try await self.newestHeartbeat(direction)
             try await self.addTasks(to: &state, direction)
+            state.isMirrorRead = true
         } catch {
             state.unknown.append("whether the mirror runs (\(error))")
         }
         return state
     }
 
-    /// Adds the checkpoints, the groups that have members, and the consumers' lag.
-    package func addGroups(to state: inout TargetState, _ direction: Direction) async {
+    /// Adds the checkpoints, the groups that have members, and the lag of the groups that are `consuming` on the source.
+    package func addGroups(to state: inout TargetState, _ direction: Direction, consuming: Set<String>) async {
         do throws(KafkaProblem) {
-            state.activeGroups = Set(try await self.client.consumerGroups().filter(\.value.hasMembers).keys)
+            state.activeGroups = try await self.groupsWithMembers()
             var found: [String: TargetState.Checkpoints] = [:]
             var oldest: [TopicPartition: Int64] = [:]
             let checkpoints = try await self.checkpoints(direction)
@@ -49,7 +50,9 @@ extension MirroredCluster {
                     newest: Instant(milliseconds: checkpoints?.newestByGroup[group] ?? 0)
                 )
                 // The checkpoint of a group that has stopped consuming stays forever.
-                if (checkpoints?.newest ?? 0) - (checkpoints?.newestByGroup[group] ?? 0) <= Self.recentCheckpoint {
+                if consuming.contains(group),
+                    (checkpoints?.newest ?? 0) - (checkpoints?.newestByGroup[group] ?? 0) <= Self.recentCheckpoint
+                {
                     oldest.merge(current.mapValues(\.targetOffset), uniquingKeysWith: min)
                 }
             }
@@ -58,6 +61,18 @@ extension MirroredCluster {
         } catch {
             state.unknown.append("the consumer groups in \(direction.target) (\(error))")
         }
+    }
+
+    package func groupsWithMembers() async throws(KafkaProblem) -> Set<String> {
+        Set(try await self.client.consumerGroups().filter(\.value.hasMembers).keys)
+    }
+
+    /// Whether a copy of an application's topic has a record from this period.
+    package func hasCopies(within period: Milliseconds, _ direction: Direction) async throws(KafkaProblem) -> Bool {
+        let copies = self.partitions(of: self.topics.keys.filter { direction.originalName(of: $0) != nil })
+        let ends = try await self.offsets(of: copies, at: ListOffsetsRequest.latest)
+        return try await self.client.countOffsets(from: self.client.probe.now - period.count, to: ends).values.contains
+        { $0 > 0 }
     }
 
     /// The milliseconds by which a consuming group's checkpoint may be older than the newest one.

@@ -23,6 +23,7 @@ extension ProbeDescriptor {
         arguments: pairArguments + [
             ProbeArgument("purpose", .choice(["failover", "failback"]), "the kind of move", default: "failover"),
             ProbeArgument("approved_loss", .text, "the allowance of an earlier result, for covered"),
+            ProbeArgument("approved_skips", .text, "the skip_allowance of an earlier result, for skips_covered"),
         ],
         fields: [
             .answered,
@@ -47,7 +48,14 @@ extension ProbeDescriptor {
                 "Whether the mirror into the target runs all the time, and not only in a failback."
             ),
             ProbeField("source_addresses", .list(.string), "The source's listeners for clients, as HOST:PORT."),
-            ProbeField("target_addresses", .list(.string), "The target's, if the purpose is a failback."),
+            ProbeField("target_addresses", .list(.string), "The target's; in a failover, only the configured ones."),
+            ProbeField("target_servers", .string, "The bootstrap servers that the target's clients are given."),
+            ProbeField("source_passive", .bool, "Whether the lock is free, and another cluster is recorded as active."),
+            ProbeField(
+                "mirror_silent",
+                .bool,
+                "Whether the target shows no write of the mirror in mirror_stale_after."
+            ),
             ProbeField("handed_over", .bool, "Whether the run that this one retries has handed over to the target."),
             ProbeField(
                 "obstacles",
@@ -61,13 +69,30 @@ extension ProbeDescriptor {
                 .list(.string),
                 "Remarks for the approver, such as the records never copied."
             ),
+            ProbeField(
+                "warnings",
+                .list(.string),
+                "The risks and notes that apply to this move, as lines of a question."
+            ),
+            ProbeField(
+                "skips",
+                .list(.string),
+                "The groups that would skip records, and the incomplete topics, in words."
+            ),
+            ProbeField("skip_warnings", .list(.string), "The same, with the bounds that an approval accepts."),
+            ProbeField("skip_allowance", .string, "Those bounds, for approved_skips."),
+            ProbeField(
+                "skips_covered",
+                .bool,
+                "Whether the skips are within approved_skips; without it, whether there are none."
+            ),
             ProbeField("loss", .string, "The known, the estimated and the unknown loss, in words."),
             ProbeField("missing_records", .int, "The records known to be missing. Unknown without a measurement."),
             ProbeField("estimated_records", .int, "An estimate of the records written since the measurement."),
             ProbeField(
                 "tolerated",
                 .bool,
-                "Whether the measurement is recent, and both numbers are within tolerated_loss."
+                "Whether the measurement is recent, and the whole loss is within tolerated_loss."
             ),
             ProbeField(
                 "allowance",
@@ -82,13 +107,17 @@ extension ProbeDescriptor {
             ProbeField(
                 "consumer_lag_seconds",
                 .int,
-                "The age of the oldest record that a group would read on the target."
+                "The age of the oldest record that a group with members would read on the target."
             ),
             .latency, .problem,
         ],
         headlineFields: ["source_serving", "missing_records"],
         health: nil,
-        samples: ProbeSamples(subject: .argument("source"), results: failoverSamples)
+        samples: ProbeSamples(subject: .argument("source"), results: failoverSamples) { facts in
+            if facts["warnings"] == .strings([]), case .strings(let risks)? = facts["risks"] {
+                facts["warnings"] = .strings(risks.map { "Risk: \($0)" })
+            }
+        }
     )
 
     /// A healthy pair, and each result that leads elsewhere, with the source serving and lost.
@@ -99,8 +128,11 @@ extension ProbeDescriptor {
             "estimated_records": .int(0), "tolerated": .bool(true), "allowance": .int(0), "covered": .bool(true),
             "measured": .bool(true), "caught_up": .bool(true), "groups_without_checkpoint": .strings([]),
             "consumer_lag_seconds": .int(0), "handed_over": .bool(false), "source_port_open": .bool(false),
-            "first_move": .bool(false), "mirrored": .bool(false), "source_addresses": .strings([]),
-            "target_addresses": .strings([]),
+            "first_move": .bool(false), "mirrored": .bool(false), "source_addresses": .strings(["source:9092"]),
+            "target_addresses": .strings(["target:9092"]), "target_servers": .string("target:9092"),
+            "source_passive": .bool(false), "mirror_silent": .bool(false), "warnings": .strings([]),
+            "skips": .strings([]), "skip_warnings": .strings([]), "skip_allowance": .string(""),
+            "skips_covered": .bool(true),
         ]
         let risk = Fact.strings(["A group has no checkpoint."])
         let variants: [[String: Fact]] = [
@@ -117,6 +149,9 @@ extension ProbeDescriptor {
         } + [
             healthy.merging(lost) { $1 }.merging(["source_port_open": .bool(true)]) { $1 },
             healthy.merging(["first_move": .bool(true), "mirrored": .bool(true)]) { $1 },
+            healthy.merging(lost) { $1 }.merging(["mirror_silent": .bool(true)]) { $1 },
+            healthy.merging(["source_passive": .bool(true)]) { $1 },
+            healthy.merging(["skips_covered": .bool(false)]) { $1 },
         ]
     }
 
