@@ -84,8 +84,9 @@ import Testing
         #expect((check.output + check.complaint).contains("for: parameters.detection_threshold"), "\(check)")
     }
 
-    @Test func `the superseded runbooks are listed last`() async throws {
-        let rows = try await Selfheal.run("library", "list").output.split(separator: "\n")
+    @Test func `the superseded runbooks are listed only in a search, and last`() async throws {
+        #expect(try await !Selfheal.run("library", "list").output.contains("superseded"))
+        let rows = try await Selfheal.run("library", "list", "--search", "fail").output.split(separator: "\n")
         let superseded = rows.drop { !$0.contains("superseded by") }.map { $0.prefix { $0 != " " } }
         #expect(
             superseded == [

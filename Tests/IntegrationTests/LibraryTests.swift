@@ -38,7 +38,9 @@ import Testing
     @Test func `the list has every shipped runbook with its title`() async throws {
         let outcome = try await Self.run("library", "list", "--format", "json", in: Project([:]))
         let entries = try #require(JSONSerialization.jsonObject(with: Data(outcome.output.utf8)) as? [[String: Any]])
-        let files = try FileManager.default.contentsOfDirectory(atPath: "\(Selfheal.repository)/runbooks")
+        let files = try ["runbooks", "runbooks/superseded"].flatMap {
+            try FileManager.default.contentsOfDirectory(atPath: "\(Selfheal.repository)/\($0)")
+        }.filter { $0.hasSuffix(".yaml") }
         let names = entries.map { "\($0["name"] as? String ?? "").yaml" }
         let otherNames = ["cluster_failback.yaml", "cluster_failover.yaml", "multi_dc_switchover.yaml"]
         #expect(names == (files.filter { !$0.hasSuffix(".test.yaml") } + otherNames).sorted())

@@ -15,7 +15,8 @@ func plan(
     at location: Testing.SourceLocation = #_sourceLocation
 ) throws -> Plan {
     let shipped = RunbookLoader { name in
-        let text = try? String(contentsOf: ShippedRunbookTests.directory.appending(path: name), encoding: .utf8)
+        let file = BuiltinPath.name(in: name).map { "\($0).yaml" } ?? name
+        let text = try? String(contentsOf: ShippedRunbookTests.directory.appending(path: file), encoding: .utf8)
         return text.map { SourceFile(path: name, text: $0) }
     }
     let checked = CheckedRunbook(path: path, text: text, loader: shipped)

@@ -11,7 +11,7 @@ import Testing
         .standardizedFileURL
 
     static let names: [String] = {
-        let all = (try? FileManager.default.contentsOfDirectory(atPath: directory.path())) ?? []
+        let all = (try? FileManager.default.subpathsOfDirectory(atPath: directory.path())) ?? []
         return all.filter { $0.hasSuffix(".yaml") && !$0.hasSuffix(".test.yaml") }.sorted()
     }()
 
@@ -33,7 +33,7 @@ import Testing
     func `a shipped runbook has no diagnostics, and its plan round-trips through JSON`(name: String) throws {
         let text = try String(contentsOf: Self.directory.appending(path: name), encoding: .utf8)
         let plan = try plan(of: text, path: name)
-        #expect(plan.runbook == name.dropLast(".yaml".count))
+        #expect(plan.runbook == name.trimmingPrefix("superseded/").dropLast(".yaml".count))
         let read = try JSONDecoding.decode(Plan.self, from: try JSONEncoding.encode(plan))
         #expect(read == plan)
         #expect(read.digest == plan.digest)

@@ -40,7 +40,7 @@ import Testing
             text = text.replacing("\n\npeople:", with: "\n  - \(answer)\n\npeople:")
         }
         return try SimulationFixture.run(
-            SimulationFixture.plan("site_failback"),
+            SimulationFixture.plan("superseded/site_failback"),
             in: SimulationFixture.scenario(text: text),
             seed: seed
         )
@@ -101,7 +101,7 @@ import Testing
             let silent = text.replacing("\(person), answer: grant", with: "\(person), answer: never")
             #expect(silent != text)
             let result = try SimulationFixture.run(
-                SimulationFixture.plan("site_failback"),
+                SimulationFixture.plan("superseded/site_failback"),
                 in: SimulationFixture.scenario(text: silent)
             )
             #expect(result.outcome == .escalated && result.commands == [])

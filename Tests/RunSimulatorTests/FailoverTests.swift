@@ -28,7 +28,10 @@ import Testing
     }
 
     private static func simulateRun(_ scenario: String) throws -> SimulationResult {
-        try SimulationFixture.run(SimulationFixture.plan("site_failover"), in: SimulationFixture.scenario(scenario))
+        try SimulationFixture.run(
+            SimulationFixture.plan("superseded/site_failover"),
+            in: SimulationFixture.scenario(scenario)
+        )
     }
 
     @Test func `an outage of under five minutes is only watched`() throws {
@@ -90,7 +93,7 @@ import Testing
         let text = try SimulationFixture.text("examples/scenarios/failover_isolated.yaml")
             .replacing("\npeople:", with: "  - \(answer)\n\npeople:")
         let result = try SimulationFixture.run(
-            SimulationFixture.plan("site_failover"),
+            SimulationFixture.plan("superseded/site_failover"),
             in: SimulationFixture.scenario(text: text)
         )
         #expect(result.path.contains(StepKey(step)), "\(result.text)")
@@ -101,7 +104,7 @@ import Testing
     @Test(arguments: 2...20)
     func `a failover has the same result with every seed`(seed: UInt64) throws {
         let result = try SimulationFixture.run(
-            SimulationFixture.plan("site_failover"),
+            SimulationFixture.plan("superseded/site_failover"),
             in: SimulationFixture.scenario("failover_isolated"),
             seed: seed
         )

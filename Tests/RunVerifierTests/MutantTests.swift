@@ -19,13 +19,13 @@ import Testing
     }
 
     private static let zookeeper = "zookeeper_quorum_loss"
-    private static let failover = "site_failover"
+    private static let failover = "superseded/site_failover"
     private static let cascade = "cascade_failure"
     private static let roll = "rolling_restart_kafka"
     private static let controllers = "kraft_quorum_loss"
     private static let missed = "under_replicated_partitions"
     private static let disk = "broker_disk_full"
-    private static let failback = "site_failback"
+    private static let failback = "superseded/site_failback"
 
     static let mutants: [Mutant] = [
         Mutant(
@@ -215,8 +215,8 @@ import Testing
     ]
 
     @Test(arguments: [
-        "broker_disk_full", "cascade_failure", "consumer_lag", "kraft_quorum_loss", "site_failback",
-        "site_failover", "restart_service", "rolling_restart_kafka", "rolling_restart_zookeeper",
+        "broker_disk_full", "cascade_failure", "consumer_lag", "kraft_quorum_loss", "superseded/site_failback",
+        "superseded/site_failover", "restart_service", "rolling_restart_kafka", "rolling_restart_zookeeper",
         "under_replicated_partitions", "zookeeper_member_lost", "zookeeper_quorum_loss",
         "zookeeper_hosts_lost", "zookeeper_fence_retired",
     ])

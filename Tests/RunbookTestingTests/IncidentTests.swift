@@ -39,7 +39,7 @@ import Testing
         }
         let unguarded = try account("\(self.directory)/\(name).yaml", in: scenario.withoutGuardRails)
         // The failover incidents are at sites with their own programs.
-        let shipped = unguarded.runbook == "multi_dc_failover" ? "site_failover" : unguarded.runbook
+        let shipped = unguarded.runbook == "multi_dc_failover" ? "superseded/site_failover" : unguarded.runbook
         let guarded = try account("runbooks/\(shipped).yaml", in: scenario)
         return Incident(name: name, title: scenario.title ?? "", unguarded: unguarded, guarded: guarded)
     }

@@ -77,7 +77,7 @@ import Testing
         ),
         Mutant(runbook: "restart_service", original: "    if_in_doubt: continue\n", planted: ""),
         Mutant(
-            runbook: "site_failover",
+            runbook: "superseded/site_failover",
             original: "exit_status != 0\n        next: ask_cto",
             planted: "exit_status == 3\n        next: ask_cto"
         ),
@@ -95,7 +95,7 @@ import Testing
     private static func run(_ path: String) throws -> (TestReport, [Diagnostic]) {
         let (tests, mistakes) = TestFixture.read(SourceFile(path: path, text: try TestFixture.text(path)))
         let file = try #require(tests, "\(mistakes)")
-        let directory = path.prefix(while: { $0 != "/" })
+        let directory = path.split(separator: "/").dropLast().joined(separator: "/")
         let runbook = "\(directory)/\(file.runbook.value)"
         var report = TestReport()
         let found = report.run(file, at: path, of: try TestFixture.plan(text: TestFixture.text(runbook), path: runbook))

@@ -21,7 +21,7 @@ enum TestFixture {
 
     /// Returns the path of every shipped test file, relative to the repository root.
     static func shipped() throws -> [String] {
-        try ["runbooks", "examples"].flatMap { directory in
+        try ["runbooks", "runbooks/superseded", "examples"].flatMap { directory in
             try FileManager.default.contentsOfDirectory(atPath: self.repository.appending(path: directory).path())
                 .filter { $0.hasSuffix(".test.yaml") }.sorted().map { "\(directory)/\($0)" }
         }
@@ -31,7 +31,10 @@ enum TestFixture {
     static func plan(text: String, path: String = "runbook.yaml") throws -> Plan {
         let file = SourceFile(path: path, text: text)
         let document = YAMLDocument.parse(file)
-        let loader = RunbookLoader { path in (try? self.text(path)).map { SourceFile(path: path, text: $0) } }
+        let loader = RunbookLoader { path in
+            let file = BuiltinPath.name(in: path).map { "runbooks/\($0).yaml" } ?? path
+            return (try? self.text(file)).map { SourceFile(path: path, text: $0) }
+        }
         let parsed = loader.parse(document)
         let compiled = RunbookCompiler.compile(try #require(parsed.syntax), path: path, loader: loader)
         let diagnostics = parsed.diagnostics + compiled.diagnostics

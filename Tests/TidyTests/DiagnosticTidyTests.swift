@@ -63,11 +63,15 @@ import Testing
     }
 
     @Test(
-        arguments: try Repository.names(in: "runbooks").filter { $0.hasSuffix(".yaml") && !$0.hasSuffix(".test.yaml") }
+        arguments: try Repository.paths(under: "runbooks").filter {
+            $0.hasSuffix(".yaml") && !$0.hasSuffix(".test.yaml")
+        }
     )
     func `a shipped runbook has no diagnostics`(name: String) throws {
-        let file = try Repository.file("runbooks/\(name)")
-        let loader = RunbookLoader { path in (try? Repository.file(path)).map { SourceFile(path: path, text: $0.text) }
+        let file = try Repository.file(name)
+        let loader = RunbookLoader { path in
+            let file = BuiltinPath.name(in: path).map { "runbooks/\($0).yaml" } ?? path
+            return (try? Repository.file(file)).map { SourceFile(path: path, text: $0.text) }
         }
         let checked = CheckedRunbook(path: file.path, text: file.text, loader: loader)
         let problems = checked.diagnostics.map { checked.file.render($0) }.joined(separator: "\n")
@@ -79,7 +83,7 @@ import Testing
         let mayAllow = [
             "recover_offline_partitions", "replace_broker_disk", "drain_broker", "restart_http_service",
             "restart_service",
-        ].contains { name == "\($0).yaml" }
+        ].contains { name == "runbooks/\($0).yaml" }
         #expect(file.text.contains("# selfheal: allow") == mayAllow, "other runbooks must not silence a warning")
     }
 }

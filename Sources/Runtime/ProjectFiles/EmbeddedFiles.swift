@@ -22,6 +22,7 @@ package enum EmbeddedFiles {
     /// The names of the shipped runbooks, sorted.
     package static var runbookNames: [String] {
         let files = self.names(in: "runbooks").filter { !$0.hasSuffix(TestFiles.ending) }
+            .map { $0.trimmingPrefix("superseded/") }
         return (files.map { String($0.dropLast(".yaml".count)) } + FailoverNames.aliases.keys).sorted()
     }
 
@@ -41,7 +42,8 @@ package enum EmbeddedFiles {
         if let (alias, own) = FailoverNames.aliases.first(where: { [$0.key, "\($0.key).test"].contains(name) }) {
             return self.read(builtin: own + name.dropFirst(alias.count), as: alias)
         }
-        if let bytes = self.all[name.hasPrefix("incidents/") ? "examples/\(name).yaml" : "runbooks/\(name).yaml"] {
+        let directories = name.hasPrefix("incidents/") ? ["examples"] : ["runbooks", "runbooks/superseded"]
+        if let bytes = directories.compactMap({ self.all["\($0)/\(name).yaml"] }).first {
             return .success(bytes)
         }
         let advice =

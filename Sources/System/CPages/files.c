@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// Generated from console, console/style, docs/language, examples/incidents, runbooks by 'make generate'. Do not edit.
+// Generated from console, console/style, docs/language, examples/incidents, runbooks, runbooks/superseded by 'make generate'. Do not edit.
 
 #include "CPages.h"
 
@@ -413,12 +413,6 @@ static const cpages_file files[] = {
 {"runbooks/failover_clients.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_clients.yaml" suffix(,)
 0}},
-{"runbooks/failover_coordinator.test.yaml", (const unsigned char[]){
-#embed "../../../runbooks/failover_coordinator.test.yaml" suffix(,)
-0}},
-{"runbooks/failover_coordinator.yaml", (const unsigned char[]){
-#embed "../../../runbooks/failover_coordinator.yaml" suffix(,)
-0}},
 {"runbooks/failover_fence.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_fence.test.yaml" suffix(,)
 0}},
@@ -430,12 +424,6 @@ static const cpages_file files[] = {
 0}},
 {"runbooks/failover_mirror.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_mirror.yaml" suffix(,)
-0}},
-{"runbooks/failover_readiness.test.yaml", (const unsigned char[]){
-#embed "../../../runbooks/failover_readiness.test.yaml" suffix(,)
-0}},
-{"runbooks/failover_readiness.yaml", (const unsigned char[]){
-#embed "../../../runbooks/failover_readiness.yaml" suffix(,)
 0}},
 {"runbooks/failover_switch.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_switch.test.yaml" suffix(,)
@@ -557,18 +545,6 @@ static const cpages_file files[] = {
 {"runbooks/scale_statefulset.yaml", (const unsigned char[]){
 #embed "../../../runbooks/scale_statefulset.yaml" suffix(,)
 0}},
-{"runbooks/site_failback.test.yaml", (const unsigned char[]){
-#embed "../../../runbooks/site_failback.test.yaml" suffix(,)
-0}},
-{"runbooks/site_failback.yaml", (const unsigned char[]){
-#embed "../../../runbooks/site_failback.yaml" suffix(,)
-0}},
-{"runbooks/site_failover.test.yaml", (const unsigned char[]){
-#embed "../../../runbooks/site_failover.test.yaml" suffix(,)
-0}},
-{"runbooks/site_failover.yaml", (const unsigned char[]){
-#embed "../../../runbooks/site_failover.yaml" suffix(,)
-0}},
 {"runbooks/under_replicated_partitions.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/under_replicated_partitions.test.yaml" suffix(,)
 0}},
@@ -598,6 +574,30 @@ static const cpages_file files[] = {
 0}},
 {"runbooks/zookeeper_quorum_loss.yaml", (const unsigned char[]){
 #embed "../../../runbooks/zookeeper_quorum_loss.yaml" suffix(,)
+0}},
+{"runbooks/superseded/failover_coordinator.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/superseded/failover_coordinator.test.yaml" suffix(,)
+0}},
+{"runbooks/superseded/failover_coordinator.yaml", (const unsigned char[]){
+#embed "../../../runbooks/superseded/failover_coordinator.yaml" suffix(,)
+0}},
+{"runbooks/superseded/failover_readiness.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/superseded/failover_readiness.test.yaml" suffix(,)
+0}},
+{"runbooks/superseded/failover_readiness.yaml", (const unsigned char[]){
+#embed "../../../runbooks/superseded/failover_readiness.yaml" suffix(,)
+0}},
+{"runbooks/superseded/site_failback.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/superseded/site_failback.test.yaml" suffix(,)
+0}},
+{"runbooks/superseded/site_failback.yaml", (const unsigned char[]){
+#embed "../../../runbooks/superseded/site_failback.yaml" suffix(,)
+0}},
+{"runbooks/superseded/site_failover.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/superseded/site_failover.test.yaml" suffix(,)
+0}},
+{"runbooks/superseded/site_failover.yaml", (const unsigned char[]){
+#embed "../../../runbooks/superseded/site_failover.yaml" suffix(,)
 0}},
 };
 

@@ -78,7 +78,8 @@ struct LibraryList: AsyncParsableCommand {
                 Terminal.output("\(name)\(String(repeating: " ", count: width - name.count))  \(rest)")
             }
             row("NAME", "TRIGGERS  TITLE")
-            for entry in entries.filter({ $0.successor == nil }) + entries.filter({ $0.successor != nil }) {
+            let superseded = words.isEmpty ? [] : entries.filter { $0.successor != nil }
+            for entry in entries.filter({ $0.successor == nil }) + superseded {
                 let mark = entry.successor.map { "(superseded by \($0)) " } ?? ""
                 row(entry.name, "\(entry.hasTriggers ? "yes     " : "no      ")  \(mark)\(entry.title)")
             }

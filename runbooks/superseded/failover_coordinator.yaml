@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../schemas/runbook.schema.json
+# yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
 # Manages the failover lock, the clients' keys and the record of the active datacenter, in Consul or etcd.
 #

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../schemas/test.schema.json
+# yaml-language-server: $schema=../../schemas/test.schema.json
 tests: site_failback.yaml
 
 given:

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../schemas/test.schema.json
+# yaml-language-server: $schema=../../schemas/test.schema.json
 tests: failover_coordinator.yaml
 
 # Keys and values are in Base64: b25l is 'one', and dHdv is 'two'.

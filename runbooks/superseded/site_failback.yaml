@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../schemas/runbook.schema.json
+# yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
 # Makes the repaired datacenter the primary again. A failback is a planned change and never automatic. Waiting loses
 # nothing, so all records are copied before any client moves.

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../schemas/runbook.schema.json
+# yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
 # Fails over from an unreachable primary datacenter to the secondary, whose Kafka cluster mirrors the primary's.
 #

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../schemas/runbook.schema.json
+# yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
 # Checks that clients could be moved from one cluster to another. It changes nothing, does not contact the cluster that
 # they would leave, and reports all problems at once.
@@ -44,21 +44,21 @@ steps:
 
   - id: fence
     call:
-      runbook: failover_fence
+      runbook: "builtin:failover_fence"
       with: { action: "'ready'", datacenter: parameters.source, brokers: source_servers, site_folder: parameters.site_folder }
     if_failed: note_fence
   - id: note_fence
     set: { fence_problem: "steps.fence.succeeded ? '' : run.reason" }
 
   - id: mirror
-    call: { runbook: failover_mirror, with: { action: "'ready'", datacenter: parameters.destination } }
+    call: { runbook: "builtin:failover_mirror", with: { action: "'ready'", datacenter: parameters.destination } }
     if_failed: note_mirror
   - id: note_mirror
     set: { mirror_problem: "steps.mirror.succeeded ? '' : run.reason" }
 
   - id: consumers
     call:
-      runbook: failover_clients
+      runbook: "builtin:failover_clients"
       with:
         clients: "'consumers'"
         datacenter: parameters.destination
@@ -70,7 +70,7 @@ steps:
 
   - id: producers
     call:
-      runbook: failover_clients
+      runbook: "builtin:failover_clients"
       with:
         clients: "'producers'"
         datacenter: parameters.destination
