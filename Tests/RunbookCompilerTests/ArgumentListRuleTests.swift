@@ -22,7 +22,7 @@ import Testing
         expectProblem(
             407,
             "'ps' receives '|' as an argument, because no shell interprets the command",
-            help: "use 'script:', or write [sh, -c, \"…\"]",
+            help: "replace 'command', as in: script: 'date > /tmp/started'",
             severity: .warning,
             in: runbook("  - id: look\n    probe: { targets: ensemble, ssh: { command: [ps, aux, ❶\"|\"❶, wc] } }")
         )

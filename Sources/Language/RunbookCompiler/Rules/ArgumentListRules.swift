@@ -31,19 +31,9 @@ enum ArgumentListRules {
                     Diagnostic.Code(407),
                     "'\(first.text)' is treated as the name of a single program",
                     at: first.span,
-                    help: split.contains(where: self.isOperator)
+                    help: split.contains(where: ShellHabit.isOperator)
                         ? "write it as a 'script:'"
                         : "write each argument separately: [\(split.joined(separator: ", "))]"
-                )
-            ]
-        }
-        if let variable = words.first(where: { self.isVariable($0.text) }), !self.takesOperators(words[...]) {
-            return [
-                .advice(
-                    Diagnostic.Code(407),
-                    "'\(first.text)' receives '\(variable.text)' literally, because no shell expands variables here",
-                    at: variable.span,
-                    help: "write ${{ … }} for a runbook value, or use 'script:'"
                 )
             ]
         }
@@ -59,20 +49,21 @@ enum ArgumentListRules {
                 )
             ]
         }
-        guard let index = words.indices.dropFirst().first(where: { self.isOperator(words[$0].text) }),
-            !self.takesOperators(words[..<index])
-        else {
-            return []
+        for index in words.indices where ShellHabit.mayOccur(in: words[index].text) {
+            let parts = (words[index].cel?.parts ?? []).map { if case .literal(let text) = $0 { text } else { "…" } }
+            if let habit = ShellHabit.find(in: parts.joined(), after: words[..<index].map(\.text)) {
+                let receiver = index == 0 ? "the host" : "'\(first.text)'"
+                return [
+                    .advice(
+                        Diagnostic.Code(407),
+                        "\(receiver) receives '\(words[index].text)' \(habit.consequence)",
+                        at: words[index].span,
+                        help: habit.help
+                    )
+                ]
+            }
         }
-        return [
-            .advice(
-                Diagnostic.Code(407),
-                "'\(first.text)' receives '\(words[index].text)' as an argument, because no shell interprets "
-                    + "the command",
-                at: words[index].span,
-                help: "use 'script:', or write [sh, -c, \"…\"]"
-            )
-        ]
+        return []
     }
 
     /// Programs that take file arguments and do not expand patterns themselves.
@@ -81,37 +72,4 @@ enum ArgumentListRules {
         "touch",
         "truncate", "wc", "xz", "zstd",
     ]
-
-    private static let operators: Set<String> = ["|", "||", "&&", ">", ">>", "<", "2>&1", "2>/dev/null", ">/dev/null"]
-
-    /// `$NAME` or `${NAME}`.
-    private static func isVariable(_ word: String) -> Bool {
-        guard word.utf8.first == UInt8(ascii: "$") else {
-            return false
-        }
-        let name = word.dropFirst().drop { $0 == "{" }.prefix { $0 != "}" }
-        return !name.isEmpty && name.allSatisfy { $0.isASCII && ($0.isUppercase || $0.isNumber || $0 == "_") }
-    }
-
-    /// Whether a word is a shell operator.
-    ///
-    /// The first character rules out most words.
-    private static func isOperator(_ word: String) -> Bool {
-        switch word.utf8.first {
-        case UInt8(ascii: "|"), UInt8(ascii: "&"), UInt8(ascii: ">"), UInt8(ascii: "<"), UInt8(ascii: "2"):
-            self.operators.contains(word)
-        default: false
-        }
-    }
-
-    /// Programs for which such a word can be a valid argument.
-    private static let readers: Set<String> = [
-        "expr", "test", "[", "printf", "echo", "grep", "egrep", "awk", "sed", "jq", "tr", "find", "logger",
-    ]
-
-    /// Whether the preceding words expect an operator as an argument, as in `test 1 ">" 0` or `cut -d "|"`.
-    private static func takesOperators(_ words: ArraySlice<TemplateSyntax>) -> Bool {
-        let isValue = words.last.map { $0.text.utf8.count == 2 && $0.text.hasPrefix("-") } ?? false
-        return isValue || words.contains { self.readers.contains(KnownCommand.program($0.text)) }
-    }
 }

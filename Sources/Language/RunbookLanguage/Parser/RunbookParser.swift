@@ -18,12 +18,15 @@ package struct RunbookParser {
     /// Parses a runbook.
     ///
     /// - Returns: The syntax, even if it has errors, and the diagnostics. There is no syntax if not even a name was
-    ///   found.
+    ///   found, or if it has a form of another tool.
     package static func parse(
         _ root: YAMLNode,
         scripts: [String: String] = [:]
     ) -> (syntax: RunbookSyntax?, diagnostics: [Diagnostic]) {
         var (syntax, found, known) = self.parseAsWritten(root, scripts)
+        if found.hasErrors, let examples = ForeignForms.diagnostics(in: root, replacing: found) {
+            return (nil, examples)
+        }
         var meant = root
         var reported: [Diagnostic] = []
         // The content of a misspelt key is read after the correction, and may contain further typos.

@@ -1,0 +1,122 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// Syntax in an argument that only a shell would interpret.
+enum ShellHabit {
+    case variable
+    case substitution
+    case home
+    case controlOperator
+
+    private static let operators: Set<String> = ["|", "||", "&&", ">", ">>", "<", "2>", "2>>", "&>", "2>&1", ">&2"]
+
+    /// Programs that pass all their arguments to a shell.
+    private static let remoteShells: Set<String> = ["ssh", "watch", "parallel", "pdsh", "ansible"]
+    private static let shells: Set<String> = ["sh", "bash", "dash", "ash", "ksh", "zsh", "su", "runuser", "flock"]
+    /// Programs that take a program or a pattern in their own language.
+    private static let interpreters: Set<String> = [
+        "awk", "gawk", "mawk", "nawk", "jq", "yq", "sed", "grep", "egrep", "zgrep", "rg", "perl", "python", "python3",
+        "ruby", "php", "node", "pwsh", "envsubst", "mongo", "mongosh", "dpkg-query",
+    ]
+    /// Programs whose operands can be operators.
+    private static let calculators: Set<String> = ["expr", "test", "[", "tr"]
+
+    static func isOperator(_ word: String) -> Bool {
+        self.operators.contains(word)
+    }
+
+    /// Whether a word has one of the characters that every habit needs, which rules out most words.
+    static func mayOccur(in word: String) -> Bool {
+        word.utf8.contains { "$`~|&<>".utf8.contains($0) }
+    }
+
+    /// Finds the habit in a word, unless a program among the earlier words interprets it.
+    static func find(in word: String, after earlier: [String]) -> ShellHabit? {
+        let programs = earlier.map(KnownCommand.program)
+        let option = earlier.last.flatMap { $0.hasPrefix("-") ? $0 : nil }
+        let isScript = programs.contains(where: self.shells.contains) && earlier.contains(where: self.isScriptOption)
+        guard !programs.contains(where: self.remoteShells.contains), !isScript || self.isOperator(word) else {
+            return nil
+        }
+        let interpreter = programs.firstIndex(where: self.interpreters.contains)
+        if let interpreter, option == "-e" || earlier[(interpreter + 1)...].allSatisfy({ $0.hasPrefix("-") }) {
+            return word.hasPrefix("~/") ? .home : nil
+        }
+        if self.isOperator(word) {
+            // A separator follows its option, as in `cut -d "|"`.
+            let isSeparator =
+                word == "|" && ["-d", "-F", "-t", "-s", "--delimiter", "--separator"].contains(option ?? "")
+            return isSeparator || programs.contains(where: self.calculators.contains) ? nil : .controlOperator
+        }
+        // Options with values may precede an interpreter's program, so only its paths are judged.
+        let isPath = word.contains("/") && word.allSatisfy { $0.isLetter || $0.isNumber || "/$~._-".contains($0) }
+        guard interpreter == nil || isPath && !word.contains("$NF") else {
+            return nil
+        }
+        if word == "~" || word.hasPrefix("~/") || word.contains("=~/") {
+            return .home
+        }
+        // SQL quotes its names with backticks.
+        if word.contains("$(") || word.contains("`date") || word.contains("`hostname") {
+            return .substitution
+        }
+        return self.hasVariable(word) ? .variable : self.hasRedirection(word) ? .controlOperator : nil
+    }
+
+    private static func isScriptOption(_ word: String) -> Bool {
+        word == "--command" || word.hasPrefix("-") && !word.hasPrefix("--") && word.contains("c")
+    }
+
+    /// Whether the word has `$NAME` or `${NAME}`.
+    private static func hasVariable(_ word: String) -> Bool {
+        let parts = word.split(separator: "$", omittingEmptySubsequences: false)
+        // A positional parameter stands alone, and a password hash begins like one.
+        if parts.count > 1, parts[0].isEmpty, parts[1].first?.isNumber == true {
+            return parts.count == 2 && parts[1].allSatisfy(\.isNumber)
+        }
+        return !word.contains("$$")
+            && zip(parts, parts.dropFirst()).contains { before, after in
+                let text = after.dropFirst(after.hasPrefix("{") ? 1 : 0)
+                let name = text.prefix { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
+                let rest = text.dropFirst(name.count)
+                guard name.first?.isLetter == true, before.last != "\\",
+                    !after.hasPrefix("{") || rest.hasPrefix("}") || rest.hasPrefix(":-")
+                else {
+                    return false
+                }
+                // Other names occur in Java's nested classes, Go templates, JSON operators and URL queries.
+                let isPlain = !word.contains { "\"?(; ".contains($0) } && !word.contains("{{")
+                return !name.contains(where: \.isLowercase) || isPlain && !name.contains(where: \.isUppercase)
+            }
+    }
+
+    /// Whether the word has a redirection with its file, such as `>out` or `3 > /proc/x`.
+    private static func hasRedirection(_ word: String) -> Bool {
+        guard !word.contains("<"), let sign = word.firstIndex(of: ">") else {
+            return false
+        }
+        let (before, file) = (word[..<sign], word[sign...].drop { $0 == ">" || $0 == " " })
+        return file.hasPrefix("/") && before.last != "-" && before.last != "="
+            || ["", "1", "2", "&"].contains(before) && file.first?.isLetter == true && file.contains(".")
+    }
+
+    /// The end of the sentence "'PROGRAM' receives 'WORD' …".
+    var consequence: String {
+        switch self {
+        case .variable: "literally, because no shell expands variables here"
+        case .substitution: "literally, because no shell runs the inner command"
+        case .home: "literally, because no shell expands '~' here"
+        case .controlOperator: "as an argument, because no shell interprets the command"
+        }
+    }
+
+    var help: String {
+        switch self {
+        case .variable:
+            #"write ${{ … }} for a runbook value, or replace 'command', as in: script: 'ls "$HOME/releases"'"#
+        case .substitution: #"replace 'command', as in: script: 'touch "dump-$(date +%F)"'"#
+        case .home: "write an absolute path, or replace 'command', as in: script: 'mkdir -p ~/dumps'"
+        case .controlOperator: "replace 'command', as in: script: 'date > /tmp/started'"
+        }
+    }
+}

@@ -1,0 +1,59 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunbookCompiler
+import RunbookSource
+import Testing
+
+/// Habits from the shell and from other tools get one message, whose example is valid.
+@Suite struct HabitTests {
+    private static let date = "run: { local: true, command: [date], effect: reads }"
+
+    private static func check(_ step: String, head: String = "") -> [Diagnostic] {
+        let targets = step.contains("web") ? "targets: { web: { role: web } }" : ""
+        return CheckedRunbook(path: "it.yaml", text: "runbook: it\n\(targets)\n\(head)\nsteps:\n  - \(step)\n")
+            .diagnostics
+    }
+
+    private static func example(in found: [Diagnostic]) throws -> String {
+        try #require(found.count == 1, "\(found)")
+        return String(try #require(found[0].help?.split(separator: "as in: ").last))
+    }
+
+    @Test(arguments: [
+        "echo, '3', '>', caches", "echo, '3 > /proc/caches'", "dump, -v, '>', out", "dump, '2>err.log'",
+        "mkdir, -p, releases/$VERSION", "mkdir, 'r/${version}'", "touch, 'dump-$(date +%F)'", "mkdir, -p, ~/dumps",
+        "dump, --to=~/dumps", "jq, ., in, '>', out", "awk, '{ print $1 }', $HOME/in", "sh, up.sh, $VERSION",
+    ])
+    func `shell syntax is found anywhere in an argument`(words: String) throws {
+        let found = Self.check("run: { local: true, command: [\(words)], effect: changes }")
+        #expect(found.map(\.code.number) == [407])
+        #expect(try Self.check("run: { local: true, \(Self.example(in: found)), effect: changes }") == [])
+    }
+
+    @Test(arguments: [
+        "awk, '$3 > 80 { print $NF, $(NF-1) }', in", "awk, -v, n=1, $NF/2", "jq, --arg, A, b, '.x | $A > $ENV.B'",
+        "sed, -e, s/$FOO/x/", "sh, -ec, 'ls $HOME > /tmp/x'", "ssh, web, ls, ~/x", "grep, '>', in",
+        "java, a.Outer$Inner", "psql, -c, 'select $1 where a > 2'", "usermod, -p, $6$SALT$HASH", "ls, file~",
+        "curl, 'http://a/?$top=1'", "echo, '${{ run.id }}'", "echo, 'a -> /b'",
+    ])
+    func `another program's syntax is not reported`(words: String) {
+        let found = Self.check("run: { local: true, command: [\(words)], effect: changes }")
+        #expect(!found.contains { $0.code.number == 407 || $0.severity == .error }, "\(found)")
+    }
+
+    @Test(arguments: ["run: echo hi", "{ \(date), loop: [a, b] }", "{ \(date), ignore_errors: true }"])
+    func `another tool's step gets a valid step`(step: String) throws {
+        #expect(try Self.check(Self.example(in: Self.check(step))) == [])
+    }
+
+    @Test func `a step's name becomes its title`() throws {
+        let example = try Self.example(in: Self.check("{ name: Say hi, \(Self.date) }"))
+        #expect(Self.check("{ \(example), \(Self.date) }") == [])
+    }
+
+    @Test(arguments: ["name: My job", "on: [push]", "schedule: daily", "triggers: [{ schedule: '0 2 * * *' }]"])
+    func `another tool's header gets a valid header`(head: String) throws {
+        #expect(try Self.check(Self.date, head: Self.example(in: Self.check(Self.date, head: head))) == [])
+    }
+}
