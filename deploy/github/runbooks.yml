@@ -1,4 +1,4 @@
-# Checks, tests and verifies the runbooks of a repository that has selfheal.yaml and runbooks/.
+# Checks, tests and verifies the runbooks of a repository that has selfheal.yaml, and its own runbooks in runbooks/.
 # Copy it to .github/workflows, and set the repository variables SELFHEAL_PACKAGE_URL and SELFHEAL_PACKAGE_SHA256.
 name: Runbooks
 
@@ -37,21 +37,24 @@ jobs:
         run: selfheal check --strict --format github .
 
       - name: Test
-        run: selfheal test --junit report.xml runbooks
+        run: |
+          shopt -s globstar nullglob
+          tests=(runbooks/**/*.test.yaml runbooks/**/*.test.yml)
+          [ "${#tests[@]}" = 0 ] || selfheal test --junit report.xml runbooks
 
       # runbooks/NAME.verify can hold options for NAME.yaml, one on each line, such as --param=node=kafka1.
       - name: Verify
         run: |
-          shopt -s globstar
+          shopt -s globstar nullglob
           status=0
           for runbook in runbooks/**/*.yaml; do
             [[ $runbook != *.test.yaml ]] || continue
             options=()
             [ ! -e "${runbook%.yaml}.verify" ] || mapfile -t options <"${runbook%.yaml}.verify"
-            selfheal verify "$runbook" "${options[@]}" || status=1
+            selfheal verify --strict "$runbook" "${options[@]}" || status=1
           done
           exit "$status"
 
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
-        with: { name: test-report, path: report.xml }
+        with: { name: test-report, path: report.xml, if-no-files-found: ignore }

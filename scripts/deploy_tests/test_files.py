@@ -58,6 +58,20 @@ class FileTests(Case):
         output = run("bash", "-e", "-c", scripts["Verify"], cwd=self.directory, env=environment, status=1)
         self.assertIn("without a notification", output)
 
+    def test_the_users_workflow_needs_neither_runbooks_nor_tests_and_fails_an_outage(self) -> None:
+        environment = self.with_program()
+        self.write("selfheal.yaml", CONFIGURATION)
+        steps = documents((DEPLOY / "github/runbooks.yml").read_text())[0]["jobs"]["runbooks"]["steps"]
+        scripts = {step.get("name"): step.get("run") for step in steps}
+        for name in ("Test", "Verify"):
+            run("bash", "-e", "-c", scripts[name], cwd=self.directory, env=environment)
+        drain = {"run": {"targets": "web", "command": ["drain"], "effect": "changes", "drains": "target"}}
+        roll = {"runbook": "roll", "targets": {"web": {"role": "web"}}, "report_to": ["oncall"], "steps": [drain]}
+        self.write("runbooks/roll.yaml", roll)
+        run("bash", "-e", "-c", scripts["Test"], cwd=self.directory, env=environment)
+        output = run("bash", "-e", "-c", scripts["Verify"], cwd=self.directory, env=environment, status=1)
+        self.assertIn("with a node drained", output)
+
     def test_the_users_workflow_checks_runbooks_against_discovered_brokers(self) -> None:
         environment = self.with_program()
         self.write("selfheal.yaml", example("integrations/kubernetes.md", "selfheal.yaml"))

@@ -26,6 +26,8 @@ package struct Assumptions: Hashable, Sendable {
     package var kafka = KafkaAssumptions()
     /// The values that the user chose, as `parameters.NAME` and `settings.NAME`, even if they equal the defaults.
     package var givenValues: Set<String> = []
+    /// The lines of the steps that may lose data without an approval, because a comment allows RB0401 there.
+    package var unapprovedLines: Set<Int> = []
     /// Whether the nodes come from a configuration, so that their labels and ports are the real ones.
     package var isConfigured = false
     /// Whether the data that the model lacks is opaque, so that conditions over it are guessed.

@@ -37,6 +37,13 @@ struct Applicability {
             return self.exploration.decisions.hasUnsafeDoubt
                 ? .holds : .notApplicable(reason: "no path leaves a command in doubt that is unsafe to repeat")
         case .dataLossIsApproved:
+            let allowed = StepLocations(self.verification.binding.plan).steps(
+                onLines: self.verification.assumptions.unapprovedLines
+            )
+            if let steps = self.steps(where: { $0.effect.endangersData && !allowed.isDisjoint(with: $0.enclosingSteps) }
+            ) {
+                return .narrowed(reason: "\(steps), for which a comment allows RB0401")
+            }
             return self.sent.contains { $0.effect.endangersData }
                 ? .holds : .notApplicable(reason: "no path sends a command whose effect can lose data")
         case .quorumIsNotBrokenByUs: return self.quorumVerdict

@@ -86,7 +86,9 @@ struct OutageMonitor: Sendable {
     }
 
     private mutating func wipe(_ node: UInt16, by act: Action, isSeenDown: Bool, _ rules: OutageRules) -> [Finding] {
-        guard rules.mayBeWipedLive & node == 0, !rules.toolSteps.contains(rules.places.step(act.step)) else {
+        guard rules.mayBeWipedLive & node == 0, !rules.toolSteps.contains(rules.places.step(act.step)),
+            !rules.onlyPrunes(act)
+        else {
             return []
         }
         guard self.halted & node == 0, !isSeenDown else {

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -98,6 +99,16 @@ struct OutageRules: Sendable {
             }
         }
         (self.evidence, self.widths) = (evidence, widths)
+    }
+
+    /// Whether a wipe is one `find` for old files, on a node that is neither a broker nor a voter.
+    func onlyPrunes(_ act: Action) -> Bool {
+        guard case .arguments(let words) = act.command, let node = act.target.flatMap({ self.model.inventory[$0] })
+        else {
+            return false
+        }
+        return words.first == "find" && !node.has(.kafkaBroker) && self.model.inventory.quorums(of: node).isEmpty
+            && zip(words, words.dropFirst()).contains { ["-mtime", "-mmin"].contains($0) && $1.hasPrefix("+") }
     }
 
     func bit(of node: NodeName?) -> UInt16 {

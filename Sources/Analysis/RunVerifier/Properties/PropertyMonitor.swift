@@ -304,7 +304,8 @@ struct PropertyMonitor: Hashable, Sendable {
             findings += rules.periods.change(by: steps, in: &self.periods)
         }
         let owner = rules.places.owner(ofCleanup: act.step)
-        if act.effectClass.endangersData, !self.grants.contains(where: (owner ?? act.step).undone.hasPrefix) {
+        let needsApproval = act.effectClass.endangersData && rules.unapproved.isDisjoint(with: steps)
+        if needsApproval, !self.grants.contains(where: (owner ?? act.step).undone.hasPrefix) {
             let what = self.grants.isEmpty ? "anything" : "this iteration"
             let text = "no approver had approved \(what) before '\(act.summary)' (\(act.effectClass.rawValue))"
             findings.append(Finding(property: .dataLossIsApproved, text: text))

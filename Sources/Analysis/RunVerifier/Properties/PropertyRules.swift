@@ -82,6 +82,8 @@ final class PropertyRules: Sendable {
     /// Each iteration must satisfy it separately.
     let loops: [(first: StepName, then: StepName, loop: StepName)]
     let places: StepLocations
+    /// The steps that may lose data without an approval.
+    let unapproved: Set<StepName>
     let periods: PeriodRules
     let outages: OutageRules?
     let guesses: Bool
@@ -105,6 +107,7 @@ final class PropertyRules: Sendable {
         }
         self.mayDefer = outages != nil && (assumptions.guesses || declaresWaits)
         self.places = StepLocations(walked)
+        self.unapproved = self.places.steps(onLines: assumptions.unapprovedLines)
         let plan = self.places.plan
         self.plan = plan
         self.periods = PeriodRules(plan.properties)

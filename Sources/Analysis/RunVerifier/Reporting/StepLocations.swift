@@ -57,6 +57,11 @@ struct StepLocations: Sendable {
         self.spots[self.step(key)]
     }
 
+    /// Returns the steps that begin on these lines of the runbook's own file.
+    func steps(onLines lines: Set<Int>) -> Set<StepName> {
+        Set(self.spots.filter { $0.value.runbook == nil && lines.contains($0.value.line) }.keys)
+    }
+
     /// Returns the key's step, or for an undo the step that it undoes.
     func step(_ key: StepKey) -> StepName {
         if let owner = self.owner(ofCleanup: key) {

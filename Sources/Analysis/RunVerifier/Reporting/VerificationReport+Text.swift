@@ -27,7 +27,7 @@ extension VerificationReport {
         case whole
         /// The paths of warnings and the list of excused steps.
         case withoutWarningPaths
-        /// The properties that do not apply are counted, and the durations and untried branches are shortened.
+        /// The durations and untried branches are shortened.
         case withoutDetails
         /// The properties that hold are counted.
         case problemsOnly
@@ -43,7 +43,7 @@ extension VerificationReport {
     package func text(of plan: Plan, took: Duration, fitsScreen: Bool = false) -> String {
         var lines: [String] = []
         for brevity in fitsScreen ? Brevity.allCases : [.whole] {
-            lines = self.verdicts(brevity) + [""] + self.bounds(took, brevity)
+            lines = self.verdicts(brevity, listsInapplicable: !fitsScreen) + [""] + self.bounds(took, brevity)
             if let checks = plan.liveOnlyChecks, brevity < .firstProblems {
                 lines.append("omitted   \(checks)")
             }
@@ -63,22 +63,23 @@ extension VerificationReport {
         return lines.joined(separator: "\n")
     }
 
-    private func verdicts(_ brevity: Brevity) -> [String] {
-        var (lines, undecided): ([String], [String]) = ([], [])
-        var (holding, inapplicable) = (0, 0)
+    /// Returns the violations, the warnings and the undecided properties, and then the properties that hold.
+    private func verdicts(_ brevity: Brevity, listsInapplicable: Bool) -> [String] {
+        var (lines, undecided, claims): ([String], [String], [String]) = ([], [], [])
+        var holding = 0
         let shown = self.items.first {
             if case .violated(_, let trace?) = $0.verdict { trace.weight == self.firstTrace?.weight } else { false }
         }
         for item in self.items where !self.warnings.contains(where: { $0.property == item.property }) {
             switch item.verdict {
             case .holds where brevity >= .problemsOnly: holding += 1
-            case .holds: lines.append("✓ \(item.text)")
+            case .holds: claims.append("✓ \(item.text)")
             case .open: undecided.append("? \(item.text): undecided, because the search did not finish")
             case .notChecked(let reason): undecided.append("? \(item.text): not checked: \(reason)")
-            case .narrowed(let reason): lines.append("· \(item.text), except for \(reason)")
-            case .vacuous(let reason): lines.append("· \(item.text): holds only vacuously, because \(reason)")
-            case .notApplicable where brevity >= .withoutDetails: inapplicable += 1
-            case .notApplicable(let reason): lines.append("- \(item.text): does not apply: \(reason)")
+            case .narrowed(let reason): claims.append("· \(item.text), except for \(reason)")
+            case .vacuous(let reason): claims.append("· \(item.text): holds only vacuously, because \(reason)")
+            case .notApplicable where !listsInapplicable: break
+            case .notApplicable(let reason): claims.append("- \(item.text): does not apply: \(reason)")
             case .violated(let reason, _) where brevity == .firstProblems && item.property != shown?.property:
                 lines.append("✗ \(item.text): \(reason)")
             case .violated(let reason, let trace):
@@ -89,12 +90,6 @@ extension VerificationReport {
         if brevity == .firstProblems, undecided.count > 3 {
             undecided = undecided.prefix(2) + ["? \(undecided.count - 2) more properties are undecided or not checked"]
         }
-        lines =
-            (holding == 0 ? [] : ["✓ \(holding) \(holding == 1 ? "property holds" : "properties hold")"]) + lines
-            + undecided
-        lines +=
-            inapplicable == 0
-            ? [] : ["- \(inapplicable) \(inapplicable == 1 ? "property does" : "properties do") not apply"]
         let warnings = self.distinctWarnings
         for (index, warning) in warnings.enumerated() {
             let injected = warning.trace.lines.filter(\.isInjectedFault).map(\.text)
@@ -113,7 +108,8 @@ extension VerificationReport {
                 lines.append("    help: \(place)\(warning.help)")
             }
         }
-        return lines
+        let counted = holding == 0 ? [] : ["✓ \(holding) \(holding == 1 ? "property holds" : "properties hold")"]
+        return lines + undecided + counted + claims
     }
 
     /// Says what a counterexample depends on besides its faults.

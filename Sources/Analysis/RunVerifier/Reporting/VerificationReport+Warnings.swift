@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// The counterexamples that do not fail a verification.
+/// The counterexamples that fail only a strict verification.
 extension VerificationReport {
     package struct Warning: Sendable {
         /// The kinds in the order in which they are reported.
@@ -25,6 +25,11 @@ extension VerificationReport {
             case guess = "guess"
             /// The counterexample needs a value of a parameter that skips an optional step.
             case otherValue = "other_value"
+
+            /// Whether it can cost service or data; a node that a failed run leaves stopped is reported to the operator.
+            var isHarmful: Bool {
+                ![.leftStopped, .guess, .otherValue].contains(self)
+            }
 
             var headline: String {
                 switch self {
@@ -51,6 +56,11 @@ extension VerificationReport {
         package let trace: Trace
         /// The property that it qualifies, if it is about one.
         var property: Property?
+    }
+
+    /// The number of warnings that fail a strict verification.
+    package var harmfulWarningCount: Int {
+        self.warnings.count(where: \.kind.isHarmful)
     }
 
     static func mistakes(in exploration: Exploration) -> [Warning] {

@@ -113,6 +113,10 @@ package struct VerificationReport: Sendable {
                 case .everyStepCanBeReached: Self.reachability(coverage, vacuity, hasChoices: exemptions.hasChoices)
                 case .operatorIsNotified where plan.assumptions?.callerNotifies == true:
                     .notApplicable(reason: "the runbook declares that its caller notifies")
+                case .operatorIsNotified
+                where plan.triggers.isEmpty && plan.alerts?.allSatisfy({ $0.kind == .cron }) == true
+                    && exploration.violations[property] != nil:
+                    .notApplicable(reason: "the daemon notifies 'watch.channels' if a scheduled job fails")
                 default: Self.verdict(property, exploration)
                 }
             return Item(property: property, text: property.text, verdict: verdict)

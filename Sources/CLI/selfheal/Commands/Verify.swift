@@ -21,7 +21,7 @@ struct Verify: ParsableCommand {
             in the report.
 
             Exit status: 0 if everything is proved within the bounds, even with warnings; 1 if a property is violated \
-            or not checked, or the search reached its limit or was interrupted; 2 for wrong usage.
+            or not checked, the search reached its limit or was interrupted, or --strict finds a harmful warning; 2 for wrong usage.
             """
     )
 
@@ -107,6 +107,9 @@ struct Verify: ParsableCommand {
     @Option(help: "Write a Mermaid diagram of the first counterexample to this file.")
     var graph: String?
 
+    @Flag(help: "Fail on warnings that can cost service or data. Use it in CI.")
+    var strict = false
+
     @Flag(help: "Print the whole report, even if it does not fit a screen.")
     var verbose = false
 
@@ -137,6 +140,11 @@ struct Verify: ParsableCommand {
         assumptions.kafka = kafka
         assumptions.isConfigured = configuration != nil
         assumptions.givenValues = self.givenValues(plan)
+        if plan.source == self.file,
+            plan.states.contains(where: { $0.state.action.acting?.effect.endangersData == true })
+        {
+            assumptions.unapprovedLines = RunbookFile.load(self.file).unapprovedLines
+        }
         let clock = ContinuousClock()
         let began = clock.now
         let report: VerificationReport
@@ -162,6 +170,10 @@ struct Verify: ParsableCommand {
         case .json: Terminal.output(report.json(of: plan, took: clock.now - began).prettyText)
         }
         try self.draw(report, plan)
+        if self.strict, report.harmfulWarningCount > 0 {
+            Terminal.printMessage("--strict: \(report.harmfulWarningCount.counted("warning")) can cost service or data")
+            throw ExitCode.negativeResult
+        }
         guard report.isProved else {
             throw ExitCode.negativeResult
         }

@@ -10,11 +10,12 @@ private typealias Code = Diagnostic.Code
 
 /// Lint rules that compare each command's known effect with its declared one, regardless of context.
 enum CommandRules {
-    static func check(_ act: RuleRegion.Action) -> [Diagnostic] {
+    /// `members` has the selections of brokers and voters, on which any path may hold data.
+    static func check(_ act: RuleRegion.Action, members: Set<String>) -> [Diagnostic] {
         guard act.isKnownProgram || act.isMarked else {
             return []
         }
-        return self.understatedEffect(act) + self.killed(act) + self.givesDataAway(act) + self.oldOption(act)
+        return self.understatedEffect(act, members) + self.killed(act) + self.givesDataAway(act) + self.oldOption(act)
             + self.unthrottledMove(act) + self.ruokCheck(act)
     }
 
@@ -28,12 +29,14 @@ enum CommandRules {
     }
 
     /// Warns about a declared effect that is milder than the command's, which would bypass the guard rails.
-    private static func understatedEffect(_ act: RuleRegion.Action) -> [Diagnostic] {
+    private static func understatedEffect(_ act: RuleRegion.Action, _ members: Set<String>) -> [Diagnostic] {
         guard let declared = act.syntax.effect else {
             return []
         }
         for command in act.commands {
-            guard let known = command.known, !declared.value.covers(known.effect) else {
+            guard let known = command.known, !declared.value.covers(known.effect),
+                !(known.prunesOldFiles && declared.value.isMutating && members.isEmpty)
+            else {
                 continue
             }
             return [

@@ -14,6 +14,8 @@ struct KnownCommand: Hashable, Sendable {
     let units: [String]?
     /// The paths that `rm` or `find` deletes; `nil` for other programs.
     let paths: [String]?
+    /// Whether it deletes files by their age, from directories that do not look like a service's data.
+    let prunesOldFiles: Bool
 
     /// The name for messages, such as `systemctl stop`.
     var name: String {
@@ -43,7 +45,14 @@ struct KnownCommand: Hashable, Sendable {
         self.effect = found.effect
         self.service = Self.service(of: program, rest)
         self.units = Self.units(of: program, rest)
-        self.paths = Self.paths(of: program, rest)
+        let paths = Self.paths(of: program, rest)
+        self.paths = paths
+        self.prunesOldFiles =
+            program == "find"
+            && (paths ?? []).allSatisfy { $0.count > 1 && (!Self.isData($0) || $0.contains("backup")) }
+            && zip(rest, rest.dropFirst()).contains {
+                ["-mtime", "-mmin", "-ctime", "-cmin", "-atime"].contains($0) && $1.hasPrefix("+")
+            }
     }
 
     /// The last part of a path, without `.sh`.

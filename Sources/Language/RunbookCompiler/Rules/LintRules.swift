@@ -73,6 +73,17 @@ struct LintRules {
         !self.syntax.triggers.isEmpty || !self.syntax.alerts.isEmpty
     }
 
+    /// Whether only schedules start it automatically.
+    var isScheduledJob: Bool {
+        self.isTriggered && self.syntax.triggers.isEmpty && self.syntax.alerts.allSatisfy { $0.kind == .cron }
+    }
+
+    /// Whether it is a scheduled job that neither takes a node down nor endangers data.
+    func isOrdinaryJob(_ regions: [RuleRegion]) -> Bool {
+        self.isScheduledJob
+            && regions.allSatisfy { Set($0.effects).isSubset(of: [.reads, .changes, .starts]) }
+    }
+
     func diagnostics() -> [Diagnostic] {
         let regions = self.regions()
         var found = MarginRules.check(regions, self)
@@ -81,7 +92,7 @@ struct LintRules {
         // Run all rule families on one action before the next, because cache misses cost more than the checks.
         for region in regions {
             for act in region.acts {
-                found += CommandRules.check(act)
+                found += CommandRules.check(act, members: order.members)
                 found += ArgumentListRules.check(act)
                 found += ShellRules.check(act, parameters: self.syntax.parameters)
                 found += order.check(act)
@@ -129,7 +140,7 @@ struct LintRules {
     private func aboutSingleSteps(in regions: [RuleRegion]) -> [Diagnostic] {
         let order = OrderRules(self)
         let ofActs = regions.flatMap(\.acts).flatMap {
-            CommandRules.check($0) + ArgumentListRules.check($0) + order.severalAtOnce($0)
+            CommandRules.check($0, members: order.members) + ArgumentListRules.check($0) + order.severalAtOnce($0)
                 + ShellRules.check($0, parameters: self.syntax.parameters)
         }
         return ofActs + CommandRules.check(regions) + ArgumentListRules.check(regions)

@@ -13,10 +13,13 @@ private typealias Code = Diagnostic.Code
 struct OrderRules {
     private let rules: LintRules
     /// The selections whose nodes form a cluster.
-    private let members: Set<String>
+    let members: Set<String>
+    /// The selections that may be down together, which the verifier accepts too.
+    private let fullStop: Set<String>
 
     init(_ rules: LintRules) {
         self.rules = rules
+        self.fullStop = Set(rules.plan.assumptions?.fullStop ?? [])
         let roles = (RoleTraits.builtIn + rules.declaredQuorums).map(\.name)
         let lists = rules.syntax.parameters.filter { $0.kind?.value == .nodes && roles.contains($0.role?.value ?? "") }
         self.members = rules.clusterMembers.union(lists.map { Selection.name(ofParameter: $0.name.value) })
@@ -28,7 +31,8 @@ struct OrderRules {
 
     func check(_ regions: [RuleRegion]) -> [Diagnostic] {
         regions.filter { $0.loop != nil }.flatMap { region in
-            Disruption.first(of: region.acts.filter(self.isChecked), region.calls).map { self.loop(region, $0) } ?? []
+            let acts = region.acts.filter { self.isChecked($0) && !self.isWaived($0, in: region) }
+            return Disruption.first(of: acts, region.calls).map { self.loop(region, $0) } ?? []
         }
     }
 
@@ -36,7 +40,11 @@ struct OrderRules {
     ///
     /// A stop of all members already has a warning, and needs none about its batch size.
     private func isChecked(_ act: RuleRegion.Action) -> Bool {
-        act.effect.takesDown && !(act.effect == .stops && self.rules.hasWarned(of: act.step))
+        act.effect.takesDown && !(act.effect == .stops && self.rules.hasWarned(of: act.step)) && !self.isWaived(act)
+    }
+
+    private func isWaived(_ act: RuleRegion.Action, in region: RuleRegion? = nil) -> Bool {
+        act.isOver(self.fullStop, in: region) && !act.isOver(self.members.subtracting(self.fullStop), in: region)
     }
 
     /// Warns about taking down several members at once.
@@ -213,6 +221,11 @@ extension RuleRegion {
         case .probe: return !step.isAboutAnotherNode(than: back.step)
         case .call: return self.calls.contains { $0.index == index && $0.probing }
         case .approve, .confirm, .forEach, .parallel: return true
+        case .run where self.states[index].action.effect == .reads && step.verify == nil:
+            // A command that reads the node fails while that is down, unless it only passes time.
+            let commands = self.acts.first { $0.index == index }?.commands ?? []
+            return !step.isAboutAnotherNode(than: back.step)
+                && !commands.allSatisfy { ["sleep", "echo", "true", "date", "logger"].contains($0.program) }
         case .run, .request, .notify, .choose, .set, .pause, .finish, .invalid: return step.verify != nil
         }
     }

@@ -26,8 +26,11 @@ package enum Suppressions {
         }
         let (left, used) = self.apply(found.silences, to: diagnostics)
         // Do not report unused suppressions if errors prevented some checks, or for warnings that need another file.
+        let hasFullStop = root?["assume"]?["full_stop"] != nil
         let unused = found.silences.filter { silence in
             !diagnostics.hasErrors && !used.contains(silence.span) && !self.mismatches.contains(silence.code)
+                && !self.relaxed.contains(silence.code.number)
+                && !(hasFullStop && (410...413).contains(silence.code.number))
         }
         return (left + found.mistakes + unused.map { .idleSilence($0.code, at: $0.span) }).inSourceOrder()
     }
@@ -40,6 +43,14 @@ package enum Suppressions {
     ) -> [Diagnostic] {
         self.apply(self.find(in: file, root).silences, to: diagnostics).left
     }
+
+    /// Returns the lines on which a comment allows a warning.
+    package static func lines(allowing code: Diagnostic.Code, in file: SourceFile, _ root: YAMLNode?) -> Set<Int> {
+        Set(self.find(in: file, root).silences.filter { $0.code == code }.map(\.line))
+    }
+
+    /// The warnings that released versions report in more places, so that their comments must stay valid.
+    private static let relaxed: Set<UInt16> = [402, 414, 442, 445, 449]
 
     /// The warnings that appear only when the runbook is compared with a configuration.
     private static let mismatches = [Diagnostic.Code(530), Diagnostic.Code(592)]

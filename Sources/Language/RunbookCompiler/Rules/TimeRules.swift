@@ -152,7 +152,7 @@ enum TimeRules {
     /// Warns about a wait that can fail without any notification or cleanup.
     private static func unhandledWaitFailure(_ region: RuleRegion, _ rules: LintRules) -> [Diagnostic] {
         guard rules.syntax.reportTo.isEmpty, rules.syntax.onFailure == nil, rules.syntax.finally == nil,
-            !region.isHandled
+            !region.isHandled, !rules.isScheduledJob
         else {
             return []
         }
@@ -215,7 +215,7 @@ enum TimeRules {
     ///
     /// Two runs can each be correct and still take the cluster down together.
     private static func missingLock(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
-        guard rules.syntax.locks.isEmpty, rules.isTriggered,
+        guard rules.syntax.locks.isEmpty, rules.isTriggered, !rules.isOrdinaryJob(regions),
             let act = regions.lazy.flatMap(\.acts).first(where: { $0.effect.isMutating })
         else {
             return []

@@ -172,7 +172,7 @@ enum TrustRules {
     /// Warns about an automatic runbook that declares no properties.
     private static func untried(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         guard rules.plan.autonomy == .automatic, rules.syntax.properties.isEmpty, rules.isTriggered,
-            let autonomy = rules.syntax.autonomy, rules.acts(regions)
+            let autonomy = rules.syntax.autonomy, rules.acts(regions), !rules.isOrdinaryJob(regions)
         else {
             return []
         }

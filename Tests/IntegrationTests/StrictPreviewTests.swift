@@ -1,0 +1,48 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import ServerFixtures
+import TestSupport
+import Testing
+
+/// `check --strict` and `verify --strict` weigh a finding by its harm, and accept the same waivers.
+@Suite struct StrictPreviewTests {
+    private static let restart = "{ run: { targets: node, service: web, do: restart } }"
+    private static let ready = "{ run: { targets: node, command: [await-startup], effect: reads } }"
+    private static let drain = "{ run: { targets: node, command: [drain], effect: changes, drains: node } }"
+    private static let prune = "run: { targets: web, command: [find, /var/backups, -mtime, '+14', -delete]"
+    private static let wipe = "report_to: [oncall]\nsteps:\n- \(prune), effect: wipes }  # selfheal: allow RB0420"
+
+    private static func roll(_ steps: String...) -> String {
+        "report_to: [oncall]\nsteps: [{ for_each: { as: node, in: web }, steps: [\(steps.joined(separator: ", "))] }]"
+    }
+
+    private static func project(_ text: String) throws -> Project {
+        try Project(["it.yaml": "runbook: it\ntargets: { web: { role: web } }\n\(text)\n"])
+    }
+
+    private static let cases: [(String, Bool)] = [
+        (roll(restart), false), (roll(restart, ready), true), ("assume: { full_stop: [web] }\n" + roll(restart), true),
+        ("triggers: [{ cron: '0 2 * * *' }]\nautonomy: automatic\nsteps:\n- \(prune), effect: changes }", true),
+        ("\(wipe) because they are old", false), ("\(wipe), RB0401 because they are old", true),
+    ]
+
+    @Test(arguments: cases)
+    func `both commands give the same answer`(text: String, passes: Bool) async throws {
+        let project = try Self.project(text)
+        for command in ["check", "verify"] {
+            let outcome = try await Selfheal.run(command, "--strict", "\(project.directory)/it.yaml")
+            #expect(outcome.status == (passes ? 0 : 1), "\(outcome)")
+        }
+    }
+
+    @Test func `a roll that drains every server fails only a strict verification, and is reported first`() async throws
+    {
+        let project = try Self.project(Self.roll(Self.drain, Self.restart, Self.ready))
+        let plain = try await Selfheal.run("verify", "\(project.directory)/it.yaml")
+        #expect(plain.status == 0 && plain.output.hasPrefix("! all nodes of a role"), "\(plain)")
+        #expect(!plain.output.contains("never breaks a quorum"), "\(plain)")
+        #expect(try await Selfheal.run("verify", "--strict", "\(project.directory)/it.yaml").status == 1)
+    }
+}
