@@ -69,26 +69,31 @@ extension DryRunReport {
         }
         let unchecked = self.uncheckedCount == 0 ? "" : "; \(self.uncheckedCount.counted("command")) not checked"
         let hasFailureSteps = plan.onFailure != nil || plan.undoesAnywhere
-        let lines = [
+        let lines: [String?] = [
             "dry run: \(self.ending ?? "nothing more would happen")",
             "  hosts:     \(places.isEmpty ? "none" : places.joined(separator: "; "))",
             "  commands:  \(admitted.count)\(counts.isEmpty ? "" : " (\(counts.joined(separator: ", ")))")",
             "  approvals: \(Self.list(self.approvals))",
             "  refusals:  \(refusals.isEmpty && !unchecked.isEmpty ? "none found" : Self.list(refusals))\(unchecked)",
             self.failedLogins.isEmpty ? nil : "  logins:    failed on \(self.failedLogins.abbreviatedList)",
+            self.findings.lines.isEmpty ? nil : self.findings.lines.joined(separator: "\n"),
             self.hasSkippedLookups
                 ? "  lookups:   not all logins and later probes were tried, because they took too long" : nil,
             "  duration:  \(self.duration)",
             plan.liveOnlyChecks.map { "  not tried: \($0)" },
             self.hasAssumed && self.outcome?.isEarly == false && hasFailureSteps
                 ? "'selfheal plan' also shows the steps that follow a failure." : nil,
-            self.hasSkippedRead ? "With --run-reads, the dry run executes the commands that only read." : nil,
+            self.hasSkippedRead
+                ? "With --run-reads, the dry run executes these steps and decides on their results: \(Self.list(self.skippedReads))"
+                : nil,
         ]
         return lines.compactMap { $0?.printableLines }
     }
 
     package var json: JSON {
         let longest = PlanPreview(of: self.binding).longest
+        let isRefuted = self.outcome?.isEarly == false && self.findings.objection != nil
+        let outcome = isRefuted ? nil : self.outcome
         let summary = [
             JSONMember("hosts", .array(self.hosts.map { .string($0.text) })),
             JSONMember("commands", .int(Int64(self.admitted.count))),
@@ -101,10 +106,11 @@ extension DryRunReport {
         ]
         return .object([
             JSONMember("runbook", .string(self.binding.plan.runbook)),
-            JSONMember("outcome", self.outcome.map { .string($0.rawValue) } ?? .null),
+            JSONMember("outcome", outcome.map { .string($0.rawValue) } ?? .null),
             JSONMember("assumed", .bool(self.hasAssumed)),
             JSONMember("ending", self.ending.map { .string($0) } ?? .null),
-            JSONMember("summary", .object(summary)), JSONMember("entries", .array(self.entries.map(self.json(of:)))),
+            JSONMember("summary", .object(summary + self.findings.members)),
+            JSONMember("entries", .array(self.entries.map(self.json(of:)))),
         ])
     }
 

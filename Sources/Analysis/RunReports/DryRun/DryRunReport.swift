@@ -74,6 +74,9 @@ package struct DryRunReport: Sendable {
     package private(set) var ending: String?
     /// Whether `--run-reads` would have sent a further command.
     package var hasSkippedRead = false
+    /// The names of the steps that it would have executed.
+    private(set) var skippedReads: [String] = []
+    private(set) var findings = DryRunFindings()
     /// The nodes on which a login was tried and failed.
     package var failedLogins: [NodeName] = []
     /// Whether lookups were left out, because they took too long.
@@ -160,6 +163,11 @@ package struct DryRunReport: Sendable {
             ?? "step \(name)"
     }
 
+    /// Names a step by its line if it has neither an id nor a title.
+    private func distinctName(of key: StepKey) -> String {
+        String(self.note(naming: key).trimmingPrefix("step "))
+    }
+
     /// Replaces each script of several lines that has been shown before.
     private mutating func withoutRepeatedScripts(_ command: Action.Command) -> Action.Command {
         func shown(_ text: String) -> String {
@@ -228,8 +236,13 @@ package struct DryRunReport: Sendable {
         self.described.insert(gate.step)
     }
 
-    /// Adds an assumption, with the answer to its lookup if that was sent.
-    package mutating func add(_ assumption: Assumption, under conditions: [String], answer: [ProbeReport]? = nil) {
+    /// Adds an assumption, with the answer to its lookup if that was sent, or the present verdict on its guard.
+    package mutating func add(
+        _ assumption: Assumption,
+        under conditions: [String],
+        answer: [ProbeReport]? = nil,
+        verdict: String? = nil
+    ) {
         let step = assumption.step
         let notes = [self.note(naming: step)]
         self.hasAssumed = true
@@ -237,6 +250,14 @@ package struct DryRunReport: Sendable {
         func add(_ kind: Entry.Kind, _ text: String, present: String? = nil) {
             let details = (present.map { [$0] } ?? found).map { "  now: \($0.shortened(to: self.room))" }
             self.add(kind, at: step, under: conditions, text, notes: notes, details: details)
+            if let now = present ?? found.first, now.hasPrefix("false: ") || now.hasPrefix("unknown: ") {
+                // A step with a route for its timeout expects a false condition.
+                let isExpected =
+                    kind == .wait && self.state(of: step).map { $0.routes.timedOut != $0.routes.failed } == true
+                let isGuard = present != nil && conditions.isEmpty && !isExpected
+                let reason = String(now.trimmingPrefix("false: ")).replacing("\n", with: " ").shortened(to: self.room)
+                self.findings.add(isGuard ? .falseGuard : .falseResult, at: self.distinctName(of: step), reason)
+            }
         }
         switch assumption.kind {
         case .ending(.succeeded, _) where self.isInCall(step): break
@@ -247,7 +268,7 @@ package struct DryRunReport: Sendable {
         case .check(let condition):
             // A `require` is checked for each target.
             if !self.described.contains(step) {
-                add(.check, "would check: \(condition)")
+                add(.check, "would check: \(condition)", present: verdict)
             }
         case .pause(let length):
             add(.pause, "would pause for \(length?.description ?? "a time that is not known yet")")
@@ -260,6 +281,27 @@ package struct DryRunReport: Sendable {
         case .repetition(let state): add(.note, "would go back to \(state.mention)")
         }
         self.described.insert(step)
+    }
+
+    /// Records that a command could not start now, because of its login or its program.
+    package mutating func add(obstacle: String, to act: Action) {
+        let reason = "on \(act.target?.text ?? "this machine"), \(obstacle)".shortened(to: self.room)
+        self.findings.add(.cannotStart, at: self.distinctName(of: act.step), reason)
+    }
+
+    /// Records commands that would be running at the same time.
+    package mutating func add(overlapping acts: [Action]) {
+        let steps = Set(Set(acts.map(\.step)).map { self.distinctName(of: $0) }).sorted().joined(separator: " and ")
+        var seen: Set<NodeName> = []
+        let hosts = acts.map { $0.target ?? NodeName("this machine") }.filter { seen.insert($0).inserted }
+        self.findings.addOverlap(of: steps, on: hosts)
+    }
+
+    package mutating func add(skippedRead act: Action) {
+        self.hasSkippedRead = true
+        if case let name = self.distinctName(of: act.step), !self.skippedReads.contains(name) {
+            self.skippedReads.append(name)
+        }
     }
 
     package mutating func add(remark: String) {
@@ -333,6 +375,11 @@ package struct DryRunReport: Sendable {
         }
     }
 
+    /// Returns the state of a step that the run has entered.
+    package func state(of key: StepKey) -> PlanState? {
+        self.narration.label(of: key)?.state
+    }
+
     func role(of key: StepKey) -> RegionRole? {
         self.narration.label(of: key)?.role
     }
@@ -345,6 +392,10 @@ package struct DryRunReport: Sendable {
         let isShown = why.isEmpty || notice.firstRange(of: why) != nil
         let others = self.otherOutcomes.filter { $0 != outcome }.map(\.rawValue).joined(separator: " or ")
         self.outcome = outcome
+        if !outcome.isEarly, let objection = self.findings.objection {
+            self.ending = "\(objection); only if that changes, the run would end as \(outcome.rawValue)"
+            return
+        }
         self.ending =
             "\(self.hasAssumed ? "if the assumptions hold, " : "")the run would end as \(outcome.rawValue)"
             + (others.isEmpty ? "" : " (or, as shown above, as \(others))") + (isShown ? "" : ": \(why)")

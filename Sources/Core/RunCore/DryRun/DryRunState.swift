@@ -31,6 +31,8 @@ package struct Assumption: Hashable, Sendable {
     /// The conditions of this side, if they are not those of the step.
     package var conditions: [String]?
     package var lookup: Lookup?
+    /// Set for a `check`.
+    package var guardLookup: GuardLookup?
 }
 
 /// The state that only a dry run has.
@@ -84,7 +86,10 @@ extension RunContext {
         under conditions: [String]? = nil,
         lookup: Lookup? = nil
     ) {
-        let assumption = Assumption(step: step, kind: kind, conditions: conditions, lookup: lookup)
+        var assumption = Assumption(step: step, kind: kind, conditions: conditions, lookup: lookup)
+        if case .check = kind {
+            assumption.guardLookup = GuardLookup(self)
+        }
         let placed = DryRunState.Placed(position: self.effectCount, assumption: assumption)
         self.dryRun?.value.assumptions.append(placed)
     }

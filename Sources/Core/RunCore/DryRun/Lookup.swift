@@ -51,6 +51,16 @@ package struct Lookup: Hashable, Sendable {
         }
     }
 
+    /// Returns the record that the step would have with this answer.
+    func record(with reports: [ProbeReport]) -> StepRecord {
+        let (state, context) = (self.step.state, self.context.value)
+        var completion = StepCompletion(.succeeded)
+        let results = state.action.probe?.results(from: reports, for: self.order.targets, context) ?? []
+        completion.results = self.step.addingOutputs(to: results)
+        let declared = DeclaredFields.fields(of: state, after: completion, in: context.binding)
+        return StepRecord(of: state.step, completion, isSingle: false, declared: declared)
+    }
+
     /// Returns `nil` if the condition also reads something that the dry run has not executed.
     static func text(of verdict: Verdict, ifFalse explanation: () -> String) -> String? {
         switch verdict {

@@ -51,7 +51,8 @@ extension RunbookCompiler {
             timeout: step.timeout?.value ?? .seconds(30),
             verify: verify
         )
-        action.knownEffect = syntax.knownEffect
+        // A GET only reads by default, but it is known to do so only if its author says so.
+        action.knownEffect = syntax.knownEffect ?? (reads && syntax.effect?.value == .reads ? .reads : nil)
         return .request(action)
     }
 

@@ -26,6 +26,8 @@ struct DryRunDriver {
     /// The targets of the changes that were not sent.
     private var changed: Set<NodeName?> = []
     private var lastEntered: StepKey?
+    /// The assumed commands whose end the machine has not handled yet, and whether one was added since the last end.
+    private var running: (acts: [Action], hasGrown: Bool) = ([], false)
 
     var secrets = RunSecrets()
     var guardRails: DryRunGuardRails?
@@ -79,6 +81,9 @@ struct DryRunDriver {
             guard self.report.ending == nil, let event = inbox.popFirst() ?? self.skipToNextTimer() else {
                 return self.report
             }
+            if case .ended(let effect, _, _) = event {
+                self.end(effect)
+            }
             do {
                 for effect in try self.machine.handleDryRun(event) where self.report.ending == nil {
                     inbox += await self.follow(effect)
@@ -108,12 +113,7 @@ struct DryRunDriver {
         switch effect {
         case .assumption(let assumption):
             let conditions = self.machine.conditions(of: assumption.step, replacingOwn: assumption.conditions)
-            var answer: [ProbeReport]?
-            if let order = assumption.lookup?.order {
-                answer = await self.lookups?.answer(to: order)
-                self.report.hasSkippedLookups = self.lookups?.hasSkipped == true
-            }
-            self.report.add(assumption, under: conditions, answer: answer)
+            await self.lookUp(assumption, under: conditions)
             self.guardRails?.assumeRecovery()
             self.scheduleRails?.assumeRecovery()
         case .effect(.probe(let request, let order)):
@@ -146,6 +146,43 @@ struct DryRunDriver {
         return []
     }
 
+    private mutating func end(_ effect: EffectID) {
+        if self.running.hasGrown, self.running.acts.count > 1 {
+            self.report.add(overlapping: self.running.acts)
+        }
+        self.running.hasGrown = false
+        if let index = self.running.acts.firstIndex(where: { $0.effect == effect }) {
+            self.running.acts.remove(at: index)
+        }
+    }
+
+    /// Adds an assumption to the report, with what is true now.
+    private mutating func lookUp(_ assumption: Assumption, under conditions: [String]) async {
+        var (answer, verdict): ([ProbeReport]?, String?) = (nil, nil)
+        let state = self.report.state(of: assumption.step)
+        if let lookup = assumption.lookup {
+            // The result of a wait or a command is that of a later time.
+            answer = await self.lookups?.answer(
+                to: lookup,
+                at: assumption.step,
+                isResult: state?.action.verb == "probe"
+            )
+        }
+        if let lookup = assumption.guardLookup, let state {
+            let sources = GuardLookup.steps(readBy: state).compactMap { self.key(of: $0, seenFrom: assumption.step) }
+            verdict = await self.lookups?.verdict(on: lookup, of: state, reading: sources)
+        }
+        self.report.hasSkippedLookups = self.lookups?.hasSkipped == true
+        self.report.add(assumption, under: conditions, answer: answer, verdict: verdict)
+    }
+
+    /// Returns the step of this name in the innermost list around the reader that has entered one.
+    private func key(of name: String, seenFrom reader: StepKey) -> StepKey? {
+        let parts = reader.text.split(separator: "/").map(String.init)
+        let keys = parts.indices.map { StepKey((parts[..<$0] + [name]).joined(separator: "/")) }
+        return keys.last { self.report.state(of: $0) != nil }
+    }
+
     private func conditions(of step: StepKey?) -> [String] {
         step.map { self.machine.conditions(of: $0) } ?? []
     }
@@ -154,11 +191,11 @@ struct DryRunDriver {
     private mutating func result(of act: Action) async -> CommandReport? {
         let conditions = self.conditions(of: act.step)
         if !self.machine.hasAssumedChange, let reader = self.reader, reader.canSend(act) {
-            if let result = await reader.send(act) {
+            if let result = await reader.send(act, of: self.report.state(of: act.step)) {
                 self.report.add(act, .executed, under: conditions)
                 return result
             }
-            self.report.hasSkippedRead = true
+            self.report.add(skippedRead: act)
         }
         let verdict = await self.guardRails?.judge(act, isCertain: conditions.isEmpty) ?? .undetermined
         if case .refused = await self.scheduleRails?.judge(act, isCertain: conditions.isEmpty),
@@ -188,9 +225,12 @@ struct DryRunDriver {
                 content.hasSuffix("\n") ? 1 : 0
             ).map { "  | \($0)" }
         }
-        if let problem = await self.lookups?.loginProblem(for: act), let target = act.target {
-            details.append("  now: the login fails: \(problem)")
-            self.report.failedLogins.append(target)
+        if let obstacle = await self.lookups?.obstacle(to: act) {
+            details.append("  now: \(obstacle.text)")
+            self.report.add(obstacle: obstacle.text, to: act)
+            if obstacle.isLogin, let target = act.target, !self.report.failedLogins.contains(target) {
+                self.report.failedLogins.append(target)
+            }
         }
         self.report.hasSkippedLookups = self.lookups?.hasSkipped == true
         self.report.add(act, .assumed(isChecked: verdict == .admitted), under: conditions, details: details)
@@ -208,6 +248,8 @@ struct DryRunDriver {
             self.machine.assumeChange()
             self.changed.insert(act.target)
         }
+        self.running.acts.append(act)
+        self.running.hasGrown = true
         return self.machine.assumeSuccess(of: act, printing: output)
     }
 

@@ -2,16 +2,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunActions
+import RunCore
 import RunPlan
 import RunPorts
 import RunVocabulary
 import SecretMasking
 
-/// Finds out what a dry run can know about its assumptions: whether logins work, and what later probes answer now.
+/// Finds out what a dry run can know about its assumptions: whether commands can start, and what later probes answer now.
 struct DryRunLookups {
     /// The time after which no further lookup begins, so that hosts that are down cannot stall a dry run.
     private static let budget = Milliseconds.minutes(1)
     private static let loginTimeout = Milliseconds.seconds(10)
+    /// Prints nothing if the program is there; for a path, `command -v` does not check the permissions.
+    private static let search = #"case $1 in /*) test -x "$1" ;; *) command -v "$1" >/dev/null ;; esac || echo missing"#
 
     private let probes: any ProbeRunner
     private let clock: any WallClock
@@ -19,7 +22,9 @@ struct DryRunLookups {
     private let secrets: RunSecrets
     private var spent = Milliseconds.zero
     private var answers: [ProbeRequest: [ProbeReport]] = [:]
-    private var triedLogins: Set<NodeName> = []
+    private var failedLogins: Set<ProbeRequest> = []
+    private var facts: [NodeName: ProbeReport] = [:]
+    private var results: [StepKey: (Lookup, [ProbeReport])] = [:]
     private(set) var hasSkipped = false
 
     init(probes: any ProbeRunner, clock: any WallClock, inventory: Inventory, secrets: RunSecrets) {
@@ -27,7 +32,7 @@ struct DryRunLookups {
     }
 
     /// Sends a probe once, or returns `nil` if the time for lookups is over.
-    mutating func answer(to order: ProbeRequest) async -> [ProbeReport]? {
+    private mutating func answer(to order: ProbeRequest) async -> [ProbeReport]? {
         if let known = self.answers[order] {
             return known
         }
@@ -42,19 +47,61 @@ struct DryRunLookups {
         return reports
     }
 
-    /// Logs in to the target of a command, unless that has been tried, and returns the reason that it fails.
-    mutating func loginProblem(for act: Action) async -> String? {
-        guard let node = act.node(in: self.inventory), node.pod == nil, act.setting.toolSite?.isLocal != true,
-            self.triedLogins.insert(node.name).inserted
-        else {
+    /// Sends a step's probe, and keeps the answer for later guards.
+    mutating func answer(to lookup: Lookup, at step: StepKey, isResult: Bool) async -> [ProbeReport]? {
+        let reports = await self.answer(to: lookup.order)
+        self.results[step] = isResult ? reports.map { (lookup, $0) } : nil
+        return reports
+    }
+
+    /// Says what a guard is now; `sources` has the steps whose results it reads.
+    mutating func verdict(on lookup: GuardLookup, of state: PlanState, reading sources: [StepKey]) async -> String? {
+        let nodes = lookup.nodes(readBy: state)
+        if case let unseen = nodes.filter({ self.facts[$0] == nil }), !unseen.isEmpty {
+            guard self.spent < Self.budget else {
+                self.hasSkipped = true
+                return nil
+            }
+            let began = self.clock.now
+            for report in self.secrets.mask(await self.probes.observe(unseen, in: self.inventory)) {
+                if let node = report.target {
+                    self.facts[node] = report
+                }
+            }
+            self.spent = self.spent + self.clock.now.elapsed(since: began)
+        }
+        return lookup.verdict(
+            on: state,
+            facts: nodes.compactMap { self.facts[$0] },
+            answers: sources.compactMap { self.results[$0] }
+        )
+    }
+
+    /// Logs in as the command's user and looks for its program; a failed login is returned only once.
+    mutating func obstacle(to act: Action) async -> (text: String, isLogin: Bool)? {
+        let missing = (text: "the program '\(act.plainProgram ?? "")' is missing or not executable", isLogin: false)
+        guard let node = act.node(in: self.inventory), node.pod == nil else {
+            return act.lacksLocalProgram ? missing : nil
+        }
+        func request(_ words: [String]) -> ProbeRequest {
+            var order = ProbeRequest(question: .ssh(words), targets: [node.name], timeout: Self.loginTimeout)
+            order.become = act.setting.become.map { .user($0) } ?? BecomeChoice.none
+            return order
+        }
+        let login = request(["true"])
+        guard !self.failedLogins.contains(login), let facts = await self.answer(to: login)?.first?.facts else {
             return nil
         }
-        var order = ProbeRequest(question: .ssh(["true"]), targets: [node.name], timeout: Self.loginTimeout)
-        order.become = BecomeChoice.none
-        guard let report = await self.answer(to: order)?.first, report.facts["exit_status"] != .int(0) else {
+        guard facts["exit_status"] == .int(0) else {
+            self.failedLogins.insert(login)
+            let problem = ["problem", "stderr"].compactMap { facts[$0]?.text.split(separator: "\n").first }.first
+            let user = act.setting.become.map { " as \($0.user)" } ?? ""
+            return ("the login\(user) fails: \(problem ?? "it runs no commands")", true)
+        }
+        guard let program = act.plainProgram else {
             return nil
         }
-        let problem = report.facts["problem"]?.text ?? ""
-        return problem.isEmpty ? "the login runs no commands" : problem
+        let found = await self.answer(to: request(["sh", "-c", Self.search, "selfheal-which", program]))
+        return found?.first?.facts["stdout"] == .string("missing\n") ? missing : nil
     }
 }

@@ -30,14 +30,16 @@ struct DryRunReader {
 
     /// Returns the result, or `nil` if the operator has not allowed the action.
     ///
-    /// A request that declares `effect: reads` is always sent. GET and HEAD have that effect by default, so their
-    /// author has promised nothing.
-    func send(_ act: Action) async -> CommandReport? {
+    /// A request that declares `effect: reads` is always sent. GET and HEAD have that effect by default, so they
+    /// are sent only if their `state` shows that the author wrote it.
+    func send(_ act: Action, of state: PlanState?) async -> CommandReport? {
         guard self.canSend(act), var revealed = try? self.secrets.reveal(act) else {
             return nil
         }
         if case .request(let request) = act.command {
-            guard self.commands != nil || !["GET", "HEAD"].contains(request.method) else {
+            let isDeclared =
+                if case .request(let written)? = state?.action { written.knownEffect == .reads } else { false }
+            guard self.commands != nil || isDeclared || !["GET", "HEAD"].contains(request.method) else {
                 return nil
             }
             return self.secrets.mask(response: await self.requests.send(revealed)).bounded(to: act.outputLimit)

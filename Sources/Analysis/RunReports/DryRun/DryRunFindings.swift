@@ -1,0 +1,74 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunVocabulary
+
+/// The findings of a dry run that speak against its assumptions, and the commands that overlap.
+struct DryRunFindings: Sendable {
+    struct Finding: Sendable {
+        enum Kind: Sendable {
+            /// An `ensure`, a `require`, or a wait that no change precedes.
+            case falseGuard
+            /// A condition that the run's own commands are meant to make true.
+            case falseResult
+            case cannotStart
+        }
+
+        let kind: Kind
+        let step: String
+        let reason: String
+    }
+
+    private var findings: [Finding] = []
+    /// The widest overlap of each set of steps.
+    private var overlaps: [(steps: String, hosts: [NodeName])] = []
+
+    /// Keeps the first finding of each kind at each step, because a loop repeats them.
+    mutating func add(_ kind: Finding.Kind, at step: String, _ reason: String) {
+        if !self.findings.contains(where: { $0.kind == kind && $0.step == step }) {
+            self.findings.append(Finding(kind: kind, step: step, reason: reason))
+        }
+    }
+
+    mutating func addOverlap(of steps: String, on hosts: [NodeName]) {
+        guard let index = self.overlaps.firstIndex(where: { $0.steps == steps }) else {
+            self.overlaps.append((steps, hosts))
+            return
+        }
+        if hosts.count > self.overlaps[index].hosts.count {
+            self.overlaps[index].hosts = hosts
+        }
+    }
+
+    private func texts(_ kinds: Finding.Kind...) -> [String] {
+        self.findings.filter { kinds.contains($0.kind) }.map { "\($0.step): \($0.reason)" }
+    }
+
+    private var overlapTexts: [String] {
+        self.overlaps.map { "\($0.steps) on \($0.hosts.abbreviatedList)" }
+    }
+
+    /// The reason that no success can be predicted, or `nil`.
+    var objection: String? {
+        let (guards, steps) = (self.texts(.falseGuard).count, self.texts(.cannotStart).count)
+        let parts =
+            (guards == 0 ? [] : ["\(guards.counted("guard")) \(guards == 1 ? "is" : "are") false now"])
+            + (steps == 0 ? [] : ["\(steps.counted("step")) cannot start now"])
+        return parts.isEmpty ? nil : parts.joined(separator: ", and ")
+    }
+
+    var lines: [String] {
+        [
+            self.texts(.falseGuard, .falseResult).map { "  false now: \($0)" },
+            self.texts(.cannotStart).map { "  blocked:   \($0)" }, self.overlapTexts.map { "  at once:   \($0)" },
+        ].flatMap { $0 }
+    }
+
+    var members: [JSONMember] {
+        [
+            JSONMember("false_now", .array(self.texts(.falseGuard, .falseResult).map { .string($0) })),
+            JSONMember("blocked", .array(self.texts(.cannotStart).map { .string($0) })),
+            JSONMember("at_once", .array(self.overlapTexts.map { .string($0) })),
+        ]
+    }
+}
