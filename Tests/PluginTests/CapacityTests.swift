@@ -42,6 +42,13 @@ import Testing
         )
     }
 
+    @Test func `the memory of 200 brokers is the measured one`() async throws {
+        let values = try await Self.estimate("infrastructure_assessment: { kafka_cluster: { broker_count: 200 } }")
+            .values
+        let memory = try #require(Double("\(values["memory_mb"] ?? "")"))
+        #expect(values["partitions"] as? Int == 200_000 && abs(memory - 278) < 5, "\(values)")
+    }
+
     @Test func `the audit log counts by its own retention, and with an open console`() async throws {
         var sizes: [(audit: Double, disk: Double)] = []
         for more in [

@@ -25,6 +25,8 @@ package struct RunbookFile {
     package var configurationSummary: String?
     /// The loaded configuration, if the file is a valid configuration.
     package private(set) var configuration: LoadedConfiguration?
+    /// The YAML that a configuration with errors lacks for its runbooks.
+    package private(set) var missingSections: String?
     /// The files of the called runbooks that were read.
     var called: [SourceFile] = []
     /// The check result, retained so that an exiting command does not spend time freeing a tree of a million nodes.
@@ -112,7 +114,16 @@ package struct RunbookFile {
             leavingOutIncompleteChannels: true
         )
         let checked = WatchRules.withRunbooksChecked(WatchRules.withMaintenanceChecked(loaded))
-        return self.of(checked, checked.files.first ?? document.file)
+        return self.of(checked, checked.files.first ?? document.file).withMissingSections(of: loaded)
+    }
+
+    /// Adds the sections that a configuration lacks; `loaded` is its state before its runbooks were checked.
+    package func withMissingSections(of loaded: LoadedConfiguration) -> RunbookFile {
+        var file = self
+        if self.diagnostics.hasErrors, let configuration = loaded.configuration {
+            file.missingSections = MissingSections.text(for: configuration, incomplete: loaded.incomplete)
+        }
+        return file
     }
 
     /// Wraps a configuration and the files that make it up.

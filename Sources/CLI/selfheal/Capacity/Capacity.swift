@@ -20,15 +20,22 @@ struct Capacity: ParsableCommand {
     /// The factor between the estimate and the resources to provide.
     private static let headroom = 2.0
     private static let daysWithoutRetention = 365.0
+    private static let partitionsPerBroker = 1_000
 
     @OptionGroup var configuration: ConfigurationOption
 
     @Option(help: "The expected number of runs per day.")
     var runsPerDay = 10.0
 
+    @Option(help: "The number of Kafka partitions. Defaults to 1000 for each broker.")
+    var partitions: Int?
+
     @OptionGroup var output: JSONOption
 
     func validate() throws {
+        guard (0...100_000_000).contains(self.partitions ?? 0) else {
+            throw ValidationError("--partitions must be from 0 to 100000000")
+        }
         guard (0...1_000_000).contains(self.runsPerDay) else {
             throw ValidationError("--runs-per-day must be from 0 to 1000000")
         }
@@ -51,6 +58,7 @@ struct Capacity: ParsableCommand {
                 "nodes": .int(Int64(workload.nodes)), "probes_per_second": .double(rate),
                 "stored_runs": .int(Int64(workload.storedRuns)), "audit_mb": .double(estimate.auditMegabytes),
                 "unmeasured_probes": .array(estimate.unmeasured.map { .string($0) }),
+                "partitions": .int(Int64(workload.partitions)),
                 "insufficient": .array(short.map { .string($0) }),
             ]
             Terminal.output(
@@ -72,6 +80,9 @@ struct Capacity: ParsableCommand {
             Terminal.output(
                 "These are averages while monitoring. Provide twice as much, and one\ncore for starts, reloads and runs."
             )
+            if self.partitions == nil, workload.partitions > 0 {
+                Terminal.output("This assumes \(workload.partitions) partitions; '--partitions' changes that.")
+            }
             if !estimate.unmeasured.isEmpty {
                 Terminal.output(
                     "The cost of these probes is assumed, not measured: \(estimate.unmeasured.joined(separator: ", "))."
@@ -86,6 +97,7 @@ struct Capacity: ParsableCommand {
     private func workload(of configuration: SelfhealConfiguration) -> CapacityEstimate.Workload {
         let nodes = configuration.spanningInventory.nodes
         var workload = CapacityEstimate.Workload(nodes: nodes.count)
+        workload.partitions = self.partitions ?? nodes.count { $0.has(.kafkaBroker) } * Self.partitionsPerBroker
         for monitor in nodes.flatMap(\.scheduledMonitors) {
             workload.probeRates[monitor.probe.method, default: 0] += Self.rate(
                 every: monitor.every ?? configuration.watch.every
@@ -119,6 +131,7 @@ struct Capacity: ParsableCommand {
                 "socket": Double(assessment.brokers) * rate, "zookeeper": Double(assessment.zookeepers) * rate,
             ].filter { $0.value > 0 },
             storedRuns: Int(self.runsPerDay * Self.daysWithoutRetention),
+            partitions: self.partitions ?? assessment.brokers * Self.partitionsPerBroker,
             audit: self.audit(AuditSettings(), hasServer: false)
         )
     }

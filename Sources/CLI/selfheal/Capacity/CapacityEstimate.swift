@@ -9,6 +9,7 @@ struct CapacityEstimate {
         /// The probes per second, by kind.
         var probeRates: [String: Double] = [:]
         var storedRuns = 0
+        var partitions = 0
         /// `nil` if no log file is written, or if it has no limit.
         var logBytes: Int?
         /// `nil` if the audit log is off.
@@ -31,6 +32,8 @@ struct CapacityEstimate {
     /// This includes the pages of the program that the kernel keeps mapped, which vary by 20 MB.
     private static let baseMegabytes = 62.0
     private static let nodeMegabytes = 0.006_3
+    /// The cost of assessing Kafka, fitted to the benchmark of 6,000 to 200,000 partitions.
+    private static let kafka = (megabytes: 19.0, partitionMegabytes: 0.000_98, partitionCores: 0.000_000_7)
     private static let emptyStoreMegabytes = 0.13
     private static let storedNodeMegabytes = 0.000_38
     /// A run of 20 commands without output, and its audit records.
@@ -52,13 +55,16 @@ struct CapacityEstimate {
 
     init(_ workload: Workload) {
         let nodes = Double(workload.nodes)
+        let partitions = Double(workload.partitions)
+        let kafkaMegabytes = partitions == 0 ? 0 : Self.kafka.megabytes + partitions * Self.kafka.partitionMegabytes
+        let kafkaCores = partitions * Self.kafka.partitionCores
         let rate = workload.probeRates.values.reduce(0, +)
         let waking = Self.wakeUps.cores * rate / (rate + Self.wakeUps.halfAtRate)
-        self.cores = workload.probeRates.reduce(Self.idleCores + waking) { sum, probes in
+        self.cores = workload.probeRates.reduce(Self.idleCores + waking + kafkaCores) { sum, probes in
             let similar = ["plugin", "ssh"].contains(probes.key) ? "nagios" : "http"
             return sum + probes.value * (Self.probeSeconds[probes.key] ?? Self.probeSeconds[similar] ?? 0)
         }
-        self.memoryMegabytes = Self.baseMegabytes + nodes * Self.nodeMegabytes
+        self.memoryMegabytes = Self.baseMegabytes + nodes * Self.nodeMegabytes + kafkaMegabytes
         self.auditMegabytes = workload.audit.map(Self.megabytes) ?? 0
         self.diskMegabytes =
             Self.emptyStoreMegabytes + nodes * Self.storedNodeMegabytes + Double(workload.storedRuns)

@@ -183,6 +183,9 @@ struct Check: AsyncParsableCommand {
                 renderer.render(runbook.diagnostics) { Terminal.write($0, to: STDOUT_FILENO) }
                 Terminal.output("")
             }
+            if let sections = runbook.missingSections {
+                Terminal.output(sections + "\n")
+            }
             let errors = runbook.diagnostics.count { $0.severity == .error }
             let warnings = runbook.diagnostics.count - errors
             let steps = runbook.configurationSummary ?? runbook.plan.map { "\($0.stateCount.counted("step")), " } ?? ""

@@ -37,14 +37,13 @@ struct ConfigCheck: ParsableCommand {
     var strict = false
 
     func run() throws {
-        var loaded = WatchRules.withRunbooksChecked(
-            WatchRules.withMaintenanceChecked(try self.files.loadFiles(leavingOutIncompleteChannels: true))
-        )
+        let read = try self.files.loadFiles(leavingOutIncompleteChannels: true)
+        var loaded = WatchRules.withRunbooksChecked(WatchRules.withMaintenanceChecked(read))
         loaded.diagnostics += try self.errorsOfOtherEnvironments(loaded)
         guard let file = loaded.files.first else {
             throw ExitCode.weFailed
         }
-        let checked = RunbookFile.of(loaded, file)
+        let checked = RunbookFile.of(loaded, file).withMissingSections(of: read)
         let rules = LoadedRules(loaded.configuration?.diagnosis.rules ?? [])
         for message in rules.messages {
             Terminal.printMessage(message)

@@ -67,7 +67,7 @@ struct Serve: AsyncParsableCommand {
         let output = DaemonLog(format: self.format, file: self.logFile)
         let log = output.buffer
         let files = ServiceFiles(loader: self.configuration.loader, runbooks: self.files, log: output)
-        let reloader = try await Self.load(files, restoring: inherited.flatMap { FileSnapshot(bytes: $0) })
+        let reloader = try await self.load(files, restoring: inherited.flatMap { FileSnapshot(bytes: $0) })
         let first = reloader.current.configuration
         let manager = SystemdNotifier(environment: Environment.all, process: getpid())
         let signals = DaemonSignals(manager: manager, log: log) { files.requestReload() }
@@ -159,7 +159,7 @@ struct Serve: AsyncParsableCommand {
     }
 
     /// Loads the files that were in effect before a restart, or else those on disk; exits if these have errors.
-    private static func load(_ files: ServiceFiles, restoring snapshot: FileSnapshot?) async throws -> Reloader {
+    private func load(_ files: ServiceFiles, restoring snapshot: FileSnapshot?) async throws -> Reloader {
         if let restored = snapshot.flatMap(files.restore) {
             return Reloader(files, files: restored)
         }
@@ -167,12 +167,23 @@ struct Serve: AsyncParsableCommand {
             return Reloader(files, files: try await files.loadFirst())
         } catch let failure as LoadFailure {
             await files.pageFailedStart(failure)
+            self.printMissingSections()
             switch failure.kind {
             case .invalid: throw ExitCode.negativeResult
             case .unusable: throw ExitCode.askedWrongly
             case .system: throw ExitCode.weFailed
             }
         }
+    }
+
+    private func printMissingSections() {
+        guard case .success = TextFile.readStored(self.configuration.resolvedPath),
+            let configuration = try? self.configuration.loadFiles(needsCurrentNodes: false).configuration,
+            let sections = MissingSections.text(for: configuration)
+        else {
+            return
+        }
+        Terminal.printMessage("\n\(sections)")
     }
 
     private func logMonitoredRunbooks(_ configuration: SelfhealConfiguration, _ runbooks: [Daemon.Runbook]) {

@@ -134,7 +134,7 @@ extension ConfigurationReader {
     private func expect(_ runbook: String, isWatched: Bool, for key: Spanned<String>, _ site: SelfhealConfiguration) {
         let isThere = site.watches(runbook)
         if isWatched, !isThere {
-            let remedy = "add 'watch: { runbooks: [runbooks/\(runbook).yaml] }'"
+            let remedy = "add 'watch: { runbooks: [\(BuiltinPath.prefix)\(runbook)] }'"
             self.sink.report(.lacking("the runbook '\(runbook)'", for: key, help: remedy))
         } else if !isWatched, isThere {
             let remedy = "it is disabled here, but '\(runbook)' is watched; remove it from 'watch: { runbooks: … }'"

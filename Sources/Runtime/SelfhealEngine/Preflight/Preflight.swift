@@ -8,6 +8,16 @@ package import SelfhealConfiguration
 
 /// A place where a runbook needs something that the configuration lacks.
 package struct PreflightProblem: Hashable, Sendable {
+    /// An entry that the configuration lacks.
+    package enum Lack: Hashable, Sendable {
+        case ssh
+        case service(String)
+        case channel(String)
+        case approver(Approver)
+    }
+
+    /// Set if adding this entry fixes the problem.
+    package var lack: Lack?
     /// `nil` for the runbook as a whole, such as its `targets`.
     package var place: Place?
     /// The selection concerned, if any.
@@ -78,7 +88,9 @@ package struct Preflight {
 
     private var unknownReportChannels: [PreflightProblem] {
         self.problems(withChannels: self.binding.plan.reportChannels).map {
-            PreflightProblem(word: $0.word, message: $0.message, help: $0.help)
+            var problem = PreflightProblem(word: $0.word, message: $0.message, help: $0.help)
+            problem.lack = $0.lack
+            return problem
         }
     }
 
@@ -231,6 +243,7 @@ package struct Preflight {
                 help: problem.help
             )
             mismatch.isWarning = self.handlesRefusal(step)
+            mismatch.lack = problem.lack
             return mismatch
         }
     }
@@ -266,8 +279,10 @@ package struct Preflight {
         let help: String
         /// The offending word in the step, if there is one.
         let word: String?
+        let lack: PreflightProblem.Lack?
 
-        init(_ message: String, _ help: String, word: String? = nil) {
+        init(_ message: String, _ help: String, word: String? = nil, lack: PreflightProblem.Lack? = nil) {
+            self.lack = lack
             self.message = message
             self.help = help
             self.word = word
@@ -304,7 +319,8 @@ package struct Preflight {
             on: step,
             where: { $0.ssh == nil && !isPod($0) && step.toolSites[$0.name]?.isLocal != true },
             { "commands cannot be sent to \($0): SSH access is not configured" },
-            "add 'ssh:' with a user, a key and a pinned host key"
+            "add 'ssh:' with a user, a key and a pinned host key",
+            lack: .ssh
         )
         if case .service(let name, let verb) = action.command {
             let nodes = (step.targets?.candidates ?? []).compactMap { self.binding.inventory[$0] }
@@ -320,7 +336,8 @@ package struct Preflight {
                     : services.contains(name) && verb == .reload
                         ? "give the service a 'reload' command"
                         : "define the service in the configuration; \(known)",
-                word: name
+                word: name,
+                lack: services.contains(name) || nodes.contains(where: isPod) ? nil : .service(name)
             )
         }
         return problems + (action.verify.map { self.problems(with: $0.probe, step) } ?? [])
@@ -334,7 +351,8 @@ package struct Preflight {
         where isWrong: (Node) -> Bool,
         _ message: (String) -> String,
         _ help: String,
-        word: String? = nil
+        word: String? = nil,
+        lack: PreflightProblem.Lack? = nil
     ) -> [Problem] {
         guard let targets = step.targets else {
             return []
@@ -345,7 +363,7 @@ package struct Preflight {
         guard !wrong.isEmpty, isCertain || wrong.count == nodes.count else {
             return []
         }
-        return [Problem(message(wrong.map(\.name.text).joined(separator: ", ")), help, word: word)]
+        return [Problem(message(wrong.map(\.name.text).joined(separator: ", ")), help, word: word, lack: lack)]
     }
 
     // MARK: Approvers
@@ -356,7 +374,7 @@ package struct Preflight {
                 self.channels.isEmpty
                 ? "the configuration has no channels" : "available channels: \(self.channels.joined(separator: ", "))"
             let message = "the configuration has no channel '\(channel)'"
-            return Problem(message, list, word: channel)
+            return Problem(message, list, word: channel, lack: .channel(channel))
         }
     }
 
@@ -368,11 +386,20 @@ package struct Preflight {
             case .role(let role):
                 let known = Set(people.flatMap(\.roles)).sorted().joined(separator: ", ")
                 let help = "roles in 'people:': \(known.isEmpty ? "none" : known)"
-                problems.append(Problem("no entry of 'people:' has the role '\(role)'", help, word: approver.text))
+                problems.append(
+                    Problem(
+                        "no entry of 'people:' has the role '\(role)'",
+                        help,
+                        word: approver.text,
+                        lack: .approver(approver)
+                    )
+                )
             case .person(let name):
                 let known = people.map(\.name.text).joined(separator: ", ")
                 let help = "available people: \(known.isEmpty ? "none" : known)"
-                problems.append(Problem("'people:' has no '\(name)'", help, word: approver.text))
+                problems.append(
+                    Problem("'people:' has no '\(name)'", help, word: approver.text, lack: .approver(approver))
+                )
             }
         }
         return problems
