@@ -19,22 +19,32 @@ services:
 
   kafka1:
     <<: *broker
+    container_name: selfheal-kafka1
     environment: { <<: *broker-environment, KAFKA_BROKER_ID: 1, KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka1:9092" }
   kafka2:
     <<: *broker
+    container_name: selfheal-kafka2
     environment: { <<: *broker-environment, KAFKA_BROKER_ID: 2, KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka2:9092" }
   kafka3:
     <<: *broker
+    container_name: selfheal-kafka3
     environment: { <<: *broker-environment, KAFKA_BROKER_ID: 3, KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka3:9092" }
 
   selfheal:
     build: { context: ../../dist, dockerfile: ../deploy/Containerfile }
     init: true                             # reaps the processes that local commands leave behind
-    depends_on: [kafka1, kafka2, kafka3, mail]
+    depends_on: [kafka1, kafka2, kafka3, mail, engine]
     ports: ["127.0.0.1:9480:9480"]
     volumes:
       - ./selfheal:/etc/selfheal:ro
       - store:/var/lib/selfheal
+
+  # For development only: the container engine's socket gives this container root's rights on your machine.
+  engine:
+    image: nginx:1.26-alpine
+    volumes:
+      - ./engine.conf:/etc/nginx/nginx.conf:ro
+      - ${ENGINE_SOCKET:-/var/run/docker.sock}:/run/engine.sock
 
   prometheus:
     image: prom/prometheus:v2.53.2

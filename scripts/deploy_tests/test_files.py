@@ -22,7 +22,8 @@ class FileTests(Case):
 
     def test_compose_mounts_configurations_that_their_programs_accept(self) -> None:
         words = ["--file", str(DEPLOY / "compose/compose.yaml"), "config", "--format", "json"]
-        services = json.loads(run(tool("docker-compose"), *words))["services"]
+        environment = {"ENGINE_SOCKET": str(self.write("engine.sock", ""))}
+        services = json.loads(run(tool("docker-compose"), *words, env=environment))["services"]
         for service in services.values():
             self.assertLessEqual({port["host_ip"] for port in service.get("ports", [])}, {"127.0.0.1"})
             for volume in service.get("volumes", []):
@@ -102,7 +103,7 @@ class FileTests(Case):
             "selfheal_files": {},
         }
         runbook = self.write(
-            "runbooks/report_broker.yaml", (DEPLOY / "compose/selfheal/report_broker.yaml").read_text()
+            "runbooks/start_broker.yaml", (DEPLOY / "compose/selfheal/start_broker.yaml").read_text()
         )
         # The other tasks change the whole machine. The play fails before the handlers, which would restart the service.
         configure = {"import_role": {"name": "selfheal", "tasks_from": "configure"}}
@@ -116,6 +117,6 @@ class FileTests(Case):
         self.assertNotIn("`d`", output)
         self.assertEqual(sorted(os.listdir(etc)), ["environment", "runbooks", "selfheal.yaml"])
         self.assertEqual(documents(self.read("etc/selfheal.yaml"))[0]["store"], {"folder": "/var/lib/selfheal"})
-        self.assertEqual(self.read("etc/runbooks/report_broker.yaml"), runbook.read_text())
+        self.assertEqual(self.read("etc/runbooks/start_broker.yaml"), runbook.read_text())
         self.assertEqual((etc / "environment").stat().st_mode & 0o777, 0o600)
         self.assertEqual(run("sh", "-c", '. ./environment; printf %s "$PASSWORD"', cwd=etc), password)

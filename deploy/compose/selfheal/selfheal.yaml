@@ -17,7 +17,7 @@ notifications:
     oncall: { kind: smtp, server: "smtp://mail:1025", tls: never, from: selfheal@example.com, to: [oncall@example.com] }
 
 watch:
-  runbooks: [report_broker.yaml]
+  runbooks: [start_broker.yaml]
   channels: [oncall]
 
 http: { listen: "0.0.0.0:9480", url: "http://127.0.0.1:9480" }
