@@ -12,7 +12,7 @@ import Testing
     private static let ready = "{ run: { targets: node, command: [await-startup], effect: reads } }"
     private static let drain = "{ run: { targets: node, command: [drain], effect: changes, drains: node } }"
     private static let prune = "run: { targets: web, command: [find, /var/backups, -mtime, '+14', -delete]"
-    private static let wipe = "report_to: [oncall]\nsteps:\n- \(prune), effect: wipes }  # selfheal: allow RB0420"
+    private static let wipe = "report_to: [oncall]\nsteps:\n- \(prune), effect: wipes }"
 
     private static func roll(_ steps: String...) -> String {
         "report_to: [oncall]\nsteps: [{ for_each: { as: node, in: web }, steps: [\(steps.joined(separator: ", "))] }]"
@@ -25,7 +25,7 @@ import Testing
     private static let cases: [(String, Bool)] = [
         (roll(restart), false), (roll(restart, ready), true), ("assume: { full_stop: [web] }\n" + roll(restart), true),
         ("triggers: [{ cron: '0 2 * * *' }]\nautonomy: automatic\nsteps:\n- \(prune), effect: changes }", true),
-        ("\(wipe) because they are old", false), ("\(wipe), RB0401 because they are old", true),
+        (wipe, false), ("\(wipe)  # selfheal: allow RB0401 because they are old", true),
     ]
 
     @Test(arguments: cases)
@@ -41,7 +41,7 @@ import Testing
     {
         let project = try Self.project(Self.roll(Self.drain, Self.restart, Self.ready))
         let plain = try await Selfheal.run("verify", "\(project.directory)/it.yaml")
-        #expect(plain.status == 0 && plain.output.hasPrefix("! all nodes of a role"), "\(plain)")
+        #expect(plain.status == 0 && plain.output.contains("it.yaml.\n! all nodes of a role"), "\(plain)")
         #expect(!plain.output.contains("never breaks a quorum"), "\(plain)")
         #expect(try await Selfheal.run("verify", "--strict", "\(project.directory)/it.yaml").status == 1)
     }
