@@ -279,7 +279,7 @@ steps:
                 ${{ active }} is fenced, but ${{ drained.missing_records }} of its records were not copied within
                 ${{ parameters.drain_time }}. No cluster gets writes now.
 
-                Move the clients to ${{ to }} without them? A refusal removes the fence.
+                Move the clients to ${{ to }} without them?
               from: [role:cto]
               timeout: 5m
               on_timeout: refused
@@ -291,7 +291,7 @@ steps:
           message: |-
             ${{ active }} is fenced, but consumers would skip more than was accepted. No cluster gets writes now.
             ${{ drained.skips.join('\n') }}
-            Move the clients to ${{ to }} anyway? A refusal removes the fence.
+            Move the clients to ${{ to }} anyway?
           from: [role:on_call, role:eng_vp]
           needed: 2
           timeout: 2m
@@ -323,7 +323,7 @@ steps:
   - title: Move the clients
     if_failed:
       escalate: >-
-        The move stopped halfway, at ${{ run.step }}: ${{ run.reason }}. Clients may have no cluster to write to.
+        The move stopped halfway: ${{ run.reason }}. Clients may have no cluster to write to.
         ${{ active }} was fenced, and this run keeps the lock. Fix the cause, and continue with
         'selfheal retry ${{ run.id }}'.
     steps:

@@ -383,7 +383,7 @@ steps:
           message: &larger_loss |-
             ${{ primary }} is fenced, but the loss exceeds the approved one. No cluster gets writes now.
             ${{ ([fenced.loss] + fenced.skips).join('\n') }}
-            Continue? A refusal removes the fence.
+            Continue?
           from: [role:cto]
           timeout: 15m
           on_timeout: refused
@@ -419,7 +419,7 @@ steps:
   - title: Move the clients
     if_failed:
       escalate: >-
-        The failover stopped halfway, at ${{ run.step }}: ${{ run.reason }}. Clients may have no cluster to write to.
+        The failover stopped halfway: ${{ run.reason }}. Clients may have no cluster to write to.
         ${{ primary }} was fenced, the mirror is stopped, and this run keeps the lock. Fix the cause, and continue with
         'selfheal retry ${{ run.id }}'.
     steps:

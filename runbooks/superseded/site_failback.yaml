@@ -406,7 +406,7 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        The failback stopped halfway, at ${{ run.step }}: ${{ run.reason }}. Producers may be unable to write. Continue
+        The failback stopped halfway: ${{ run.reason }}. Producers may be unable to write. Continue
         manually from this step, do not start the runbook again, and let only one side accept writes. The lock is still
         held.
   - id: stop_half_way
@@ -417,7 +417,7 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        ${{ parameters.primary }} is the primary again, but ${{ run.step }} failed: ${{ run.reason }}. To finish, run
+        ${{ parameters.primary }} is the primary again, but a step failed: ${{ run.reason }}. To finish, run
         ${{ parameters.site_folder }}/resume-automation, then ${{ parameters.site_folder }}/lock release ${{ run.id }}
   - id: stop_at_the_end
     finish: { outcome: escalated, message: "${{ run.reason }}" }
@@ -454,7 +454,7 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        The failback stopped at ${{ run.step }}: ${{ run.reason }}. Clients are still in ${{ parameters.secondary }}. If
+        The failback stopped: ${{ run.reason }}. Clients are still in ${{ parameters.secondary }}. If
         these were started, end them manually: copying back (stop the service mirror_back), the suspension of other
         automation (${{ parameters.site_folder }}/resume-automation) and the lock (${{ parameters.site_folder }}/lock
         release ${{ run.id }}).
@@ -463,4 +463,4 @@ steps:
 
 on_failure:
   - id: tell_failure
-    notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
+    notify: { channels: [oncall], severity: critical, message: "Failed: ${{ run.reason }}" }

@@ -476,7 +476,7 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        The failover stopped at ${{ run.step }}: ${{ run.reason }}. ${{ parameters.secondary }} was not promoted, and
+        The failover stopped: ${{ run.reason }}. ${{ parameters.secondary }} was not promoted, and
         the completed steps are being rolled back.
   - id: give_up
     finish: { outcome: escalated, message: "${{ run.reason }}" }
@@ -486,7 +486,7 @@ steps:
 
 on_failure:
   - id: tell_failure
-    notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
+    notify: { channels: [oncall], severity: critical, message: "Failed: ${{ run.reason }}" }
 
 # Runs however the run ends, also after a cancel. Until the promotion only the primary has all records, so it is
 # unfenced.
@@ -565,7 +565,7 @@ finally:
       channels: [oncall]
       severity: critical
       message: >-
-        The failover stopped halfway, at ${{ run.step }}: ${{ run.reason }}. ${{ steps.switch_producers.succeeded ?
+        The failover stopped halfway: ${{ run.reason }}. ${{ steps.switch_producers.succeeded ?
         parameters.secondary + ' accepts writes.' : 'POSSIBLY NO DATACENTER ACCEPTS WRITES.' }}
         ${{ parameters.primary }} ${{ steps.still_fenced.outcome in ['', 'succeeded'] ? 'is fenced' :
         'MAY ALSO ACCEPT WRITES: fence it first' }}. The mirror is stopped, other automation is suspended, and the lock

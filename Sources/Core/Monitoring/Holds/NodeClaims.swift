@@ -265,7 +265,7 @@ package struct NodeClaims: Sendable {
         for effect in effects {
             switch effect {
             case .note(.summary(let summary)):
-                stopped = binding.plan.intendedStops(in: summary).map { self.name(of: $0, in: binding) }
+                stopped = summary.retired.map { self.name(of: $0, in: binding) }
             case .note(.tookDown(let node, _)): self.claim(node, for: binding, at: event.moment)
             case .note(.returned(let node)):
                 let name = self.name(of: node, in: binding)
@@ -280,9 +280,7 @@ package struct NodeClaims: Sendable {
                 }
                 self.withdrawClaim(of: binding.run, on: name)
             case .note(.unpaused): self.waiting[binding.run] = nil
-            case .finish(let outcome, _):
-
-                self.lapse(binding.run, at: event.moment, intending: outcome == .succeeded ? stopped : [])
+            case .finish: self.lapse(binding.run, at: event.moment, intending: stopped)
             default: break
             }
         }
@@ -401,16 +399,5 @@ package struct NodeClaims: Sendable {
         if !wasSent, let counted = ticket.counted, self.lastChanges[counted.target]?.at == counted.at {
             self.lastChanges[counted.target] = counted.previous
         }
-    }
-}
-
-extension Plan {
-    /// Returns the stopped nodes that it declares to leave so, or else those that none of its steps could have started.
-    fileprivate func intendedStops(in summary: EndingSummary) -> [NodeName] {
-        guard self.assumptions?.leftStopped == nil else {
-            return summary.leftovers.stopped.map(\.node)
-        }
-        return self.states.contains { [.starts, .restarts].contains($0.state.action.acting?.effect) }
-            ? [] : summary.retired
     }
 }

@@ -32,7 +32,7 @@ package struct EndingSummary: Hashable, Sendable {
 
     package var results: [Result]
     package var leftovers: Leftovers
-    /// The stopped nodes whose last change was their stop, so that no later step can have been meant to start them.
+    /// The nodes that a successful run means to leave stopped.
     package var retired: [NodeName] = []
 
     /// Whether it says more than that nodes are done.
@@ -93,8 +93,21 @@ extension RunContext {
             guard let node = result.node else { return result.status != .tolerated }
             return result.status == .done && self.inventory[node] == nil
         }
-        let retired = leftovers.stopped.filter { log[$0.node].entries.last?.key == $0.step }.map(\.node)
+        let retired = outcome.isEarly ? [] : leftovers.stopped.filter { self.isIntended($0, log) }.map(\.node)
         return EndingSummary(results: results.sorted { $0.name < $1.name }, leftovers: leftovers, retired: retired)
+    }
+
+    /// Whether a stop's runbook declares that it may last, or no step can have been meant to end it.
+    private func isIntended(_ stop: StoppedNode, _ log: ChangeLog) -> Bool {
+        let (plan, path) = (self.plan, stop.step.text.stepPath)
+        let isDeclared =
+            plan.assumptions?.leftStopped != nil
+            || plan.stepPaths.contains { step in
+                guard case .call(let call) = plan[step.id].action else { return false }
+                return call.leavesStopped == true && path.hasPrefix(step.path + "/")
+            }
+        let canStart = plan.states.contains { [.starts, .restarts].contains($0.state.action.acting?.effect) }
+        return stop.state == .stopped && (isDeclared || !canStart && log[stop.node].entries.last?.key == stop.step)
     }
 
     private func result(ofSuccessOn node: NodeName?, _ log: ChangeLog) -> EndingSummary.Result? {

@@ -55,6 +55,7 @@ extension RunbookCompiler {
             settings: called.plan.settings
         )
         action.outputs = called.outputs
+        action.leavesStopped = called.plan.assumptions?.leftStopped == nil ? nil : true
         return .call(action)
     }
 

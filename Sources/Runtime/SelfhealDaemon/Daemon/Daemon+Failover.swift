@@ -58,11 +58,8 @@ extension Daemon {
     private func give(_ parameters: [String: Fact], to monitor: ClusterMonitor) {
         let reloader = self.dependencies.reloader
         let digests = reloader?.digests
-        var runbooks = reloader?.current.runbooks ?? monitor.current.all
-        for index in runbooks.indices where FailoverPair(of: runbooks[index].plan)?.names(parameters) == true {
-            runbooks[index].parameters.merge(parameters) { $1 }
-        }
-        monitor.adopt(runbooks)
+        monitor.current.direction.withLock { $0 = parameters }
+        monitor.adopt(reloader?.current.runbooks ?? monitor.current.all)
         // A reload in the meantime must not be lost.
         if reloader?.digests != digests {
             self.give(parameters, to: monitor)

@@ -68,12 +68,19 @@ final class CurrentRunbooks: Sendable {
     }
 
     private let state: Mutex<State>
+    /// The failover's parameters as the coordinator last decided them, which outlast a reload.
+    let direction = Mutex<[String: Fact]>([:])
 
     init(_ runbooks: [Daemon.Runbook], _ configuration: SelfhealConfiguration, _ scope: MonitorScope) {
         self.state = Mutex(State(runbooks, configuration, scope))
     }
 
     func change(_ runbooks: [Daemon.Runbook], _ configuration: SelfhealConfiguration, _ scope: MonitorScope) {
+        var runbooks = runbooks
+        let direction = self.direction.withLock { $0 }
+        for index in runbooks.indices where FailoverPair(of: runbooks[index].plan)?.names(direction) == true {
+            runbooks[index].parameters.merge(direction) { $1 }
+        }
         let state = State(runbooks, configuration, scope)
         self.state.withLock { $0 = state }
     }
