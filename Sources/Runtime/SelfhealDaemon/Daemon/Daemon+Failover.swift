@@ -12,6 +12,7 @@ import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import Synchronization
 import WatchSettings
 
 /// Measures the primary while it is reachable, and reports whatever would spoil a failover.
