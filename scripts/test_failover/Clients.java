@@ -98,6 +98,11 @@ public class Clients {
             settings.putAll(Map.of("security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN", "sasl.jaas.config",
                 "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"shop\" password=\"shop\";"));
         }
+        if (servers.endsWith(":9095")) {
+            settings.putAll(Map.of("security.protocol", "SASL_SSL", "sasl.mechanism", "SCRAM-SHA-512", "sasl.jaas.config",
+                "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"shop\" password=\"shop\";",
+                "ssl.truststore.type", "PEM", "ssl.truststore.location", "certificate.pem"));
+        }
         for (int i = 0; i < pairs.length; i += 2) settings.put((String) pairs[i], pairs[i + 1]);
         return settings;
     }
@@ -195,7 +200,8 @@ public class Clients {
 
     static void create(String servers, String topic, int partitions) throws Exception {
         try (var admin = Admin.create(settings(servers))) {
-            var description = new NewTopic(topic, partitions, (short) 1).configs(Map.of("max.message.bytes", "2000000"));
+            var description = new NewTopic(topic, Optional.of(partitions), Optional.<Short>empty())
+                .configs(Map.of("max.message.bytes", "2000000"));
             admin.createTopics(List.of(description)).all().get();
         }
     }

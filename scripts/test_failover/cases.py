@@ -30,6 +30,10 @@ class Case:
     gate: str = "ask_cto"
     # The brokers have ACLs, and a second listener for the producers that ignore the coordinator.
     is_secured: bool = False
+    # Selfheal and the applications log in with SCRAM over TLS.
+    uses_tls: bool = False
+    brokers: int = 1
+    stale_after: str = "60s"
 
 
 APPROVERS = {"ask_cto": "cleo", "ask_on_call": "ada"}
@@ -60,13 +64,14 @@ class RoundTrip:
         self.binary = binary
         self.figures: dict[str, object] = {}
         self.has_failed = False
-        west_brokers = 2 if case.stops_west_broker else 1
+        west_brokers = 2 if case.stops_west_broker else case.brokers
         self.site = Site(
             kafka,
             uses_connect=case.uses_connect,
             is_identity=case.is_identity,
             is_secured=case.is_secured,
-            west_brokers=west_brokers,
+            uses_tls=case.uses_tls,
+            brokers=(case.brokers, west_brokers),
         )
         self.east, self.west = self.site.datacenters
         # The records of east that had no copy on west when the failover ended.
@@ -112,6 +117,7 @@ class RoundTrip:
         self.applications.start(self.east)
         self.site.start_mirror()
         settings: dict[str, object] = {"tolerated_loss": self.case.tolerated_loss, "pattern_groups": BY_PATTERN}
+        settings["mirror_stale_after"] = self.case.stale_after
         if self.case.rolls_back_first:
             settings["fence_within"] = "1s"
         self.site.write_configuration(settings)
@@ -269,12 +275,12 @@ class RoundTrip:
         self.applications.execute("resume")
         self.await_writes(self.west, 100, time.time())
 
-    def check_uncopied(self, on_east: list[Record]) -> None:
+    def check_uncopied(self, on_source: list[Record]) -> None:
         """Checks that the ranges that Selfheal reports hold exactly the records without a copy."""
         ranges = self.daemon.status()["uncopied"]
         reported = {
             record.id
-            for record, each in itertools.product(on_east, ranges)
+            for record, each in itertools.product(on_source, ranges)
             if (record.topic, record.partition) == (each["topic"], each["partition"])
             and each["first"] <= record.offset <= each["last"]
         }

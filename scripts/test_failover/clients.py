@@ -85,9 +85,9 @@ class Applications(Jvm):
 
     def start(self, datacenter: Datacenter) -> None:
         # A new group begins at the end of its topics, so the producers wait until both groups have committed.
-        self._move("consumers", datacenter.name, datacenter.servers)
+        self._move("consumers", datacenter.name, datacenter.client_servers)
         self.drain()
-        self._move("producers", datacenter.name, datacenter.servers)
+        self._move("producers", datacenter.name, datacenter.client_servers)
         self.start_stale_producer(datacenter)
         threading.Thread(target=self._follow_keys, daemon=True).start()
 

@@ -10,6 +10,7 @@ import os
 import re
 import shlex
 import shutil
+import signal
 import subprocess
 import urllib.request
 from collections.abc import Sequence
@@ -25,6 +26,8 @@ APPLICATIONS = "10.4.0.1"
 CONNECTORS = ("source", "checkpoint", "heartbeat")
 # Short-lived JVMs use the least CPU time without the optimizing compiler.
 JVM_OPTIONS = ["-Xms32m", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
+# Each SASL login makes a reverse lookup. No DNS server is in reach, so that would block a broker's thread for 10 s.
+JVM_OPTIONS.append("-Djdk.net.hosts.file=/etc/hosts")
 # The second listener's user needs an ACL; all others are anonymous.
 SECURITY = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -34,6 +37,17 @@ SECURITY = {
     "listener.name.sasl_plaintext.plain.sasl.jaas.config": (
         'org.apache.kafka.common.security.plain.PlainLoginModule required user_shop="shop";'
     ),
+}
+SCRAM = "SCRAM-SHA-512"
+# A second listener for Selfheal and the applications. Each user's password is its name.
+ENCRYPTION = {
+    "sasl.enabled.mechanisms": SCRAM,
+    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
+    "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config": (
+        "org.apache.kafka.common.security.scram.ScramLoginModule required;"
+    ),
+    "ssl.keystore.type": "PEM",
+    "ssl.keystore.location": "keystore.pem",
 }
 
 
@@ -68,7 +82,8 @@ class Network:
 class Datacenter:
     """A Kafka cluster, whose first broker is also its controller, and the host of the mirror into it."""
 
-    def __init__(self, name: str, subnet: str, brokers: int, kafka: Path, *, is_secured: bool) -> None:
+    def __init__(self, name: str, subnet: str, brokers: int, kafka: Path, *, is_secured: bool, uses_tls: bool) -> None:
+        self.uses_tls = uses_tls
         self.name = name
         self.is_secured = is_secured
         self.cluster_id = name.ljust(22, "A")
@@ -76,8 +91,9 @@ class Datacenter:
         self.kafka = kafka
         self.ids = range(1, brokers + 1)
         self.servers = ",".join(f"{subnet}.{number}:9092" for number in self.ids)
+        self.client_servers = self.servers.replace(":9092", ":9095") if uses_tls else self.servers
         # Selfheal's configuration does not name the second listener.
-        self.stale_servers = self.servers.replace(":9092", ":9094") if is_secured else self.servers
+        self.stale_servers = self.servers.replace(":9092", ":9094") if is_secured else self.client_servers
         self.flow = "east-to-west" if name == "west" else "west-to-east"
         self.network = Network(name, subnet, [9, *self.ids])
         self.directory = Path(name).resolve()
@@ -100,6 +116,7 @@ class Datacenter:
             controller = f"{self.subnet}.1:9093"
             listener = f"PLAINTEXT://{self.subnet}.{number}:9092"
             listener += f",SASL_PLAINTEXT://{self.subnet}.{number}:9094" if self.is_secured else ""
+            listener += f",SASL_SSL://{self.subnet}.{number}:9095" if self.uses_tls else ""
             settings = {
                 "node.id": number,
                 "process.roles": "broker,controller" if number == 1 else "broker",
@@ -116,9 +133,12 @@ class Datacenter:
                 "transaction.state.log.num.partitions": 1,
                 "log.cleaner.dedupe.buffer.size": 4 << 20,
                 **(SECURITY if self.is_secured else {}),
+                **(ENCRYPTION if self.uses_tls else {}),
             }
             path.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-            run(*self.tool("kafka-storage", "format", "--cluster-id", self.cluster_id, "--config", path))
+            users = ["selfheal", "shop"] if self.uses_tls and number == 1 else []
+            logins = [f"--add-scram={SCRAM}=[name={user},password={user}]" for user in users]
+            run(*self.tool("kafka-storage", "format", "--cluster-id", self.cluster_id, "--config", path, *logins))
         log = path.with_suffix(".log")
         log.write_text("")
         self.brokers[number] = spawn(log, *self.tool("kafka-server-start", path))
@@ -148,6 +168,13 @@ class Datacenter:
             commands.append(f"add rule ip cut {hook} {link} eth0 {exception} drop")
         run(*self.network.enter, "nft", "; ".join(commands))
 
+    def lose_mirror_host(self) -> None:
+        """Kills the dedicated mirror, and drops the logins to its host until 'reconnect'."""
+        os.kill(int((self.directory / "mirror_maker.pid").read_text()), signal.SIGKILL)
+        (self.directory / "mirror_maker.pid").unlink()
+        chain = "add chain ip cut input { type filter hook input priority 0; }"
+        run(*self.network.enter, "nft", f"add table ip cut; {chain}; add rule ip cut input tcp dport 22 drop")
+
     def reconnect(self) -> None:
         run(*self.network.enter, "nft", "add table ip cut; delete table ip cut")
 
@@ -175,7 +202,14 @@ class Site:
     """All servers of a case. The files are the shipped ones, with fewer brokers and the chosen policy."""
 
     def __init__(
-        self, kafka: Path, *, uses_connect: bool, is_identity: bool, is_secured: bool, west_brokers: int
+        self,
+        kafka: Path,
+        *,
+        uses_connect: bool,
+        is_identity: bool,
+        is_secured: bool,
+        uses_tls: bool,
+        brokers: tuple[int, int],
     ) -> None:
         self.kafka = kafka
         self.uses_connect = uses_connect
@@ -183,12 +217,21 @@ class Site:
         self._workers: dict[str, Process] = {}
         for host in (1, 2, 3, 5):
             run("ip", "address", "add", f"10.3.0.{host}/32", "dev", "lo")
-        self.east = Datacenter("east", "10.1.0", 1, kafka, is_secured=is_secured)
-        self.west = Datacenter("west", "10.2.0", west_brokers, kafka, is_secured=is_secured)
+        self.east = Datacenter("east", "10.1.0", brokers[0], kafka, is_secured=is_secured, uses_tls=uses_tls)
+        self.west = Datacenter("west", "10.2.0", brokers[1], kafka, is_secured=is_secured, uses_tls=uses_tls)
         self.datacenters = (self.east, self.west)
         self.applications = Network("applications", "10.4.0", [1])
 
+    def _create_certificate(self) -> None:
+        names = ",".join(f"IP:{each.subnet}.{number}" for each in self.datacenters for number in each.ids)
+        key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "key.pem"]
+        subject = ["-subj", "/CN=kafka", "-addext", f"subjectAltName={names}"]
+        run("openssl", "req", "-x509", *key, *subject, "-out", "certificate.pem")
+        Path("keystore.pem").write_text(Path("key.pem").read_text() + Path("certificate.pem").read_text())
+
     def start(self) -> None:
+        if self.east.uses_tls:
+            self._create_certificate()
         for datacenter in self.datacenters:
             for number in datacenter.ids:
                 datacenter.start_broker(number)
@@ -289,6 +332,12 @@ class Site:
         if not self.east.is_secured:
             text = replace(text, r"^.*roles: \[test_client\].*\n", "")
         lab = Path.cwd()
+        if self.east.uses_tls:
+            text = replace(text, ", id: ", ", port: 9095, id: ")
+            sasl = f'mechanism: {SCRAM}, user: selfheal, password: "${{file:{lab}/password}}"'
+            Path("password").touch(0o600)
+            Path("password").write_text("selfheal")
+            text += f"kafka: {{ tls: {{ ca_file: {lab}/certificate.pem }}, sasl: {{ {sasl} }} }}\n"
         (lab / "rules").mkdir()
         lines = "".join(f"  {key}: {value}\n" for key, value in settings.items())
         text = replace(text, "^settings:\n", f"settings:\n  fence_directory: {lab}/rules\n{lines}")

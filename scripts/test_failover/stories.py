@@ -1,12 +1,16 @@
 """The cases: failovers with each kind of mirror, a planned switchover, and primaries that fail in other ways."""
 
 import itertools
+import re
 import signal
 import time
+from dataclasses import replace
 
 from ha_lab.sandbox import run
 
 from .cases import Case, RoundTrip, ids, is_fenced, sample, wait_slowly
+from .clients import BY_NAME, GROUPS
+from .daemon import Question
 from .servers import Datacenter
 
 
@@ -36,17 +40,86 @@ class Switchover(RoundTrip):
         self.daemon.await_notice("Clients write to west")
         self.say("a client that writes beside the mirror is reported")
 
-    def switch(self, target: Datacenter, name: str) -> None:
+    def switch(self, target: Datacenter, name: str) -> Question:
         self.daemon.start("multi_dc_switchover", "--param", f"to={target.name}")
         self.daemon.vote("approve", self.daemon.question("may_we_begin"), "ada", "vera")
         question = self.daemon.question("may_producers_stop")
         approved = self.daemon.vote("approve", question, "ada", "vera")
+        self.measure_pause(target, name, approved)
+        self.await_success(question, target)
+        self.check(self.daemon.status()["last_switchover"]["to"] == target.name, "the status lacks the success")
+        return question
+
+    def measure_pause(self, target: Datacenter, name: str, approved: float) -> None:
         first = self.await_writes(target, 1, approved)
         times = [each.seconds for each in self.applications.events("acknowledged", "orders")]
         pauses = (later - earlier for earlier, later in itertools.pairwise(times) if approved < later <= first)
         self.figures[f"s without writes: {name}"] = round(max(pauses), 1)
-        self.await_success(question, target)
-        self.check(self.daemon.status()["last_switchover"]["to"] == target.name, "the status lacks the success")
+        self.figures[f"s from approval to first write: {name}"] = round(first - approved, 1)
+
+
+class OtherSide(Switchover):
+    """Switches to west, loses it with the host of the mirror into east, fails over, and returns to west."""
+
+    def run(self) -> None:
+        self.set_up()
+        question = self.switch(self.west, "switchover")
+        self.applications.start_stale_producer(self.west)
+        self.audit("switchover", self.west, question)
+        wait_slowly("Selfheal reports that a failover from west is ready", self.is_ready)
+
+        self.east.lose_mirror_host()
+        # These orders get no copy, so the failover has a loss to report.
+        self.await_writes(self.west, 40, time.time())
+        self.west.cut_off(except_applications=False)
+        self.say("west is lost, with the host of the mirror into east")
+        question = self.daemon.question("may_it_start")
+        self.daemon.vote("approve", question, "ada")
+        self.daemon.await_notice("cannot reach the mirror into east")
+        run(self.binary, "confirm", question.run, "--as", "cleo")
+        question = self.daemon.question("ask_cto")
+        self.measure_pause(self.east, "failover", self.daemon.vote("approve", question, "cleo"))
+        self.await_success(question, self.east)
+        told = re.findall(r"(\d+) (?:records? \w+ known to be missing|more were written)", question.text)
+        self.figures["failover: told known + estimated"] = " + ".join(told)
+        self.check(told, f"the question gave no loss: {question.text}")
+        self.check("east has no copy" in str(self.daemon.status()["notes"]), "the status omits that east has no copy")
+        for datacenter in self.site.datacenters:
+            datacenter.reconnect()
+        on_west = self.auditor.records(self.west)
+        self.left_behind = ids(on_west) - ids(self.auditor.records(self.east))
+        self.audit("failover", self.east, question)
+        self.check_uncopied(on_west)
+
+        wait_slowly("the groups' sessions on west have expired", lambda: not self.auditor.has_members(self.west))
+        self.audit("return", self.west, self.switch(self.west, "return"))
+        acknowledgements = sorted(self.applications.events("acknowledged"))
+        writers = [name for name, _ in itertools.groupby(event.words[1] for event in acknowledgements)]
+        self.check(writers == ["east", "west", "east", "west"], f"writes were accepted in turn by {writers[:8]}")
+        for group in GROUPS:
+            aborted = set(self.applications.ids("aborted")) & set(self.applications.ids("read", group))
+            self.check(not aborted, f"{group} has read aborted {sample(aborted)}")
+        self.check_passive_writes(expected=False)
+
+    def audit(self, move: str, active: Datacenter, question: Question) -> None:
+        """Compares the clients' logs with the active cluster, and with what the approvers were told."""
+        records = self.settle(active)
+        lost = set(self.applications.ids("acknowledged")) - ids(records)
+        self.figures[f"{move}: lost"] = len(lost)
+        self.check(lost <= self.left_behind if move == "failover" else not lost, f"{active.name} lacks {sample(lost)}")
+        self.check_skipped(move, records)
+        self.check_names_groups(question)
+        told = re.search(rf"{BY_NAME} (\d+)(?: \(you accept up to (\d+)\))?", question.text)
+        self.figures[f"{move}: told skipped, bound"] = f"{told[1]}, {told[2] or '-'}" if told else "none"
+        acknowledged = set(self.applications.ids("acknowledged"))
+        unread = [len(acknowledged - set(self.applications.ids("read", group))) for group in GROUPS]
+        self.figures[f"{move}: unread, with the lost"] = " / ".join(map(str, unread))
+        if move != "failover":
+            skipped = ids(records) - self.left_behind - set(self.applications.ids("read", BY_NAME))
+            bound = int(told[2] or 0) if told else 0
+            self.check(len(skipped) <= bound, f"{BY_NAME} has skipped {sample(skipped)}, but {bound} were accepted")
+        self.applications.execute("resume")
+        self.await_writes(active, 100, time.time())
 
 
 class HungThenUnfenced(RoundTrip):
@@ -103,6 +176,7 @@ def unfence(datacenter: Datacenter) -> None:
     run("nft", "delete", "table", "inet", f"selfheal_fence_{datacenter.name}")
 
 
+OTHER_SIDE = Case(True, False, "cut", has_transactions=True, uses_tls=True, brokers=2, stale_after="30s")
 CASES: dict[str, tuple[type[RoundTrip], Case]] = {
     "default-dedicated": (RoundTrip, Case(False, False, "kill", stops_west_broker=True)),
     # The failed task leaves more records behind than on_call may give up, although heartbeats flow.
@@ -113,6 +187,8 @@ CASES: dict[str, tuple[type[RoundTrip], Case]] = {
         Case(True, True, "partition", has_transactions=True, tolerated_loss=20_000, gate="ask_on_call"),
     ),
     "switchover": (Switchover, Case(True, False, "none", is_secured=True)),
+    "other-side": (OtherSide, OTHER_SIDE),
+    "other-side-default": (OtherSide, replace(OTHER_SIDE, is_identity=False)),
     # The loss is tolerated, but only the role cto may overrule the witnesses.
     "hung-unfenced": (HungThenUnfenced, Case(True, False, "hang", tolerated_loss=20_000, is_secured=True)),
     "rebuilt": (Rebuilt, Case(True, False, "kill", is_secured=True)),
