@@ -6,7 +6,7 @@ description: |
   the coordinator names as active. While it serves, the run only checks readiness.
 
   Nothing changes before the approval. From the lock until its release, the engine checks the lock before each change.
-  A run that stops before the secondary is opened is rolled back. After that, returning needs a failback.
+  A run that stops before the secondary is opened is rolled back. After that, returning needs a planned move.
 severity: critical
 owner: kafka-platform
 
@@ -303,7 +303,7 @@ steps:
             ${{ primary }} ${{ situation }}.
             ${{ findings }}
             ${{ fence_risk }}
-            ${{ fence_it }}, fail over to ${{ secondary }}, and accept this loss? Returning needs a failback.
+            ${{ fence_it }}, fail over to ${{ secondary }}, and accept this loss? Returning needs a planned move.
           from: [role:cto]
           timeout: 15m
           on_timeout: refused
@@ -330,7 +330,7 @@ steps:
             ${{ primary }} ${{ situation }}.
             ${{ findings }}
             ${{ fence_risk }}
-            ${{ fence_it }} and fail over to ${{ secondary }}? Returning needs a failback.
+            ${{ fence_it }} and fail over to ${{ secondary }}? Returning needs a planned move.
           from: [role:on_call]
           timeout: 15m
           on_timeout: refused
@@ -461,7 +461,7 @@ steps:
       outcome: succeeded
       severity: critical
       message: |-
-        ${{ secondary }} has taken over, and has no copy. ${{ primary }} must stay fenced until a failback.
+        ${{ secondary }} has taken over, and has no copy. ${{ primary }} must stay fenced until a planned move.
         ${{ at_the_end.applications }}
 
 # Until the secondary is opened, only the primary has all records. A step that fails here does not keep the lock taken.

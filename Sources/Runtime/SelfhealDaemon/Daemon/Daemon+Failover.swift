@@ -210,7 +210,7 @@ extension Daemon {
         if let uncopied {
             watch.hasReportedReturn = true
             let text =
-                "\(direction.source) is reachable again, and must stay fenced until a failback. "
+                "\(direction.source) is reachable again, and must stay fenced until a planned move. "
                 + uncopied.text(of: direction.source)
             self.raise(DaemonProblem.uncopiedRecords, .warning, text)
         }
