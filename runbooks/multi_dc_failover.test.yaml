@@ -219,7 +219,10 @@ cases:
     answers: [&silent { failover: east, from: 1s, source_serving: false, mirror_silent: true }]
     table:
       - row: it is silent
-        expect: { outcome: succeeded, path: [..., cto_confirms_mirror_off, mirror_is_silent, ...] }
+        expect:
+          outcome: succeeded
+          path: [..., cto_confirms_mirror_off, mirror_is_silent, ...]
+          notices: [..., waits up to 15m for the role cto, ...]
       - { row: cleo cannot confirm it, people: { cleo: { answer: deny } }, expect: { outcome: escalated, commands: [] } }
       - { row: cleo does not answer, people: { cleo: { answer: never } }, expect: { outcome: escalated, commands: [] } }
       - row: it still writes

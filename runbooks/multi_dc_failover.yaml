@@ -250,6 +250,13 @@ steps:
       - title: Is the mirror out of reach?
         if: is_outage && is_mirror_lost && size(blocked) == 0
         then:
+          - title: Page, because a manual step is only a warning
+            notify:
+              channels: [oncall]
+              severity: critical
+              message: >-
+                The failover of ${{ primary }} waits up to 15m for the role cto to confirm that the unreachable mirror
+                into ${{ secondary }} is off. To see the step and confirm it: selfheal confirm ${{ run.id }}
           - id: cto_confirms_mirror_off
             title: Is the mirror switched off?
             confirm:
