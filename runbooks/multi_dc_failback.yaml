@@ -165,7 +165,7 @@ steps:
           message: |-
             ${{ ([copying] + found.skips + found.warnings).join('\n') }}
             ${{ found.mirrored ? 'Prepare' : 'Start copying them for' }} a move to ${{ to }}?
-            No failover can start until it ends. You will be asked again before clients move.
+            No failover can start until it ends. Clients do not move yet.
           from: [role:on_call, role:eng_vp]
           needed: 2
           timeout: 2h
@@ -230,7 +230,7 @@ steps:
         approve:
           message: |-
             ${{ ([to + ' has caught up.'] + copied.skip_warnings + copied.warnings + untested).join('\n') }}
-            Block all clients of ${{ active }} for up to ${{ parameters.drain_time }}, and then move them to ${{ to }}?
+            Block all clients of ${{ active }} for up to ${{ parameters.drain_time }}, then move them to ${{ to }}?
             Consumers ${{ steps.ask_eng_vp.succeeded ? 'wait for their stage, and ' : '' }}may read some records again.
           from: [role:on_call, role:eng_vp]
           needed: 2

@@ -121,8 +121,8 @@ import Testing
             defer { daemon.signal(SIGKILL) }
             #expect(try await host.project.run("cancel", run).status == 0)
             try await waitUntil("a request for approval") { host.notices.contains("may be half upgraded") }
-            try await waitUntil("the page") { host.notices.contains("outlasts its hold") }
-            #expect(host.notices.contains("outlasts its hold: web1 was left down by run \(run)"), "\(host.notices)")
+            try await waitUntil("the page") { host.notices.contains("and has been for") }
+            #expect(host.notices.contains(". web1 was left down by run \(run)"), "\(host.notices)")
             #expect(host.ledger == ["stop web1"])
 
             try await host.control("start", "web1")

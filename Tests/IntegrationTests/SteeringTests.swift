@@ -66,7 +66,7 @@ struct SteeringTests {
             let run = try await self.project.run("run", "work.yaml")
             let id = try Self.id(in: run.complaint)
             try #require(run.status == 1 && run.complaint.contains("to continue: selfheal retry \(id)"), "\(run)")
-            #expect(run.complaint.contains("left behind: not undone: a"))
+            #expect(run.complaint.contains("left behind: not undone: 'a'"))
             try self.set("b.fail", false)
             return id
         }

@@ -21,7 +21,7 @@ import Testing
             run.machine.leftovers.lines == [
                 "kafka on b1 is stopped (by 'stop')", "kafka on b2 is stopped (by 'stop')",
                 "no node of the role 'kafka_broker' is in service",
-                "not undone: stop, 'mark' for zk1 (1 of 3)",
+                "not undone: 'stop', 'mark' for zk1 (1 of 3)",
             ]
         )
         #expect(run.notes.last == run.machine.summary.map(RunNote.summary))

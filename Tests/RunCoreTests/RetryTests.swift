@@ -146,7 +146,7 @@ import Testing
         try retry.drain()
         try retry.observed(serving("b2"))
         #expect(try retry.drain() == ["undrain on b2"] && retry.finish?.outcome == .escalated)
-        #expect(retry.machine.leftovers.text == "not cleaned up: each[b1]/drain")
+        #expect(retry.machine.leftovers.text == "not cleaned up: 'drain' for b1")
     }
 
     @Test func `a command that succeeded after an operator's retry is skipped`() throws {

@@ -75,7 +75,7 @@ import Testing
         var run = try Self.run(list)
         #expect(try run.drain(failing: "install", "unstop") == ["install", "unstop", "undrain", "unmute"])
         #expect(
-            run.finish?.outcome == .escalated && run.machine.reason.contains(/not undone: .*stop.*, .*save.*, lock/)
+            run.finish?.outcome == .escalated && run.machine.reason.contains(/not undone: .*stop.*, .*save.*, 'lock'/)
         )
     }
 

@@ -103,7 +103,7 @@ import Testing
         try run.execute()
         let lines = try run.execute(.exited(status: 7))
         let reason =
-            "the undoing stopped: 'mark' for zk2 (2 of 3): zk2: exit status 7; not undone: 'mark' for zk2 (2 of 3), 'mark' for zk1 (1 of 3), stop"
+            "the undoing stopped: 'mark' for zk2 (2 of 3): zk2: exit status 7; not undone: 'mark' for zk2 (2 of 3), 'mark' for zk1 (1 of 3), 'stop'"
         #expect(lines == ["tell oncall: the engine's machine: exit status 1; \(reason)"])
         #expect(try run.notified().first?.hasPrefix("finish escalated: ") == true)
     }
@@ -159,7 +159,7 @@ import Testing
         #expect(lines.first?.hasPrefix("finish cancelled: ") == true, "\(lines)")
         #expect(
             lines.first?.contains(
-                "not undone: 'mark' for zk3 (3 of 3), 'mark' for zk2 (2 of 3), 'mark' for zk1 (1 of 3), stop"
+                "not undone: 'mark' for zk3 (3 of 3), 'mark' for zk2 (2 of 3), 'mark' for zk1 (1 of 3), 'stop'"
             ) == true
         )
     }
@@ -228,7 +228,7 @@ import Testing
         try run.execute()
         try run.execute(.exited(status: 1))
         let last = try #require(try run.execute(.exited(status: 1)).first)
-        #expect(last.hasPrefix("finish escalated") && last.hasSuffix("not undone: inner, first"), "\(last)")
+        #expect(last.hasPrefix("finish escalated") && last.hasSuffix("not undone: 'inner', 'first'"), "\(last)")
     }
 
     /// Returns a run in which one branch's runbook is undoing when the other branch wins.

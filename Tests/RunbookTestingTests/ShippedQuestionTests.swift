@@ -20,7 +20,7 @@ import Testing
     @Test(arguments: try TestFixture.shipped().filter { $0.hasPrefix("runbooks/") })
     func `a question is short, and has no ids, expressions or empty lists`(path: String) throws {
         let file = try #require(TestFixture.read(SourceFile(path: path, text: try TestFixture.text(path))).file)
-        let runbook = "runbooks/\(file.runbook.value)"
+        let runbook = path.replacing(".test.yaml", with: ".yaml")
         let plan = try TestFixture.plan(text: TestFixture.text(runbook), path: runbook)
         let own = plan.states.filter { $0.state.action.gate != nil }
         let questions =

@@ -29,8 +29,10 @@ import Testing
     /// The mutations that only the parser refuses.
     ///
     /// A schema's pattern does not apply to a boolean, and the `else` of an `if` shares its schema with that of an
-    /// `ensure`, which may be text.
-    static let unmatched: Set<String> = ["'max_output' is true", "'else' is true"]
+    /// `ensure`, which may be text. The schema does not count the periods of `exclusive`.
+    static let unmatched: Set<String> = [
+        "'max_output' is true", "'else' is true", "without 'the mirror copies forward'",
+    ]
 
     static let everyVerb = """
         runbook: every_verb

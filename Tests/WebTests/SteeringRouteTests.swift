@@ -79,7 +79,7 @@ import Testing
             try await browser.open("\(site.address)/runbooks/clean")
             try await browser.follow("#show-plan")
             try await browser.click("#start")
-            try await browser.shows("not undone: a", in: "#heading")
+            try await browser.shows("not undone: 'a'", in: "#heading")
             _ = try Selfheal.write("", "fixed", in: site.project.directory)
             try await browser.click("#retry")
             try await browser.shows("Skipped, because it is done")

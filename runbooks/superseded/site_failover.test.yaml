@@ -286,7 +286,7 @@ cases:
         - mirror1: start mirror_maker
         - control1: /opt/failover/resume-automation
         - control1: /opt/failover/lock release rehearsal
-      notices: [..., { severity: critical, says: stopped at stop_mirroring }, { severity: warning, says: everything was rolled back }]
+      notices: [..., { severity: critical, says: The failover stopped }, { severity: warning, says: everything was rolled back }]
 
   - case: the rollback is incomplete
     commands: [{ on: mirror1, step: stop_mirroring, fails: always }]

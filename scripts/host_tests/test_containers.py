@@ -81,7 +81,8 @@ class Containers(HostCase):
         wait_until("the container exits", lambda: not self.is_running())
         facts = self.probe()
         self.assertEqual(facts["state"], "crashed")
-        self.assertIn("ERROR last words", facts["cause"])
+        # An earlier error in its log does not explain a kill.
+        self.assertEqual(facts["cause"], "the service 'web' crashed (exit status 137)")
         self.do("status", status=1)
         self.do("restart")
         self.assertTrue(self.is_running())
