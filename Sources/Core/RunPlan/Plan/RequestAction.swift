@@ -12,6 +12,8 @@ package struct RequestAction: Hashable, Sendable, Codable {
     /// The effect that the step declares.
     package var effect: EffectClass
     /// The effect that the request is known to have, if it is stronger than the declared one.
+    ///
+    /// It is `reads` for a GET or HEAD whose author wrote that effect, which a dry run may then send.
     package var knownEffect: EffectClass?
     /// The statuses that mean success.
     package var expected: [ClosedRange<Int>]
