@@ -128,7 +128,8 @@ extension RunContext {
         if !outcome.isEarly, let first = self.inheritedCleanups.first {
             // A fresh condition or list has led the retry past the step.
             outcome = .escalated
-            self.reason = "the retry did not reach the cleanup of '\(first)', which the earlier run left undone"
+            let name = self.leftoverName(of: first) ?? "'\(first)'"
+            self.reason = "the retry did not reach the cleanup of \(name), which the earlier run left undone"
             self.note(.cleanupStopped(first, reason: self.reason, channels: self.plan.failureChannels))
         }
         if !outcome.isEarly, let refusal = self.progress?.questions.refusal {
