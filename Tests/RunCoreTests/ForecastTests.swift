@@ -60,10 +60,10 @@ import Testing
         let run = try Self.asking(
             Self.gate(),
             "{ id: look, probe: { targets: brokers, ssh: { command: [check] } } }",
-            Self.change("mend", keys: #", when: "steps.look.results.all(r, r.exit_status == 1)""#)
+            Self.change("fix", keys: #", when: "steps.look.results.all(r, r.exit_status == 1)""#)
         )
         let forecast = try Self.forecast(of: run)
-        #expect(forecast.probes == [] && forecast.text.hasPrefix("If you approve, Selfheal may run 'mend'"))
+        #expect(forecast.probes == [] && forecast.text.hasPrefix("If you approve, Selfheal may run 'fix'"))
     }
 
     @Test func `a change is not expected if every undecided branch asks first`() throws {
@@ -86,10 +86,10 @@ import Testing
     }
 
     @Test func `it says when a timeout does not stop the run`() throws {
-        let gate = Self.gate(keys: "on_timeout: timed_out", routes: ", if_timed_out: mend")
+        let gate = Self.gate(keys: "on_timeout: timed_out", routes: ", if_timed_out: fix")
         #expect(
-            try Self.forecast(of: Self.asking(gate, Self.change("mend"))).text.hasSuffix(
-                "If you deny, nothing is changed. Without an answer by 00:31 UTC, it goes on to run 'mend' on b1."
+            try Self.forecast(of: Self.asking(gate, Self.change("fix"))).text.hasSuffix(
+                "If you deny, nothing is changed. Without an answer by 00:31 UTC, it goes on to run 'fix' on b1."
             )
         )
     }
@@ -115,12 +115,12 @@ import Testing
     }
 
     @Test func `it survives a restart, and leaves the digest and the scope as they were`() throws {
-        var run = try Self.asking(Self.gate(), Self.change("mend"))
+        var run = try Self.asking(Self.gate(), Self.change("fix"))
         let before = try #require(run.machine.openGates.first?.gate)
-        try run.send(RunEvent(RunEvent.forecasted("ask", text: "It mends.", at: run.now).record))
+        try run.send(RunEvent(RunEvent.forecasted("ask", text: "It fixes.", at: run.now).record))
         try run.restart()
         let after = try #require(run.machine.openGates.first?.gate)
         #expect(after.digest == before.digest && after.message == before.message)
-        #expect(after.briefing == "May it?\nIt mends." && before.briefing.contains("Affected hosts"))
+        #expect(after.briefing == "May it?\nIt fixes." && before.briefing.contains("Affected hosts"))
     }
 }
