@@ -2,12 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CronCalendar
-import Monitoring
 import ProblemTracking
 import RunPlan
 import RunVocabulary
 import Testing
 import WatchSettings
+
+@testable import Monitoring
 
 /// Tests that a hold and a maintenance window have the same effect.
 @Suite struct PlannedWorkTests {
@@ -99,5 +100,21 @@ import WatchSettings
         watching.wait(.minutes(3))
         #expect(watching.notices.map(\.severity) == [.critical] && watching.launches.isEmpty)
         #expect(watching.notified.first?.contains("n1 is held by run paused") == true)
+    }
+
+    @Test func `an intended stop is quiet for a day, and then pages`() throws {
+        var watching = MonitorFixture([], inventory: MonitorFixture.inventory(nodes: 3))
+        let end = Instant(milliseconds: watching.now.milliseconds - Milliseconds.minutes(24 * 60 - 30).count)
+        var hold = Hold(nodes: ["n1"], by: "ada", reason: "retire", since: end, until: end)
+        (hold.run, hold.isIntended) = ("r1", true)
+        watching.answer(Self.down, from: "n1")
+        watching.send(.holdsChanged([hold], at: watching.now))
+        watching.wait(.minutes(29))
+        #expect(watching.notified == [] && watching.machine.openProblems.isEmpty)
+
+        watching.wait(.minutes(3))
+        #expect(
+            watching.notified.count == 1 && watching.notified.allSatisfy { $0.contains("n1 was left down by run r1") }
+        )
     }
 }

@@ -94,6 +94,18 @@ import WatchSettings
         #expect(drill.pages == ["sms 5", "pager 5"] && drill.changes.added.contains { $0.message.kind == .runEnded })
     }
 
+    @Test(arguments: [
+        "if_failed: fail", "if_failed: [{ finish: { outcome: escalated, message: Call the DBA. } }]",
+    ])
+    func `a page has the first error once, whatever ends the run`(route: String) throws {
+        let drill = try Drill(
+            before: "run: { local: true, command: [migrate], effect: changes }, timeout: 1m, \(route)"
+        )
+        let text = try #require(drill.changes.added.last?.message.text)
+
+        #expect(text.ranges(of: "exit status 1").count == 1, "\(text)")
+    }
+
     @Test(arguments: [true, false]) func `denials suspend no repair and leave no problem`(isDenied: Bool) throws {
         var drill = try Drill()
         try drill.deny()

@@ -72,4 +72,38 @@ import Testing
             #expect(text.hasSuffix("not undone: \(name)"), "\(text)")
         }
     }
+
+    @Test(arguments: [false, true]) func `only the declared selections are stopped on purpose`(isCalled: Bool) throws {
+        let text = """
+            runbook: retire
+            targets: { old: { nodes: [zk1] }, both: { nodes: [zk1, zk2] } }
+            assume: { left_stopped: [old] }
+            steps:
+              - { id: stop, run: { targets: both, service: zookeeper, do: stop } }
+              - { id: start, when: size(both) > 2, run: { targets: both, service: zookeeper, do: start } }
+            """
+        var run = try Transcript(
+            isCalled ? runbook("  [{ call: { runbook: retire } }]") : text,
+            calling: ["retire.yaml": text]
+        )
+        try run.start()
+        _ = try run.drain()
+        #expect(run.machine.summary?.leftovers.stopped.map(\.node) == ["zk1", "zk2"])
+        #expect(run.machine.summary?.retired == ["zk1"])
+    }
+
+    @Test func `an unknown output names its step by the title`() throws {
+        let read = "title: Read the version, run: { local: true, command: [version], effect: reads }"
+        var run = try Transcript(
+            runbook(
+                """
+                  - { id: read_it, \(read), outputs: { major: { type: int } } }
+                  - { ensure: steps.read_it.outputs.major > 1 }
+                """
+            )
+        )
+        try run.start()
+        _ = try run.drain()
+        #expect(run.machine.reason.contains("the output of 'Read the version' is not JSON"), "\(run.machine.reason)")
+    }
 }

@@ -12,7 +12,7 @@ import Testing
 
 @testable import RunSimulator
 
-/// Reads every question that the built-in runbooks' tests reach, as a person gets it.
+/// Reads every question and notice that the built-in runbooks' tests reach, as a person gets it.
 @Suite struct ShippedQuestionTests {
     /// The message's title has the rest of the 80 words.
     private static let wordLimit = 72
@@ -30,16 +30,36 @@ import Testing
             }
         let reached = Set(questions.map(\.step))
         #expect(own.filter { $0.id.region == Plan.main }.map(\.state.step).filter { !reached.contains($0) } == [])
-        let forbidden =
-            plan.states.map(\.state.step.text).filter { $0.contains("_") }.map { "'\($0)'" } + [
-                "${{", "[]", "not ready in time",
-            ]
+        let forbidden = Self.forbiddenTexts(of: plan)
         for (step, asked) in Dictionary(grouping: questions, by: \.step) {
             let texts = asked.map(\.text)
             let longest = try #require(texts.max { Self.words(in: $0) < Self.words(in: $1) })
             #expect(Self.words(in: longest) <= Self.wordLimit, "\(step): \(longest)")
             #expect(texts.first { text in forbidden.contains { text.contains($0) } } == nil)
         }
+    }
+
+    @Test(arguments: try TestFixture.shipped().filter { $0.hasPrefix("runbooks/") })
+    func `a notice has no ids, expressions or empty lists`(path: String) throws {
+        let file = try #require(TestFixture.read(SourceFile(path: path, text: try TestFixture.text(path))).file)
+        let runbook = path.replacing(".test.yaml", with: ".yaml")
+        let plan = try TestFixture.plan(text: TestFixture.text(runbook), path: runbook)
+        let forbidden = Self.forbiddenTexts(of: plan)
+        for test in file.cases {
+            let scenario = test.scenario.fixingAssumptions(for: plan)
+            var simulation = Simulation.prepare(plan, in: scenario, seed: test.seeds.lowerBound, given: [:]).simulation
+            simulation?.walk()
+            for entry in simulation?.timeline ?? [] where entry.kind == .notice {
+                #expect(forbidden.filter { entry.text.contains($0) } == [], "\(entry.text)")
+            }
+        }
+    }
+
+    /// An empty list leaves its brackets, or a space before the next punctuation mark.
+    private static func forbiddenTexts(of plan: Plan) -> [String] {
+        plan.states.map(\.state.step.text).filter { $0.contains("_") }.map { "'\($0)'" } + [
+            "${{", "[]", "()", " . ", ": .", " ,", " ;", "not ready in time",
+        ]
     }
 
     /// Counts the words outside commands and risks to data.

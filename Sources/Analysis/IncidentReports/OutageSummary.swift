@@ -11,7 +11,7 @@ package struct OutageSummary {
         case healedAlone = "healed_alone"
         /// A run has repaired it, after a question or a page.
         case healedWithPerson = "healed_with_person"
-        /// It has recovered without a successful run.
+        /// It has recovered by itself or through an operator's work, such as a retry.
         case recovered = "recovered"
         /// Its subject is no longer monitored.
         case unobserved = "unobserved"
@@ -21,7 +21,7 @@ package struct OutageSummary {
             switch self {
             case .healedAlone: "healed alone"
             case .healedWithPerson: "healed after a question or a page"
-            case .recovered: "recovered without a successful run"
+            case .recovered: "recovered without an automatic repair"
             case .unobserved: "no longer monitored"
             case .open: "still open"
             }

@@ -15,7 +15,9 @@ package struct PeriodReport {
         var counts: [RunOutcome?: Int] = [:]
         var recoveries: [Milliseconds] = []
         /// The number of failed and escalated runs that only an approver's denial has ended.
-        var denied = 0
+        var denials: [RunOutcome?: Int] = [:]
+
+        var denied: Int { self.denials.values.reduce(0, +) }
 
         var total: Int { self.counts.values.reduce(0, +) }
 
@@ -81,11 +83,11 @@ package struct PeriodReport {
     }
 
     /// Takes a failed or escalated run that was added before out of the success rates.
-    package mutating func addDenial(of runbook: String, isJob: Bool) {
-        self.all.denied += 1
-        self.runbooks[runbook]?.denied += 1
-        self.jobs[runbook]?.denied += isJob ? 1 : 0
-        self.repairs[runbook]?.denied += isJob ? 0 : 1
+    package mutating func addDenial(of runbook: String, endedAs outcome: RunOutcome?, isJob: Bool) {
+        self.all.denials[outcome, default: 0] += 1
+        self.runbooks[runbook]?.denials[outcome, default: 0] += 1
+        self.jobs[runbook]?.denials[outcome, default: 0] += isJob ? 1 : 0
+        self.repairs[runbook]?.denials[outcome, default: 0] += isJob ? 0 : 1
     }
 
     /// Counts the nodes that were failing when a run began, according to its diagnosis and its probes before any command.
@@ -147,20 +149,16 @@ package struct PeriodReport {
             return
         }
         page.add("## \(heading)")
-        if case let denied = runbooks.values.map(\.denied).reduce(0, +), denied > 0 {
-            page.add(
-                "The success rates leave out \(denied.counted("run")) that ended only because an approver said no."
-            )
-        }
         page.table(
             [
                 "Runbook", "Runs", "Success rate", "Succeeded", "Failed", "Escalated", "Not needed", "Cancelled",
-                "Unfinished", "Median duration", "Longest",
+                "Unfinished", "Denied", "Median duration", "Longest",
             ],
             runbooks.sorted { $0.key < $1.key }.map { name, runs -> [String] in
                 let rate = runs.successPercent.map { "\($0)%" } ?? "-"
                 let durations = [50, 100].map { runs.recovery($0)?.rounded ?? "-" }
-                return [Markdown.plain(name), "\(runs.total)", rate] + Self.outcomes.map { "\(runs[$0])" } + durations
+                let counts: [Int] = Self.outcomes.map { runs[$0] - runs.denials[$0, default: 0] } + [runs.denied]
+                return [Markdown.plain(name), "\(runs.total)", rate] + counts.map { "\($0)" } + durations
             }
         )
     }

@@ -22,7 +22,7 @@ extension Console {
         let isChanged = shown("digest").map { $0 != gate?.digest } ?? false
         let seen = shown("seen").flatMap { Int($0) } ?? (gate == nil ? 0 : run.timelineLength)
         let others = run.gates.filter { $0.step != gate?.step }.map { other -> Fields in
-            ["step": other.step, "address": "runs/\(id)/approval?step=\(other.step.percentEncoded)"]
+            ["step": other.title, "address": "runs/\(id)/approval?step=\(other.step.percentEncoded)"]
         }
         var fields: Fields = [
             "run": Fields(run.summary), "cause": run.cause?.printableLines, "parameters": Fields.pairs(run.parameters),

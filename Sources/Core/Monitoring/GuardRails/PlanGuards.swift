@@ -28,13 +28,13 @@ package enum PlanGuards {
                 let taken = names.count { margin.voters.contains($0) }
                 let stop = isCertain && effect != .restarts && taken > spare ? ", so it stops after \(spare)" : ""
                 lines.append(
-                    "'\(step.state.step)' keeps at least \(quorum) of \(margin.voters.count) voters serving\(stop)"
+                    "'\(step.state.words)' keeps at least \(quorum) of \(margin.voters.count) voters serving\(stop)"
                 )
             }
             if nodes.contains(where: { $0.has(.kafkaBroker) }) {
-                lines.append("'\(step.state.step)' stops no broker that partitions need to accept writes")
+                lines.append("'\(step.state.words)' stops no broker that partitions need to accept writes")
                 if !binding.plan.isForMassFailure, effect == .restarts {
-                    lines.append("'\(step.state.step)' restarts no running broker while the quorum is lost")
+                    lines.append("'\(step.state.words)' restarts no running broker while the quorum is lost")
                 }
             }
             isPeer =

@@ -32,6 +32,9 @@ package struct Hold: Hashable, Sendable, Codable {
     /// The `deadline` of its run's runbook, after which it no longer excuses a node.
     var runDeadline: Milliseconds?
 
+    /// The time for which an intended stop excuses its nodes, so that a forgotten one pages at the same hour next day.
+    private static let intendedExcuse = Milliseconds.minutes(24 * 60)
+
     package init(nodes: Set<NodeName>, by: PersonName, reason: String, since: Instant, until: Instant?) {
         self.nodes = nodes
         self.by = by
@@ -42,6 +45,14 @@ package struct Hold: Hashable, Sendable, Codable {
 
     package func isActive(at moment: Instant) -> Bool {
         self.until.map { self.run == nil && moment < $0 } ?? true
+    }
+
+    /// Returns the end of an intended stop's excuse, or `nil` if it has none at that moment.
+    func endOfExcuse(after moment: Instant) -> Instant? {
+        guard self.isIntended == true, let end = self.until.map({ $0 + Self.intendedExcuse }) else {
+            return nil
+        }
+        return moment < end ? end : nil
     }
 
     /// Returns the time at which its run has claimed a node.
@@ -57,10 +68,14 @@ package struct Hold: Hashable, Sendable, Codable {
         let nodes = node.map { [$0] } ?? self.nodes.sorted()
         let subject = self.runbook.map { "'\($0)'" } ?? nodes.abbreviatedList
         let (present, past) = nodes.count > 1 ? ("are", "were") : ("is", "was")
-        let end = self.until.map { CivilDateTime(unixMilliseconds: $0.milliseconds).rfc3339.prefix(19) + "Z" } ?? ""
+        let excuse = self.endOfExcuse(after: moment)
+        let end =
+            (excuse ?? self.until).map { CivilDateTime(unixMilliseconds: $0.milliseconds).rfc3339.prefix(19) + "Z" }
+            ?? ""
         if let run = self.run {
             let verb = self.until == nil ? "\(present) held" : "\(past) left down"
             return "\(subject) \(verb) by run \(run) of '\(self.reason)'"
+                + (excuse == nil ? "" : " (on purpose, and excused until \(end))")
         }
         let verb = "\(self.isActive(at: moment) ? present : past) \(self.runbook == nil ? "held" : "silenced")"
         return "\(subject) \(verb) by \(self.by) until \(end) (\(self.reason))"

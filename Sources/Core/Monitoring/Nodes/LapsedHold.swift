@@ -7,12 +7,12 @@ import RunVocabulary
 struct LapsedHold: Hashable, Sendable {
     let text: String
     let run: RunID?
-    /// The start of the hold, if its run meant to leave the node stopped.
+    /// The start of the hold, if its run meant to leave the node stopped and that still excuses it.
     private let intendedSince: Instant?
 
     init(_ hold: Hold, on node: NodeName, at moment: Instant) {
         (self.text, self.run) = (hold.text(for: node, at: moment), hold.run)
-        self.intendedSince = hold.isIntended == true ? hold.since : nil
+        self.intendedSince = hold.endOfExcuse(after: moment) == nil ? nil : hold.since
     }
 
     /// Whether a failure is the stop that the run intended, and not an outage that the run found.

@@ -236,7 +236,7 @@ struct NodeStates: Hashable, Sendable {
         var next = Soonest()
         for hold in holds.filter({ $0.run == nil }) + holds.filter({ $0.run != nil }) {
             let isActive = hold.isActive(at: moment)
-            next.add(isActive ? hold.until : nil)
+            next.add(isActive ? hold.until : hold.endOfExcuse(after: moment))
             for node in hold.nodes {
                 if isActive {
                     active[node, default: []].append(PlannedWork(hold, on: node, at: moment))

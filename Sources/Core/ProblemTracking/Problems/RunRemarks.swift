@@ -42,8 +42,9 @@ package struct RunRemarks: Hashable, Sendable {
     private var hasFailed = false
     /// Whether it has sent an undo.
     private var hasUndone = false
-    /// The reason of its ending, which begins with the first error.
+    /// The reason of its ending, with the first error.
     private(set) var reason: String?
+    private var firstError = FirstError()
     /// The result on each node as sentences, and the states that occur in it.
     private var results: String?
     private var statuses: Set<EndingSummary.Status> = []
@@ -71,13 +72,16 @@ package struct RunRemarks: Hashable, Sendable {
             self.hasPaged = self.hasPaged || !notice.reportsEnding
         case .openGate: (self.hasAsked, self.denial) = (true, nil)
         case .closeGate: self.hasClosedGate = true
-        case .finish(_, let reason): self.reason = reason.isEmpty ? nil : String(reason.prefix(Self.textLimit))
+        case .finish(let outcome, let reason):
+            let text = String(reason.prefix(Self.textLimit))
+            self.reason = text.isEmpty ? nil : self.isFailure(outcome) ? self.addingFirstError(to: text) : text
         case .note(let note): self.add(note)
         case .notify, .observe, .probe, .inquire, .stop: break
         }
     }
 
     private mutating func add(_ note: RunNote) {
+        self.firstError.add(note)
         switch note {
         case .summary(let summary):
             self.leftBehind = summary.leftovers.isEmpty ? self.leftBehind : summary.leftovers.text
@@ -98,6 +102,11 @@ package struct RunRemarks: Hashable, Sendable {
             self.hasFailed = self.hasActed
         default: break
         }
+    }
+
+    /// Adds the first error to the text about a failure, unless the text has it.
+    func addingFirstError(to text: String) -> String {
+        self.firstError.text(missingFrom: text).map { Briefing(text, error: $0).text } ?? text
     }
 
     /// Whether an approver has said no to a run in which nothing had failed.

@@ -72,7 +72,7 @@ extension ApprovalScope.Touch {
         let condition = self.condition == nil ? "" : ", if \(words ?? "its 'when' condition holds")"
         let ending = self.ending.map { " (\($0.rawValue))" } ?? ""
         let step = self.ending == .cleanup ? plan.owner(of: self.state.region) ?? plan[self.state] : plan[self.state]
-        return "\(plan[self.state].title ?? step.displayName)\(ending): \(self.effectText)\(condition)"
+        return "\(plan[self.state].title ?? step.words)\(ending): \(self.effectText)\(condition)"
     }
 
     fileprivate var effectText: String {

@@ -158,7 +158,7 @@ extension CELUnknown {
     }
 
     /// The outcome is `nil` if the step was not reached.
-    static func noResults(of step: StepName, outcome: Outcome?) -> Self {
+    static func noResults(of step: String, outcome: Outcome?) -> Self {
         switch outcome {
         case nil: Self("'\(step)' was not reached")
         case .skipped: Self("'\(step)' was skipped")

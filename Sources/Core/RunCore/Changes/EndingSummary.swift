@@ -63,9 +63,11 @@ package struct EndingSummary: Hashable, Sendable {
         self.nodeLines + self.leftovers.lines.map { "left behind: \($0)" }
     }
 
-    /// The same as sentences, without the last full stop.
+    /// The same as sentences, without the last full stop and without naming a node's steps twice.
     package var text: String {
-        (self.nodeLines + (self.leftovers.isEmpty ? [] : ["left behind: \(self.leftovers.text)"]))
+        let explained = Set(self.results.filter { $0.status == .halfDone && !$0.detail.isEmpty }.map(\.node))
+        let left = self.leftovers.lines(withoutStepsOn: explained).joined(separator: "; ")
+        return (self.nodeLines + (self.leftovers.isEmpty ? [] : ["left behind: \(left)"]))
             .map(\.capitalizingFirstLetter).joined(separator: ". ")
     }
 }
@@ -99,15 +101,8 @@ extension RunContext {
 
     /// Whether a stop's runbook declares that it may last, or no step can have been meant to end it.
     private func isIntended(_ stop: StoppedNode, _ log: ChangeLog) -> Bool {
-        let (plan, path) = (self.plan, stop.step.text.stepPath)
-        let isDeclared =
-            plan.assumptions?.leftStopped != nil
-            || plan.stepPaths.contains { step in
-                guard case .call(let call) = plan[step.id].action else { return false }
-                return call.leavesStopped == true && path.hasPrefix(step.path + "/")
-            }
-        let canStart = plan.states.contains { [.starts, .restarts].contains($0.state.action.acting?.effect) }
-        return stop.state == .stopped && (isDeclared || !canStart && log[stop.node].entries.last?.key == stop.step)
+        let canStart = self.plan.states.contains { [.starts, .restarts].contains($0.state.action.acting?.effect) }
+        return stop.state == .stopped && (stop.mayLast || !canStart && log[stop.node].entries.last?.key == stop.step)
     }
 
     private func result(ofSuccessOn node: NodeName?, _ log: ChangeLog) -> EndingSummary.Result? {

@@ -7,11 +7,18 @@ import RunVocabulary
 
 /// The reason that a computed key of `batch` or `for_each` refuses its step.
 struct ComputedKeyProblem: Error {
+    /// The reason for the author, which quotes the expression.
     let reason: String
+    private let plainReason: String
 
     fileprivate init(_ key: String, _ expression: Expression, _ value: CELValue, needed: String) {
         let found = value.uncertainty.map { "unknown: \($0)" } ?? "\(value.text.prefix(60)), but must be \(needed)"
         self.reason = "'\(key)' ('\(expression.text)') is \(found)"
+        self.plainReason = "'\(key)' is \(found)"
+    }
+
+    func reason(in context: RunContext) -> String {
+        context.hidesIDs ? self.plainReason : self.reason
     }
 }
 

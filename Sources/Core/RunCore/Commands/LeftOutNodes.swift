@@ -42,7 +42,7 @@ extension RunContext {
         }
         return dependent.map {
             let reason =
-                "\(nodes.abbreviatedList) cannot be left out, because '\($0.title ?? $0.step.text)' relies on this stop"
+                "\(nodes.abbreviatedList) cannot be left out, because '\($0.words)' relies on this stop"
             return StepCompletion(.refused, reason: reason)
         }
     }

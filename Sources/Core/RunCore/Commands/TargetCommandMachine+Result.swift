@@ -10,7 +10,7 @@ import RunVocabulary
 extension TargetCommandMachine {
     /// Returns this target's result as expressions see it.
     func result(_ step: StepMachine, _ context: RunContext) -> CELValue {
-        let name = context.binding.followsFirstRules ? nil : step.planned.state.step
+        let name = context.binding.followsFirstRules ? nil : step.planned.name
         guard !step.planned.isRequest else {
             return step.planned.addingOutputs(to: self.answer(of: name))
         }
@@ -27,7 +27,7 @@ extension TargetCommandMachine {
     }
 
     /// Returns the response to a request as expressions see it; without a step, a cut body is known.
-    private func answer(of step: StepName?) -> CELValue {
+    private func answer(of step: String?) -> CELValue {
         let isAnswered: Bool
         var status = CELValue.unknown(CELUnknown("it was not answered"))
         if case .exited(let number) = self.report?.value.ending, number > 0 {

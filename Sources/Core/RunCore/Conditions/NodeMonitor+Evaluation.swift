@@ -128,7 +128,7 @@ extension NodeMonitor {
     private func variables(_ facts: [String: Fact], about node: Node) -> [String: CELValue] {
         let target = NodeValue.unobserved(node)
         let result = NodeValue.result(self.probe.descriptor.resultType, of: node.name, target, .facts(facts))
-        return ["result": result.adding(self.outputs, of: StepName(self.title)), "target": target]
+        return ["result": result.adding(self.outputs, of: self.title), "target": target]
     }
 
     private func weigh(_ facts: inout [String: Fact], about node: Node) {

@@ -8,7 +8,7 @@ import RunVocabulary
 /// Converts a called runbook's outputs to facts, which a retry can store, and back to the values that its caller reads.
 extension CallOutputs {
     /// Returns the value of each output from the scope in which they were computed; a node becomes its name.
-    func facts(in scope: Scope, of step: StepName) -> [String: Fact] {
+    func facts(in scope: Scope, of step: String) -> [String: Fact] {
         let pairs = self.declared.map { output -> (String, Fact) in
             let value = scope.variables[output.name] ?? .null
             if let unknown = value.innerUncertainty {
@@ -25,7 +25,7 @@ extension CallOutputs {
     private static let quoteLimit = 60
 
     /// Returns the value of `steps.ID.outputs`.
-    func record(of facts: [String: Fact], _ step: StepName, _ context: RunContext) -> CELValue {
+    func record(of facts: [String: Fact], _ step: String, _ context: RunContext) -> CELValue {
         let fields = self.declared.map { output in
             // The runbook may have been edited since the earlier run.
             let missing = CELUnknown("the earlier run kept no output '\(output.name)' of this type for '\(step)'")

@@ -17,15 +17,16 @@ enum DeclaredFields {
         after completion: StepCompletion?,
         in binding: RunBinding
     ) -> [CELRecord.Field] {
+        var name: String { state.name(in: binding) }
         if state.outputs != nil {
-            return [.init(self.outputs, self.outputs(of: state, completion))]
+            return [.init(self.outputs, self.outputs(of: state, named: name, completion))]
         }
         if state.action.callOutputs != nil {
             let values = completion?.outcome == .succeeded ? completion?.outputs?.value : nil
-            return [.init(self.outputs, values ?? .unknown(CELUnknown("the call '\(state.step)' has not succeeded")))]
+            return [.init(self.outputs, values ?? .unknown(CELUnknown("the call '\(name)' has not succeeded")))]
         }
         if case .confirm(let action) = state.action, action.inputs != nil {
-            return [self.inputs(of: completion, else: "'\(state.step)' was not confirmed")]
+            return [self.inputs(of: completion, else: "'\(name)' was not confirmed")]
         }
         // The digests of the first release cover the text of whole records, so its runs get no new field.
         guard case .approve(let action) = state.action, binding.digestVersion != nil else {
@@ -36,7 +37,7 @@ enum DeclaredFields {
         guard action.inputs != nil else {
             return [people]
         }
-        return [people, self.inputs(of: completion, else: "'\(state.step)' was not approved")]
+        return [people, self.inputs(of: completion, else: "'\(name)' was not approved")]
     }
 
     private static func inputs(of completion: StepCompletion?, else problem: String) -> CELRecord.Field {
@@ -46,8 +47,7 @@ enum DeclaredFields {
         return .init(self.inputs, values ?? .unknown(CELUnknown(problem)))
     }
 
-    private static func outputs(of state: PlanState, _ completion: StepCompletion?) -> CELValue {
-        let step = state.step
+    private static func outputs(of state: PlanState, named step: String, _ completion: StepCompletion?) -> CELValue {
         var results = completion?.results ?? []
         if state.action.file != nil {
             // The step has changed something if any target has, so the result that decides it stands for all.
@@ -56,7 +56,7 @@ enum DeclaredFields {
             results = Array(results.dropFirst(deciding).prefix(1))
         }
         guard results.count < 2 else {
-            let advice = "read them from its results, as in steps.\(step).results.map(r, r.outputs)"
+            let advice = "read them from its results, as in steps.\(state.step).results.map(r, r.outputs)"
             return .unknown(CELUnknown("'\(step)' has outputs of \(results.count) targets; \(advice)"))
         }
         guard case .record(let result)? = results.first, let outputs = result[self.outputs] else {

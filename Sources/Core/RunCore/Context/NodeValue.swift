@@ -346,7 +346,7 @@ struct CommandResult {
     let attempts: Int
     let problem: String?
     /// The step, for the reason that a text is incomplete; `nil` in a run that uses such a text as if it were whole.
-    let step: StepName?
+    let step: String?
 
     private var isAssumed: Bool {
         self.report?.value.isAssumed ?? false

@@ -13,11 +13,11 @@ struct OutputReader {
     /// The number of characters of a wrong value that a reason quotes.
     private static let quoteLimit = 60
 
-    private let step: StepName
+    private let step: String
     private let text: CELValue
     private let document: JSON?
 
-    init(_ result: CELRecord, of step: StepName) {
+    init(_ result: CELRecord, of step: String) {
         self.step = step
         // Under the first rules a cut stream is known, and either stream makes the outputs unknown.
         if case .command(let command)? = (result.source as? ResultFields)?.said, command.step == nil,
@@ -80,7 +80,7 @@ struct OutputReader {
 
 extension CELValue {
     /// Adds declared outputs to one target's result.
-    func adding(_ outputs: [StepOutput]?, of step: StepName) -> CELValue {
+    func adding(_ outputs: [StepOutput]?, of step: String) -> CELValue {
         guard let outputs, case .record(let record) = self else {
             return self
         }
@@ -97,7 +97,7 @@ extension CELValue {
 
 extension PlannedStep {
     func addingOutputs(to result: CELValue) -> CELValue {
-        result.adding(self.state.outputs, of: self.state.step)
+        result.adding(self.state.outputs, of: self.name)
     }
 
     func addingOutputs(to results: [CELValue]) -> [CELValue] {

@@ -11,6 +11,8 @@ final class PlannedStep: Hashable, Sendable {
     let id: StateID
     let state: PlanState
     let verb: String
+    /// Its name in the reasons of unknown values.
+    let name: String
     /// The key of its first visit at the top level.
     let key: StepKey
     /// The specification of its action, or `nil` for a step without one.
@@ -37,7 +39,8 @@ final class PlannedStep: Hashable, Sendable {
         }
     }
 
-    init(_ state: PlanState, _ id: StateID) {
+    init(_ state: PlanState, _ id: StateID, in binding: RunBinding) {
+        self.name = state.name(in: binding)
         self.id = id
         self.state = state
         self.verb = state.action.verb
@@ -123,7 +126,7 @@ final class SharedBinding: Hashable, Sendable {
         self.binding = binding
         self.steps = binding.plan.regions.indices.map { region in
             binding.plan.regions[region].states.enumerated().map { index, state in
-                PlannedStep(state, StateID(region: RegionID(region), index: index))
+                PlannedStep(state, StateID(region: RegionID(region), index: index), in: binding)
             }
         }
         self.costLimit = 1_000_000 + (self.steps.joined().compactMap(\.state.maxOutput).max() ?? 0)

@@ -88,7 +88,7 @@ struct RunContext: Hashable, Sendable {
     ///
     /// Empty until the first one.
     private var observations: [Observation?] = []
-    private var selections: [ResolvedSelection] = []
+    private(set) var selections: [ResolvedSelection] = []
     private var lastRequest = 0
     private var lastNotice = 0
     private var effects: [RunEffect] = []

@@ -59,6 +59,8 @@ struct Frame: Hashable, Sendable {
     /// Maps each of its secret parameters to one of the run's secrets.
     var secrets: [String: String] = [:]
     var selections: [ResolvedSelection] = []
+    /// The selections that its runbook declares as `left_stopped`.
+    var leftStopped: [String] = []
     var fresh: Milliseconds
 }
 
@@ -198,11 +200,14 @@ final class StepRecord: Hashable, Sendable {
     let isSingle: Bool
     /// The ``DeclaredFields``.
     let declared: [CELRecord.Field]
+    /// The step's name in the reason that it has no results.
+    private let shownName: String
     /// The fields whose values a dry run does not know.
     private let undecided: [String]
 
     init(
         of name: StepName,
+        shownAs shownName: String,
         _ completion: StepCompletion,
         isSingle: Bool,
         declared: [CELRecord.Field],
@@ -210,7 +215,7 @@ final class StepRecord: Hashable, Sendable {
     ) {
         self.undecided = undecided
         self.declared = declared
-        self.name = name
+        (self.name, self.shownName) = (name, shownName)
         self.outcome = completion.outcome
         self.runOutcome = completion.runOutcome
         self.results = completion.results
@@ -223,8 +228,10 @@ final class StepRecord: Hashable, Sendable {
     init(notReached name: String, in binding: RunBinding) {
         var branches: [BranchRecord] = []
         var declared: [CELRecord.Field] = []
+        var shownName: String?
         for region in binding.plan.regions {
             for state in region.states where state.step.text == name {
+                shownName = shownName ?? state.name(in: binding)
                 // A called runbook may have a step of the same name.
                 declared += DeclaredFields.fields(of: state, after: nil, in: binding).filter { field in
                     !declared.contains { $0.name == field.name }
@@ -234,7 +241,7 @@ final class StepRecord: Hashable, Sendable {
                 }
             }
         }
-        self.name = StepName(name)
+        (self.name, self.shownName) = (StepName(name), shownName ?? name)
         self.outcome = nil
         self.runOutcome = nil
         self.results = []
@@ -252,6 +259,7 @@ final class StepRecord: Hashable, Sendable {
         (completion.items, completion.branches) = (self.items, self.branches)
         return StepRecord(
             of: self.name,
+            shownAs: self.shownName,
             completion,
             isSingle: self.isSingle,
             declared: self.declared.map { fields.contains($0.name) ? CELRecord.Field($0.name, .undecided) : $0 },
@@ -296,7 +304,7 @@ final class StepRecord: Hashable, Sendable {
         guard self.outcome != .succeeded, self.results.isEmpty else {
             return nil
         }
-        return .unknown(.noResults(of: self.name, outcome: self.outcome))
+        return .unknown(.noResults(of: self.shownName, outcome: self.outcome))
     }
 
     var value: CELValue {

@@ -58,7 +58,7 @@ package struct Lookup: Hashable, Sendable {
         let results = state.action.probe?.results(from: reports, for: self.order.targets, context) ?? []
         completion.results = self.step.addingOutputs(to: results)
         let declared = DeclaredFields.fields(of: state, after: completion, in: context.binding)
-        return StepRecord(of: state.step, completion, isSingle: false, declared: declared)
+        return StepRecord(of: state.step, shownAs: self.step.name, completion, isSingle: false, declared: declared)
     }
 
     /// Returns `nil` if the condition also reads something that the dry run has not executed.

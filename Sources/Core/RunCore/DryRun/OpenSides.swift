@@ -132,7 +132,13 @@ extension RunContext {
 
     func record(of step: StepMachine, _ completion: StepCompletion) -> StepRecord {
         let declared = DeclaredFields.fields(of: step.planned.state, after: completion, in: self.binding)
-        return StepRecord(of: step.planned.state.step, completion, isSingle: step.planned.isRequest, declared: declared)
+        return StepRecord(
+            of: step.planned.state.step,
+            shownAs: step.planned.name,
+            completion,
+            isSingle: step.planned.isRequest,
+            declared: declared
+        )
     }
 
     /// Whether a route leads to further work or to a good ending, rather than only to the report of a failure.

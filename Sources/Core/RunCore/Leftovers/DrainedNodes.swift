@@ -16,10 +16,11 @@ package struct DrainedNode: Hashable, Sendable {
     package fileprivate(set) var isCertain = false
 
     /// Describes the node; `name` replaces the step's key.
-    func text(naming name: String?) -> String {
+    func text(naming name: String?, isBrief: Bool = false) -> String {
         let step = name ?? "'\(self.step)'"
         return self.isCertain
-            ? "\(self.node) is drained (by \(step))" : "\(self.node) may be drained (\(step) did not succeed)"
+            ? "\(self.node) is drained\(isBrief ? "" : " (by \(step))")"
+            : "\(self.node) may be drained (\(step) did not succeed)"
     }
 }
 

@@ -31,9 +31,18 @@ package struct Leftovers: Hashable, Sendable {
     }
 
     package var lines: [String] {
+        self.lines(withoutStepsOn: [])
+    }
+
+    /// Returns ``lines`` without the steps that have stopped or drained these nodes.
+    func lines(withoutStepsOn nodes: Set<NodeName?>) -> [String] {
         let steps = [("not cleaned up", self.cleanup), ("not undone", self.notUndone)].filter { !$0.1.isEmpty }
-        var lines = Self.limited(self.stopped.map { $0.text(naming: self.names[$0.step]) })
-        lines += Self.limited(self.drained.map { $0.text(naming: self.names[$0.step]) })
+        var lines = Self.limited(
+            self.stopped.map { $0.text(naming: self.names[$0.step], isBrief: nodes.contains($0.node)) }
+        )
+        lines += Self.limited(
+            self.drained.map { $0.text(naming: self.names[$0.step], isBrief: nodes.contains($0.node)) }
+        )
         lines += Self.limited(self.down.map { "\($0) no longer serves" })
         lines += Self.limited(self.emptiedRoles.map { "no node of the role '\($0)' is in service" })
         return lines + Self.limited(self.stale)
@@ -117,7 +126,8 @@ extension RunContext {
             let failed = self.stopped.all.filter { $0.state == .startFailed }
             if let first = failed.first, !self.binding.followsFirstRules {
                 outcome = .escalated
-                self.reason = Leftovers(stopped: failed, notUndone: [], cleanup: []).text
+                self.reason = Leftovers.limited(failed.map { $0.text(naming: self.leftoverName(of: $0.step)) })
+                    .joined(separator: "; ")
                 self.note(.cleanupStopped(first.step, reason: self.reason, channels: self.plan.failureChannels))
             }
         }
@@ -137,7 +147,8 @@ extension RunContext {
         }
         if !outcome.isEarly, !self.isForecast, let work = self.progress?.unfinishedWork {
             outcome = .escalated
-            self.reason = "the retry did not reach \(work); finish that work manually, or retry with --start-over"
+            self.reason =
+                "the retry did not reach \(self.namingSteps(in: work)); finish that work manually, or retry with --start-over"
         }
         return outcome
     }

@@ -28,23 +28,26 @@ package struct StoppedNode: Hashable, Sendable {
     /// The service, if the step names one.
     package let service: String?
     package internal(set) var state = State.uncertain
+    /// Whether the step's runbook or one of its callers declares the node as `left_stopped`.
+    var mayLast = false
 
     var text: String {
         self.text(naming: nil)
     }
 
-    /// Describes the node; `name` replaces the step's key.
-    func text(naming name: String?) -> String {
+    /// Describes the node; `name` replaces the step's key, and a brief text leaves out the step of a certain stop.
+    func text(naming name: String?, isBrief: Bool = false) -> String {
         let subject = self.service.map { "\($0) on \(self.node)" } ?? self.node.text
         let step = name ?? "'\(self.step)'"
+        let by = isBrief ? "" : " (by \(step))"
         switch (self.state, self.effect) {
         case (.uncertain, _): return "\(subject) may be down (\(step) did not succeed)"
-        case (.startFailed, _): return "\(subject) is stopped (by \(step)), and its start did not succeed"
+        case (.startFailed, _): return "\(subject) is stopped\(by), and its start did not succeed"
         case (.startUnverified, _), (.returning, _): return "\(subject) was started, but was not seen to be up"
         case (.inherited, _): return "\(subject) may still be down (by \(step) of the earlier run)"
-        case (.stopped, .fences): return "\(subject) is fenced (by \(step))"
-        case (.stopped, .wipes): return "\(subject) was wiped (by \(step)) and not started"
-        case (.stopped, _): return "\(subject) is stopped (by \(step))"
+        case (.stopped, .fences): return "\(subject) is fenced\(by)"
+        case (.stopped, .wipes): return "\(subject) was wiped\(by) and not started"
+        case (.stopped, _): return "\(subject) is stopped\(by)"
         }
     }
 }
@@ -137,8 +140,24 @@ extension RunContext {
         where !self.stopped[node].contains(where: {
             $0.state != .returning && ($0.service == service || effect == .wipes)
         }) {
-            self.addStop(StoppedNode(node: node, step: step.key, effect: effect, service: service))
+            self.addStop(
+                StoppedNode(
+                    node: node,
+                    step: step.key,
+                    effect: effect,
+                    service: service,
+                    mayLast: self.mayLeaveStopped(node)
+                )
+            )
         }
+    }
+
+    private func mayLeaveStopped(_ node: NodeName) -> Bool {
+        func declares(_ names: [String], of selections: [ResolvedSelection]) -> Bool {
+            selections.contains { names.contains($0.name) && $0.nodes.contains(node) }
+        }
+        return declares(self.plan.assumptions?.leftStopped ?? [], of: self.selections)
+            || self.scopes.compactMap(\.frame?.value).contains { declares($0.leftStopped, of: $0.selections) }
     }
 
     /// Records that a step's command has not reached a target, which is therefore no more down than before.

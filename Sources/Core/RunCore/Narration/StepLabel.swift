@@ -66,6 +66,20 @@ extension Plan {
     }
 }
 
+extension StepKey {
+    /// Whether this is a visit of the same step as `other`, or a step inside such a visit.
+    package func isWithin(anyVisitOf other: StepKey) -> Bool {
+        self.text.isWithin(other.text.firstVisit)
+    }
+}
+
+extension RunMachine {
+    /// Names a step for people, given its key or its place in a retry.
+    package func name(ofPlace place: String) -> String {
+        self.knowledge.leftoverName(of: StepKey(place)) ?? "'\(place)'"
+    }
+}
+
 extension PlanState {
     /// The title, or for a condition with neither title nor id its paraphrase.
     package var shownTitle: String? {
@@ -85,8 +99,13 @@ extension PlanState {
     }
 
     /// The ``displayName``, with an id as separate words.
-    var words: String {
+    package var words: String {
         self.shownTitle ?? (self.origin == nil ? self.step.text.spaced : self.action.caption)
+    }
+
+    /// Returns its name in the reasons of unknown values; the digests of released runs may cover their ids.
+    func name(in binding: RunBinding) -> String {
+        binding.followsFourthRules ? self.words : self.step.text
     }
 
     /// The ``displayName`` inside a sentence.
@@ -201,8 +220,8 @@ extension RunContext {
             ?? self.title(of: key) ?? name.text.spaced
     }
 
-    /// Replaces each quoted place in a retry's question with the step's words, unless `command` has the same text.
-    func namingSteps(in text: String, besides command: String) -> String {
+    /// Replaces each quoted place in a retry's text with the step's words, unless `command` has the same text.
+    func namingSteps(in text: String, besides command: String = "") -> String {
         guard self.hidesIDs else {
             return text
         }
@@ -235,9 +254,15 @@ extension RunContext {
         guard let iteration = self.iterationNames["\(loop)[\(index)]"] else {
             return "\(key): \(reason)"
         }
-        // A command's reason begins with its target, which the iteration may have named already.
+        return
+            "\(iteration), step '\(self.words(for: key) ?? key.stepName.text)': \(reason.withoutTarget(of: iteration))"
+    }
+}
+
+extension String {
+    /// Returns a command's reason without the target at its start, if an iteration's name already has that target.
+    func withoutTarget(of iteration: String) -> String {
         let target = "\(iteration.prefix { $0 != " " }): "
-        let rest = reason.hasPrefix(target) ? String(reason.dropFirst(target.count)) : reason
-        return "\(iteration), step '\(self.words(for: key) ?? key.stepName.text)': \(rest)"
+        return self.hasPrefix(target) ? String(self.dropFirst(target.count)) : self
     }
 }

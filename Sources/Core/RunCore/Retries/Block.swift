@@ -82,11 +82,12 @@ extension RunContext {
         let run = self.work?.value.skip(block.key, hasUndo: body.contains { plan.holds(in: $0) { $0.undo != nil } })
         self.finish(block)
         self.predict(.skipped, "'\(place)': all its steps", at: block.key)
+        let name = self.hidesIDs ? self.namingSteps(in: "'\(place)'") : place
         self.note(
             .reused(
                 block.key,
                 nil,
-                reason: "\(place) \(run.map { "was done in run \($0)" } ?? "is skipped on request")"
+                reason: "\(name) \(run.map { "was done in run \($0)" } ?? "is skipped on request")"
             )
         )
     }

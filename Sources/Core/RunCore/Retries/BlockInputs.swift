@@ -42,15 +42,36 @@ struct BlockInputs {
             return nil
         }
         return changed.min { $0.key < $1.key }.map {
-            "\($0.key) was \"\($0.value)\", and is \(self.values[$0.key].map { "\"\($0)\"" } ?? "unknown") now"
+            "\(self.words(for: $0.key)) was \"\($0.value)\", and is \(self.values[$0.key].map { "\"\($0)\"" } ?? "unknown") now"
         }
+    }
+
+    /// Restates a stored description, such as `parameters.release in 'copy_files'`, without its expression and its id.
+    private func words(for description: String) -> String {
+        var parts = description.split(separator: "'", omittingEmptySubsequences: false).map(String.init)
+        guard self.context.hidesIDs, parts.count > 2 else {
+            return description
+        }
+        let (rest, id) = (parts.removeLast(), parts.removeLast())
+        var lead = parts.joined(separator: "'")
+        if lead.hasSuffix(" in "), let value = CELExpression.parse(String(lead.dropLast(" in ".count))).0 {
+            lead = "\(Paraphrase().noun(value.root) ?? "a value") in "
+        }
+        let step = self.context.plan.states.first { $0.state.step.text == id }?.state.words
+        return "\(lead)'\(step ?? id.spaced)'\(rest)"
     }
 
     private mutating func add(_ regions: [RegionID], in scope: Scope) {
         let states = regions.flatMap { self.context.plan[$0].states }
         var scope = scope
         for state in states {
-            let record = StepRecord(of: state.step, StepCompletion(.skipped), isSingle: false, declared: [])
+            let record = StepRecord(
+                of: state.step,
+                shownAs: state.words,
+                StepCompletion(.skipped),
+                isSingle: false,
+                declared: []
+            )
             scope.keep(record.hiding(["outcome", "succeeded", "results", "items", "branches"]), isFirst: false)
         }
         self.context.scopes.append(scope)

@@ -65,7 +65,7 @@ extension RunContext {
         case .call(let action):
             completion.runOutcome = .succeeded
             completion.outputs = action.outputs.map {
-                CopyOnWriteBox($0.record(of: results.first?.facts ?? [:], step.key.stepName, self))
+                CopyOnWriteBox($0.record(of: results.first?.facts ?? [:], step.planned.name, self))
             }
         default: break
         }

@@ -144,6 +144,7 @@ extension RunContext {
         self.predict(
             check == nil ? .skipped : .checked,
             change.text + (check.map { " (\($0))" } ?? ""),
+            quoting: change.act.brief + (check ?? ""),
             at: change.step.key
         )
         let time = self.work?.value.time ?? 0
@@ -232,7 +233,12 @@ extension RunContext {
                     return " (again" + (earlier.state.reasonToRepeat.map { ", because \($0)" } ?? "")
                         + (isSame ? ")" : "; \(earlier.difference(to: change.command)))")
                 } ?? ""
-            self.predict(wasAsked ? .sentIfAgreed : .sent, change.text + again, at: change.step.key)
+            self.predict(
+                wasAsked ? .sentIfAgreed : .sent,
+                change.text + again,
+                quoting: change.act.brief,
+                at: change.step.key
+            )
         }
         let time = self.work?.value.time ?? 0
         self.work?.value.progress?.send(change.command, at: time)
@@ -263,7 +269,12 @@ extension RunContext {
             if kind == .ended || isRunning == true && wasInside {
                 let step = StepKey(stop.place.enclosingPlaces.first(where: progress.finished.contains) ?? stop.place)
                 let remedy = "retry with \(kind == .leftOut ? "--start-over" : "--from \(step.stepName)")"
-                self.predict(.refused, "\(change.text) (\(reason); \(remedy))", at: change.step.key)
+                self.predict(
+                    .refused,
+                    "\(change.text) (\(reason); \(remedy))",
+                    quoting: change.act.brief,
+                    at: change.step.key
+                )
                 return .refuse(self.refuseRetry("\(change.subject) was not sent, because \(reason); \(remedy)"))
             }
             let question = RetryQuestion(

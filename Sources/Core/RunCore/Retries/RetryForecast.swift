@@ -125,7 +125,7 @@ package struct RetryForecast: Sendable {
         where context.plan.changesSomething(in: state)
             && (!entered.contains(state.step.text) || context.failedStep.isWithin(state.step.text))
         {
-            let text = "step '\(state.step)', if fresh readings lead to it"
+            let text = "step '\(state.words)', if fresh readings lead to it"
             self.lines.append(Line(kind: .sent, text: text, step: StepKey(state.step.text)))
         }
     }
@@ -139,12 +139,14 @@ extension RunContext {
     mutating func predict(
         _ kind: RetryForecast.Line.Kind,
         _ text: @autoclosure () -> String,
+        quoting command: @autoclosure () -> String = "",
         at step: StepKey,
         asking question: RetryForecast.Question? = nil
     ) {
         if self.isForecast {
+            let shown = self.namingSteps(in: text(), besides: command())
             self.work?.value.progress?.forecast?.lines.append(
-                RetryForecast.Line(kind: kind, text: text(), step: step, question: question)
+                RetryForecast.Line(kind: kind, text: shown, step: step, question: question)
             )
         }
     }

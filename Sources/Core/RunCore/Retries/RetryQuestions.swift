@@ -125,13 +125,22 @@ extension RunContext {
             return isYes ? .proceed : .skip
         }
         guard !self.isForecast else {
-            self.predict(.asked, "\(question.work) (\(question.reason))", at: question.step, asking: shown)
+            self.predict(
+                .asked,
+                "\(question.work) (\(question.reason))",
+                quoting: question.command,
+                at: question.step,
+                asking: shown
+            )
             return .proceed
         }
         guard self.binding.retry?.isUnattended == false else {
             let remedy = "To decide, retry without --yes: selfheal retry \(self.binding.run)"
             return .refused(
-                self.refuseRetry("the retry must ask about \(question.work): \(question.reason). \(remedy)")
+                self.refuseRetry(
+                    "the retry must ask about \(question.work): \(question.reason). \(remedy)",
+                    quoting: question.command
+                )
             )
         }
         self.add(pause)
@@ -139,8 +148,8 @@ extension RunContext {
     }
 
     /// Ends the retry's work, and returns the reason.
-    mutating func refuseRetry(_ reason: String) -> String {
-        let first = self.progress?.questions.refusal ?? reason
+    mutating func refuseRetry(_ reason: String, quoting command: String = "") -> String {
+        let first = self.progress?.questions.refusal ?? self.namingSteps(in: reason, besides: command)
         self.work?.value.progress?.questions.refusal = first
         return first
     }

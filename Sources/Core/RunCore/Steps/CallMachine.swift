@@ -34,7 +34,7 @@ struct CallMachine: Hashable, Sendable {
             var completion = StepCompletion(.succeeded)
             completion.runOutcome = .succeeded
             let kept = context.work.flatMap { $0.value.outputs[$0.value.place(of: step.key)] } ?? [:]
-            completion.outputs = action.outputs.map { CopyOnWriteBox($0.record(of: kept, step.key.stepName, context)) }
+            completion.outputs = action.outputs.map { CopyOnWriteBox($0.record(of: kept, step.planned.name, context)) }
             return completion
         }
         let frame = Frame(of: action, in: context) { [context] expression in
@@ -124,12 +124,12 @@ struct CallMachine: Hashable, Sendable {
                 completion.outcome = .cancelled
                 return completion
             }
-            let facts = outputs.facts(in: runbook.value.outer, of: step.key.stepName)
+            let facts = outputs.facts(in: runbook.value.outer, of: step.planned.name)
             if let place = context.work?.value.place(of: step.key) {
                 context.work?.value.outputs[place] = facts
                 context.recordReading([.init(target: nil, facts: facts)], of: step.key)
             }
-            completion.outputs = CopyOnWriteBox(outputs.record(of: facts, step.key.stepName, context))
+            completion.outputs = CopyOnWriteBox(outputs.record(of: facts, step.planned.name, context))
             return completion
         }
         let completion = self.completion(ending, &context)
@@ -231,6 +231,7 @@ extension Frame {
                 }
             }
         }
+        self.leftStopped = action.leftStopped ?? []
         var inside = context
         self.selections = inside.within(Scope(frame: self)) { $0.resolve(action.selections) }
     }

@@ -122,6 +122,7 @@ struct CleanupMachine: Hashable, Sendable {
             return false
         }
         if case .failed(let key, let outcome, let why) = ending {
+            let why = context.hidesIDs ? why.withoutTarget(of: context.iteration(of: current.entry.key) ?? "") : why
             let reason = "the cleanup of \(context.name(of: current.entry.key)) \(Self.words(for: outcome)): \(why)"
             context.undoneCleanup.append(current.entry.key)
             context.cleanupProblems[current.entry.key] = reason

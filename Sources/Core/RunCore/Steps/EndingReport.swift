@@ -65,6 +65,10 @@ extension RunContext {
             return ""
         }
         let key = StepKey(self.failedStep)
+        // The reason of a loop begins with the iteration and its step.
+        if self.hidesIDs, self.iterationNames.contains(where: { self.reason.hasPrefix("\($0.value), step ") }) {
+            return ""
+        }
         guard let title = self.title(of: key) else {
             return " at \(self.mention(of: key))"
         }

@@ -159,7 +159,7 @@ struct LoopMachine: Hashable, Sendable {
             context.track(.iterationFailed(prefix: "\(step.key)[\(index)]/"))
             self.hasGraveFailure = self.hasGraveFailure || hasMetGuardRail || outcome == .inDoubt
             // A later failure may only follow from the first.
-            let keepsFirst = context.hidesIDs && self.shownFailure != nil && action.keepsGoing != true
+            let keepsFirst = context.hidesIDs && self.shownFailure != nil
             if !self.hasRequestedStop && !keepsFirst || outcome == .inDoubt {
                 self.shownFailure = context.reason(ofIteration: index, of: step.key, failedAt: key, because: reason)
             }
@@ -245,9 +245,9 @@ struct LoopMachine: Hashable, Sendable {
     private static let maxNamedElements = 10
 
     /// The reason for a failure, which with `keep_going` names the failed elements.
-    private func reason(_ step: StepMachine) -> String? {
+    private func reason(_ step: StepMachine, _ context: RunContext) -> String? {
         guard case .forEach(let action) = step.planned.state.action, action.keepsGoing == true,
-            let last = self.shownFailure
+            let shown = self.shownFailure
         else {
             return self.shownFailure
         }
@@ -255,7 +255,7 @@ struct LoopMachine: Hashable, Sendable {
         let names = failed.prefix(Self.maxNamedElements).map { self.elements[$0].text.prefix(60) }
         let more = failed.count > names.count ? " and \(failed.count - names.count) more" : ""
         return "\(failed.count) of \(self.elements.count.counted("element")) failed "
-            + "(\(names.joined(separator: ", "))\(more)); the last at \(last)"
+            + "(\(names.joined(separator: ", "))\(more)); \(context.hidesIDs ? "" : "the last at ")\(shown)"
     }
 
     private func completion(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion {
@@ -263,7 +263,7 @@ struct LoopMachine: Hashable, Sendable {
         {
             context.log(element: self.elements[index], of: step, isDone: false)
         }
-        var completion = StepCompletion(self.failures > 0 ? .failed : .succeeded, reason: self.reason(step))
+        var completion = StepCompletion(self.failures > 0 ? .failed : .succeeded, reason: self.reason(step, context))
         if self.isStopping, self.finish == nil {
             completion = StepCompletion(.cancelled, reason: self.shownFailure ?? "stopped")
         }

@@ -328,7 +328,13 @@ struct SequenceMachine: Hashable, Sendable {
         let last = context.scopes.count - 1
         let declared =
             step.hasDeclaredFields ? DeclaredFields.fields(of: step.state, after: completion, in: context.binding) : []
-        let record = StepRecord(of: step.state.step, completion, isSingle: step.isRequest, declared: declared)
+        let record = StepRecord(
+            of: step.state.step,
+            shownAs: step.name,
+            completion,
+            isSingle: step.isRequest,
+            declared: declared
+        )
         context.scopes[last].keep(record, isFirst: self.visits[step.id.index] == 1)
         for entry in completion.values.entries {
             context.scopes[last].variables.set(entry.name, to: entry.value, sealed: entry.sealed)

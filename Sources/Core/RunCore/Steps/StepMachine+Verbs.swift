@@ -107,7 +107,7 @@ extension StepMachine {
             do throws(ComputedKeyProblem) {
                 batch = action.batch.isComputed ? try action.batch.resolved { context.decidedValue(of: $0) } : nil
             } catch {
-                return StepCompletion(.refused, reason: error.reason)
+                return StepCompletion(.refused, reason: error.reason(in: context))
             }
             var command = CommandMachine(
                 targets: action.targets == nil ? [nil] : nodes,

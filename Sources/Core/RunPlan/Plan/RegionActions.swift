@@ -114,8 +114,8 @@ package struct CallAction: Hashable, Sendable, Codable {
     package var fresh: Milliseconds
     package var regions: RunbookRegions
     package var outputs: CallOutputs?
-    /// Whether the called runbook declares `left_stopped`; `nil` means `false`.
-    package var leavesStopped: Bool?
+    /// The selections that the called runbook declares as `left_stopped`.
+    package var leftStopped: [String]?
 
     package init(
         runbook: String,
@@ -144,7 +144,7 @@ package struct CallAction: Hashable, Sendable, Codable {
         case fresh = "fresh"
         case regions = "regions"
         case outputs = "outputs"
-        case leavesStopped = "leavesStopped"
+        case leftStopped = "leftStopped"
     }
 }
 

@@ -55,7 +55,7 @@ extension RunbookCompiler {
             settings: called.plan.settings
         )
         action.outputs = called.outputs
-        action.leavesStopped = called.plan.assumptions?.leftStopped == nil ? nil : true
+        action.leftStopped = called.plan.assumptions?.leftStopped
         return .call(action)
     }
 

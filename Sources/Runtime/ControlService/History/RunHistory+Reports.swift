@@ -102,7 +102,11 @@ extension RunHistory {
                 continue
             }
             if (try? await self.isDenial(run, events)) == true {
-                report.addDenial(of: run.runbook, isJob: try await self.isJob(run))
+                report.addDenial(
+                    of: run.runbook,
+                    endedAs: run.outcome.flatMap { RunOutcome(rawValue: $0) },
+                    isJob: try await self.isJob(run)
+                )
             }
             let diagnosis = try await self.store.diagnosis(ofRun: run.id)
             report.addFailures(in: id, at: start, events: events, diagnosis: diagnosis)

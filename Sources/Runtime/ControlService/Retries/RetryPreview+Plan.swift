@@ -12,7 +12,7 @@ extension RetryPreview {
 
     init(of retry: RetryPlan, _ forecast: RetryForecast, isStartingOver: Bool) {
         let machine = retry.machine
-        let step = retry.lastStep.map { " at '\($0)'" } ?? ""
+        let step = retry.lastStep.map { " at \(machine.name(ofPlace: $0.text))" } ?? ""
         let ending =
             "ended as \(machine.outcome?.rawValue ?? "")\(step)\(machine.reason.isEmpty ? "" : ": \(machine.reason)")"
         self.init(run: machine.binding.run.text, runbook: machine.binding.plan.runbook, ending: ending.printableLines)
@@ -28,7 +28,7 @@ extension RetryPreview {
         self.question = forecast.question.map {
             PreviewQuestion(id: $0.id, text: $0.text.printableLines, offersSkip: $0.offersSkip)
         }
-        self.laterChanges = isStartingOver ? [] : Self.limited(retry.laterChanges.map(\.text))
+        self.laterChanges = isStartingOver ? [] : Self.limited(retry.laterChanges.map { $0.text(in: machine) })
     }
 
     fileprivate static func limited(_ lines: [String]) -> [String] {
@@ -38,8 +38,8 @@ extension RetryPreview {
 }
 
 extension EarlierWork.Command {
-    fileprivate var text: String {
-        "'\(self.place)'\(self.target.map { " on \($0)" } ?? ""): \(self.summary)"
+    fileprivate func text(in machine: RunMachine) -> String {
+        "\(machine.name(ofPlace: self.place))\(self.target.map { " on \($0)" } ?? ""): \(self.summary)"
     }
 }
 

@@ -19,7 +19,7 @@ extension PlannedChange {
         let owner = step.state.title == nil ? plan.owner(of: step.region) : nil
         let bound = gate.nodes(affectedBy: id)
         self.init(
-            title: owner.map { "\(plan[step.region].role.rawValue) of \($0.displayName)" } ?? step.state.displayName,
+            title: owner.map { "\(plan[step.region].role.rawValue) of \($0.words)" } ?? step.state.words,
             effect: effect.rawValue,
             nodes: (bound ?? step.targets?.candidates)?.map(\.text)
         )
