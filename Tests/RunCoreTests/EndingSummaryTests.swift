@@ -35,6 +35,17 @@ import Testing
         #expect(report.contains("Rotated (a failure on zk2 was tolerated)\n"))
     }
 
+    @Test(arguments: [("continue", true), ("[set: { is_ready: 'false' }]", false)])
+    func `a check with a route of its own is no tolerated failure`(route: String, isNamed: Bool) throws {
+        var run = try Transcript(
+            runbook("  [{ call: { runbook: check }, if_failed: \(route) }]", head: "report_to: [oncall]"),
+            calling: ["check.yaml": "{ runbook: check, steps: [finish: { outcome: failed }] }"]
+        )
+        try run.start()
+        let report = run.openLines.joined()
+        #expect(report.contains("succeeded") && report.contains("tolerated") == isNamed, "\(report)")
+    }
+
     @Test func `a node is done only if no change was left`() throws {
         #expect(try Self.report("{ \(Self.rotate) }").hasSuffix("(failed at 'rotate'). Done: zk1. Not tried: zk3."))
         let report = try Self.report("{ \(Self.rotate) }, { \(Self.rotate.replacing("rotate", with: "expire")) }")

@@ -135,7 +135,12 @@ extension RunContext {
                 !plan.changesSomething(in: state) || later.contains { plan.changesSomething(in: $0) }
         }
         // A probe or a wait with a route of its own is a decision, and a lost notice is reported elsewhere.
-        let isWork = state.action.acting != nil || !state.action.regions.isEmpty
+        // So is a call outside a loop that has changed nothing.
+        let isDecision =
+            hasFailed && !isIgnored && step.planned.verb == "call" && step.key.iteration == nil
+            && self.changes?.value.nodes.values.contains { $0.entries.contains { $0.key.isPart(of: step.key) } }
+                == false
+        let isWork = state.action.acting != nil || !state.action.regions.isEmpty && !isDecision
         let endsIteration = step.key.iteration != nil && state.routes.destination(of: done.outcome) == .fail
         guard hasFailed, done.outcome != .cancelled,
             isWork || endsIteration || isIgnored && ["probe", "wait"].contains(step.planned.verb),
