@@ -150,6 +150,19 @@ import WatchSettings
         #expect(forced.pause(&records) == nil && first.pause(&records) == "app is held by run forced of 'job'")
     }
 
+    @Test(arguments: [(true, true), (true, false), (false, true)])
+    func `a successful start ends the intended stop of an unmonitored node`(isIntended: Bool, succeeds: Bool) throws {
+        var records = NodeClaims()
+        _ = try Run("first", run: "targets: parameters.node, command: [halt-app], effect: stops", in: &records)
+        records.lapse("first", at: Self.now, intending: isIntended ? ["app"] : [])
+        let start = try Run(run: "targets: parameters.node, command: [launch], effect: starts", in: &records)
+        #expect(records.stored.map(\.nodes) == [["app"]])
+        let end = RunEvent.ended(start.act.effect, CommandReport(.exited(status: succeeds ? 0 : 1)), at: Self.now)
+        #expect(records.isAffected(by: end, causing: [], of: start.binding) == isIntended)
+        records.follow(end, causing: [], of: start.binding)
+        #expect(records.stored.isEmpty == (isIntended && succeeds))
+    }
+
     @Test func `two runs that wait for each other are reported`() throws {
         var records = NodeClaims()
         _ = (try Run("a", on: "v1", in: &records), try Run("b", on: "v2", in: &records))

@@ -57,6 +57,8 @@ package struct NodeClaims: Sendable {
     ///
     /// They follow from the journals. No list is empty, and none has a run twice.
     private var claims: [NodeName: [Claim]] = [:]
+    /// The unfinished starts of nodes that have no monitor and were stopped on purpose; they follow from the journals.
+    private var starts: [RunID: [EffectID: NodeName]] = [:]
     /// The run whose hold has paused each run, until that run continues or ends.
     private var waiting: [RunID: RunID] = [:]
     /// The number of announced and unfinished actions that take each node down, which is never zero.
@@ -243,8 +245,12 @@ package struct NodeClaims: Sendable {
         if case .started = event, binding.retry != nil {
             return true
         }
+        if case .ended(let effect, _, _) = event, self.starts[binding.run]?[effect] != nil {
+            return true
+        }
         return effects.contains { effect in
             switch effect {
+            case .act(let act), .inquire(let act): self.unmonitoredNode(startedBy: act, in: binding) != nil
             case .note(.tookDown), .note(.returned): true
             case .note(.unpaused): self.waiting[binding.run] != nil
             case .finish: self.waiting[binding.run] != nil || !self.nodes(claimedBy: binding.run).isEmpty
@@ -261,9 +267,16 @@ package struct NodeClaims: Sendable {
                 self.claim(node, for: binding, at: event.moment)
             }
         }
+        if case .ended(let effect, let report, let moment) = event {
+            self.endStart(effect, of: binding.run, with: report, at: moment)
+        }
         var stopped: [NodeName] = []
         for effect in effects {
             switch effect {
+            case .act(let act), .inquire(let act):
+                if let node = self.unmonitoredNode(startedBy: act, in: binding) {
+                    self.starts[binding.run, default: [:]][act.effect] = node
+                }
             case .note(.summary(let summary)):
                 stopped = summary.retired.map { self.name(of: $0, in: binding) }
             case .note(.tookDown(let node, _)): self.claim(node, for: binding, at: event.moment)
@@ -283,6 +296,26 @@ package struct NodeClaims: Sendable {
             case .finish: self.lapse(binding.run, at: event.moment, intending: stopped)
             default: break
             }
+        }
+    }
+
+    /// Returns the target of a start, if an earlier run has stopped it on purpose and no monitor can see it return.
+    private func unmonitoredNode(startedBy act: Action, in binding: RunBinding) -> NodeName? {
+        guard act.effectClass == .starts, let node = act.target, binding.inventory[node]?.allMonitors.isEmpty == true
+        else {
+            return nil
+        }
+        let name = self.name(of: node, in: binding)
+        return self.stored.contains { $0.isIntended == true && $0.nodes.contains(name) } ? name : nil
+    }
+
+    private mutating func endStart(_ effect: EffectID, of run: RunID, with report: CommandReport, at moment: Instant) {
+        guard let node = self.starts[run]?.removeValue(forKey: effect) else {
+            return
+        }
+        self.starts = self.starts.filter { !$0.value.isEmpty }
+        if report.ending == .exited(status: 0) {
+            self.stored = self.stored(without: [node]) { $0.isIntended == true && $0.since <= moment }
         }
     }
 

@@ -64,7 +64,15 @@ extension Rules {
                     isForSubject: true
                 )
             }
-            guard let lapsed = conflicts.first else { return .pass }
+            // A standby, such as the idle mirror of a pair, is not the reason for an approval that is needed anyway.
+            let asksAnyway = plan.autonomy == .approve && !start.isTrusted
+            let lapsed = conflicts.first { conflict in
+                let isMonitored = conflict.hold.nodes.contains {
+                    start.binding.inventory[$0]?.allMonitors.isEmpty != true
+                }
+                return !asksAnyway || conflict.hold.isIntended != true || isMonitored
+            }
+            guard let lapsed else { return .pass }
             let text = lapsed.hold.text(for: lapsed.node, at: start.now)
             return .ask("\(text), and may be half upgraded or fenced ('\(Hold.release(of: lapsed.node))' releases it)")
         }
