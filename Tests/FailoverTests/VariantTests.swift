@@ -76,6 +76,14 @@ import Testing
         }
     }
 
+    @Test(arguments: [([], "east west"), (["--param", "primary=west"], "west east")])
+    func `a local plan says that it assumes the direction`(words: [String], direction: String) async throws {
+        let project = try await Self.project(coordinator: ", coordination_service: etcd")
+        let plan = try await Running(project.arguments(["plan", "builtin:multi_dc_failover"] + words)).end()
+        #expect(plan.output.contains("not determined. This plan assumes that \(direction.prefix(4)) is active"))
+        #expect(plan.output.contains("selfheal failover hand-over \(direction)"))
+    }
+
     @Test func `an edited copy whose trigger ignores the threshold gets a warning`() async throws {
         let project = try await Self.project(coordinator: "")
         let edited = try #require(project.text("edited.yaml"))

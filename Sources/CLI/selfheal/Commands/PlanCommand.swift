@@ -64,19 +64,22 @@ struct PlanCommand: AsyncParsableCommand {
             try self.configuration.standalone(toRun: file).map { ($0, [IncompleteChannel]()) }
             ?? self.configuration.loadWithIncompleteChannels()
         let configuration = try all.selectingOrExit(self.cluster.name)
-        let fitting = try PreparedRun.load(
+        var binding = try PreparedRun.load(
             file,
             run: RunID("plan"),
             parameters: self.parameters,
             configuration,
             incomplete: incomplete
-        )
-        let preview = PlanPreview(showing: fitting.binding)
+        ).binding
+        if let note = binding.assumeDirection(beside: try ParameterValues.parse(self.parameters, for: binding.plan)) {
+            if self.format == .text { Terminal.output(note) } else { Terminal.printMessage(note) }
+        }
+        let preview = PlanPreview(showing: binding)
         switch self.format {
-        case .text: await self.printText(preview, fitting.binding, configuration)
+        case .text: await self.printText(preview, binding, configuration)
         case .json:
-            let limits = self.limits(of: preview, fitting.binding, configuration.watch)
-            Terminal.output(preview.json(fitting.binding.plan, limits).prettyText)
+            let limits = self.limits(of: preview, binding, configuration.watch)
+            Terminal.output(preview.json(binding.plan, limits).prettyText)
         }
     }
 

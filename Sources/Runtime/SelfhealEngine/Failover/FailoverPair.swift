@@ -36,6 +36,12 @@ package struct FailoverPair: Sendable {
         direction == self.forward || direction == self.reversed
     }
 
+    /// Returns the direction that the given parameters imply, or else the configured one.
+    package func assumed(beside given: [String: Fact]) -> [String: Fact] {
+        let isReversed = self.reversed.contains { given[$0.key] == $0.value }
+        return (isReversed ? self.reversed : self.forward).filter { given[$0.key] == nil }
+    }
+
     /// Returns the defaults that lead away from the active cluster, or none if the coordinator cannot be read.
     ///
     /// If a given parameter contradicts them, the configured defaults stay, and the run's first check refuses it.
