@@ -32,6 +32,11 @@ cases:
       - { row: the producers, parameters: { clients: producers }, expect: { commands: [{ app2: script }, { app2: restart kafka_client }] } }
     expect: { outcome: succeeded }
 
+  - case: the name of a cluster is enough
+    parameters: { bootstrap_servers: "" }
+    answers: [{ failover: west, target_servers: "west1:9095" }]
+    expect: { outcome: succeeded }
+
   - case: a node that fails stops the stage
     table:
       - { row: writing fails, commands: [{ step: write_file, fails: always }] }
@@ -59,13 +64,13 @@ cases:
     table:
       - { row: a share above 100, parameters: { share: 101 } }
       - { row: all clients at once, parameters: { clients: all } }
-      - { row: no brokers, parameters: { bootstrap_servers: "" } }
+      - { row: no brokers, parameters: { bootstrap_servers: "" }, answers: [{ failover: west, silent: true }] }
       - { row: no producer, parameters: { clients: producers }, cluster: { nodes: { app2: { roles: kafka_consumer } } } }
       - { row: no control node, settings: { switch_method: program }, cluster: { nodes: { control1: { roles: other } } } }
     expect: { outcome: failed, path: [..., invalid], commands: [] }
 
 cannot_be_walked:
-  - { step: route, on: if_unknown, because: it reads only parameters and the configuration }
+  - { step: route, on: if_unknown, because: a probe without a problem has the addresses }
   - { step: inspect, on: refused, because: an empty list of nodes has been refused before }
   - { step: run_program, on: refused, because: an empty list of nodes has been refused before }
   - { step: restart_client, on: refused, because: the loop's node is always a consumer or a producer }

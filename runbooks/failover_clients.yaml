@@ -18,8 +18,8 @@ parameters:
     default: ready
     description: What to do; ready changes nothing, and succeeds if the clients can be switched
   clients: { type: enum, values: [consumers, producers, all], default: consumers, description: The clients to switch; all only with ready }
-  datacenter: { type: string, description: The new datacenter }
-  bootstrap_servers: { type: string, default: "", description: "For the method file, the new brokers, as HOST:PORT,HOST:PORT" }
+  datacenter: { type: string, description: The new cluster or its datacenter }
+  bootstrap_servers: { type: string, default: "", description: "For the method file, in place of its addresses, HOST:PORT,HOST:PORT" }
   share: { type: int, default: 100, description: The percentage of the clients that must use the new datacenter afterwards }
   previous_share: { type: int, default: 0, description: The percentage that an earlier stage has switched }
   skip_unreachable: { type: bool, default: false, description: "For the method file, whether a node that does not answer is left out" }
@@ -49,9 +49,19 @@ deadline: 2h
 
 assume: { caller_notifies: true }
 
+define:
+  found: steps.find_servers.results[0]
+
 steps:
+  - id: find_servers
+    title: Find the cluster's addresses for clients
+    when: settings.switch_method == 'file' && parameters.bootstrap_servers == ''
+    probe:
+      failover: { source: "${{ parameters.datacenter }}", target: "${{ parameters.datacenter }}", purpose: addresses }
+    timeout: 1m
   - id: prepare
     set:
+      servers: "steps.find_servers.succeeded && found.problem == '' ? found.target_servers : parameters.bootstrap_servers"
       nodes: "{'consumers': consumers, 'producers': producers, 'all': (consumers + producers).distinct()}[parameters.clients].sortBy(n, n.name)"
       clients: "parameters.clients == 'all' ? 'clients' : parameters.clients"
   - id: select
@@ -67,8 +77,8 @@ steps:
         : settings.switch_method != 'file' ? ''
         : parameters.clients != 'producers' && size(consumers) == 0 ? 'no node has the role kafka_consumer'
         : parameters.clients != 'consumers' && size(producers) == 0 ? 'no node has the role kafka_producer'
-        : parameters.bootstrap_servers.split(',').all(a, a.matches(r'^[\w\[:][\w.:\]-]*:\d+$')) ? ''
-        : 'write bootstrap_servers as HOST:PORT,HOST:PORT'
+        : servers.split(',').all(a, a.matches(r'^[\w\[:][\w.:\]-]*:\d+$')) ? ''
+        : 'name a cluster with Kafka brokers, or write bootstrap_servers as HOST:PORT,HOST:PORT'
   - id: route
     choose:
       - when: mistake != ''
@@ -129,7 +139,7 @@ steps:
             mv "$file.new" "$file"
           env:
             FILE: ${{ target.labels.?client_file.orValue(settings.client_file) }}
-            SERVERS: ${{ parameters.bootstrap_servers }}
+            SERVERS: ${{ servers }}
           effect: changes
           repeat: safe                     # it writes the same line again
       - id: restart_client

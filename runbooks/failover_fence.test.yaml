@@ -17,6 +17,16 @@ cases:
     table: [{ row: by the firewall }, { row: by a program, settings: { fence_method: program } }]
     expect: { outcome: succeeded, path: [..., fence, inspect, ...] }
 
+  - case: the name of a cluster is enough
+    parameters: { action: fence, brokers: "" }
+    table:
+      - row: all its listeners must be blocked
+        answers:
+          - { failover: east, source_addresses: ["east1:9092", "east1:9095"] }
+          - { ssh: is-fenced, from: 1s, exit_status: 2, stderr: "east1:9095 is not blocked" }
+        expect: { outcome: failed, reason: "brokers=east1:9092,east1:9095" }
+      - { row: they are unknown, answers: [{ failover: east, silent: true }], expect: { outcome: failed, commands: [] } }
+
   - case: a fence that one node does not confirm has failed
     parameters: { action: fence }
     table:
@@ -58,4 +68,4 @@ cases:
     expect: { outcome: failed, path: [..., invalid], commands: [] }
 
 cannot_be_walked:
-  - { step: route, on: if_unknown, because: it reads only parameters and the configuration }
+  - { step: route, on: if_unknown, because: a probe without a problem has the addresses }

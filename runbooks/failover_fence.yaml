@@ -19,8 +19,8 @@ parameters:
     values: [ready, fence, check, unfence]
     default: ready
     description: What to do; ready succeeds if a fence can be installed, and check if it is in place
-  datacenter: { type: string, description: The datacenter whose clients are blocked }
-  brokers: { type: string, default: "", description: "For the firewall, its brokers, as HOST:PORT,HOST:PORT" }
+  datacenter: { type: string, description: The cluster whose clients are blocked or its datacenter }
+  brokers: { type: string, default: "", description: "In place of its listeners for clients, HOST:PORT,HOST:PORT" }
   site_folder: { type: string, default: /opt/failover, description: The directory of the site's programs }
 
 settings:
@@ -43,9 +43,20 @@ deadline: 1h
 
 assume: { caller_notifies: true }
 
+define:
+  uses_addresses: parameters.action != 'unfence' && (settings.fence_method == 'firewall' || size(test_clients) > 0)
+  found: steps.find_listeners.results[0]
+
 steps:
+  - id: find_listeners
+    title: Find the cluster's listeners for clients
+    when: parameters.brokers == '' && uses_addresses
+    probe:
+      failover: { source: "${{ parameters.datacenter }}", target: "${{ parameters.datacenter }}", purpose: addresses }
+    timeout: 1m
   - id: prepare
     set:
+      brokers: "steps.find_listeners.succeeded && found.problem == '' ? found.source_addresses.join(',') : parameters.brokers"
       is_firewall: settings.fence_method == 'firewall'
       nodes: "settings.fence_method == 'firewall' ? firewalls : control"
       # The arguments are the action, the datacenter, the brokers, the allowed addresses and the directory. 'is-fenced'
@@ -123,7 +134,8 @@ steps:
         !is_firewall ? (size(control) == 1 ? '' : 'exactly one node needs the role failover_control')
         : size(firewalls) == 0 ? 'no node has the role fence; add one, or set settings.fence_method to program'
         : !parameters.datacenter.matches(r'^[\w.-]+$') ? 'the name of the datacenter may have only letters, digits and _.-'
-        : !parameters.brokers.split(',').all(a, a.matches(r'^[\w\[:][\w.:\]-]*:\d+$')) ? 'write the brokers as HOST:PORT,HOST:PORT'
+        : parameters.action != 'unfence' && !brokers.split(',').all(a, a.matches(r'^[\w\[:][\w.:\]-]*:\d+$'))
+        ? 'name a cluster with Kafka brokers, or write the brokers as HOST:PORT,HOST:PORT'
         : !settings.fence_allow.matches('^[0-9a-fA-F.:/, ]*$') ? 'settings.fence_allow must have IP addresses or networks, separated by commas'
         : ''
   - id: route
@@ -141,7 +153,7 @@ steps:
     run:
       targets: nodes
       command:
-        [sh, -c, "${{ script }}", fence, "${{ parameters.datacenter }}", "${{ parameters.brokers }}", "${{ settings.fence_allow }}", "${{ directory }}"]
+        [sh, -c, "${{ script }}", fence, "${{ parameters.datacenter }}", "${{ brokers }}", "${{ settings.fence_allow }}", "${{ directory }}"]
       effect: changes                      # 'fences' would mean that the node itself is taken down
       repeat: safe                         # it replaces the whole fence
     timeout: 5m
@@ -152,7 +164,7 @@ steps:
     run:
       targets: nodes
       command:
-        [sh, -c, "${{ script }}", unfence, "${{ parameters.datacenter }}", "${{ parameters.brokers }}", "${{ settings.fence_allow }}", "${{ directory }}"]
+        [sh, -c, "${{ script }}", unfence, "${{ parameters.datacenter }}", "${{ brokers }}", "${{ settings.fence_allow }}", "${{ directory }}"]
       effect: changes
       repeat: safe                         # removing it twice is harmless
     timeout: 5m
@@ -171,13 +183,13 @@ steps:
           - ${{ script }}
           - "${{ parameters.action == 'ready' ? 'can-fence' : 'is-fenced' }}"
           - ${{ parameters.datacenter }}
-          - ${{ parameters.brokers }}
+          - ${{ brokers }}
           - ${{ settings.fence_allow }}
           - ${{ directory }}
     timeout: 1m
   - id: try_as_client
     title: Try to connect as a client
-    when: parameters.action in ['fence', 'check'] && size(test_clients) > 0 && parameters.brokers != ''
+    when: parameters.action in ['fence', 'check'] && size(test_clients) > 0 && brokers != ''
     probe:
       targets: test_clients
       ssh:
@@ -193,7 +205,7 @@ steps:
             done
             wait
           - open-listeners
-          - ${{ parameters.brokers }}
+          - ${{ brokers }}
     timeout: 15s
   - id: summarize
     set:
@@ -224,7 +236,7 @@ steps:
         ${{ (problems + tried.filter(r, r.stdout != '').map(r, r.target.name + ' still connects to ' + r.stdout.trim().replace('\n', ', '))).join('; ') }}${{
         !problems.exists(p, p.endsWith('is not blocked')) ? ''
         : '. To complete the fence: selfheal run builtin:failover_fence --param action=fence --param datacenter='
-        + parameters.datacenter + ' --param brokers=' + parameters.brokers }}
+        + parameters.datacenter + ' --param brokers=' + brokers }}
   - id: not_done
     finish: { outcome: failed, message: "${{ parameters.action }} of ${{ parameters.datacenter }} did not succeed: ${{ run.reason }}" }
   - id: invalid

@@ -47,6 +47,21 @@ cases:
       - { row: it is in doubt, commands: [{ on: mirror2, doubtful: always }] }
     expect: { outcome: failed, reason: may still be running }
 
+  - case: a check names the nodes that it leaves out
+    parameters: { skip_unreachable: true }
+    timeline: [{ at: 1s, cut: mirror1 }]
+    expect: { outcome: not_needed, reason: mirror1 cannot be reached, commands: [] }
+
+  - case: a dead host does not keep the others from starting
+    cluster: { nodes: { mirror2: { roles: mirror, service: mirror_maker, datacenter: west } } }
+    parameters: { action: start, skip_unreachable: true }
+    timeline: [{ at: 1s, cut: mirror1 }]
+    table:
+      - { row: it starts, expect: { outcome: succeeded, commands: [{ mirror2: start mirror_maker }] } }
+      - { row: it fails, commands: [{ on: mirror2, fails: always }], expect: &down { outcome: failed, reason: may not be running } }
+      - { row: it hangs, commands: [{ on: mirror2, hangs: always }], expect: *down }
+      - { row: it is in doubt, commands: [{ on: mirror2, doubtful: always }], expect: *down }
+
   - case: the login may not control the service
     answers: [{ service: mirror_maker, controllable: false }]
     expect: { outcome: failed, reason: cannot be controlled, commands: [] }
@@ -111,4 +126,5 @@ cannot_be_walked:
   - { step: reach_hosts, on: refused, because: *known }
   - { step: each_connector, on: refused, because: &listed the problem of a probe is always known }
   - { step: each_follows, on: refused, because: *listed }
+  - { step: start_remaining_service, on: refused, because: *listed }
   - { step: stop_remaining_service, on: refused, because: *listed }

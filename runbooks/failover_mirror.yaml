@@ -16,7 +16,7 @@ parameters:
     default: ready
     description: What to do; ready changes nothing, and succeeds if the mirror can be controlled
   datacenter: { type: string, description: The datacenter that the mirror copies into and runs in }
-  skip_unreachable: { type: bool, default: false, description: Whether ready and stop leave out a node that does not answer }
+  skip_unreachable: { type: bool, default: false, description: Whether a node that does not answer is left out }
 
 targets:
   mirrors: { role: mirror, cluster: "${{ parameters.datacenter }}" }
@@ -29,6 +29,8 @@ define:
   workers: all_workers.filter(n, !(parameters.skip_unreachable && n.name in lost_workers))
   lost_workers: "steps.reach_workers.succeeded ? steps.reach_workers.results.filter(r, r.problem != '').map(r, r.target.name) : []"
   lost_hosts: "steps.reach_hosts.succeeded ? steps.reach_hosts.results.filter(r, r.problem != '').map(r, r.target.name) : []"
+  # The check before a move can wait for a slow node, but a stop prolongs the outage.
+  patience: "duration(parameters.action == 'ready' ? '20s' : '5s')"
   misnamed: all_workers.filter(n, !n.labels.?connectors.orValue('').split(',').all(name, name.trim().matches(r'^\w[\w.>-]*$')))
   # Connector names often contain '->'.
   connectors: >-
@@ -52,11 +54,11 @@ steps:
   - id: reach_workers
     when: parameters.skip_unreachable && size(all_workers) > 0
     probe: { targets: all_workers, http: { url: "${{ target.labels.connect_url }}" } }
-    timeout: 5s
+    timeout: patience
   - id: reach_hosts
     when: parameters.skip_unreachable && size(hosts) > 0
     probe: { targets: hosts, ssh: { command: ["true"] } }
-    timeout: 5s
+    timeout: patience
 
   # Every connector gets its request before any is waited for, because one whose source is gone can take minutes.
   - id: each_connector
@@ -130,22 +132,31 @@ steps:
     if_in_doubt: not_done
   # With targets that depend on a probe, the preflight check would demand SSH access to Connect's workers too.
   - id: each_remaining_host
-    when: parameters.action == 'stop' && size(hosts) > 0 && parameters.skip_unreachable
+    when: parameters.action != 'ready' && size(hosts) > 0 && parameters.skip_unreachable
     for_each: { as: host, in: hosts }
     steps:
       - id: stop_remaining_service
-        when: "!(host.name in lost_hosts)"
+        when: parameters.action == 'stop' && !(host.name in lost_hosts)
         run: { targets: host, service: mirror_maker, do: stop }
         timeout: 2m
         if_in_doubt: [finish: { outcome: failed, message: "the mirror on ${{ host.name }} may still be running: ${{ run.reason }}" }]
+      - id: start_remaining_service
+        when: parameters.action == 'start' && !(host.name in lost_hosts)
+        run: { targets: host, service: mirror_maker, do: start }
+        timeout: 2m
+        if_in_doubt: [finish: { outcome: failed, message: "the mirror on ${{ host.name }} may not be running: ${{ run.reason }}" }]
     if_failed: not_done
   - id: start_service
-    when: parameters.action == 'start' && size(hosts) > 0
+    when: parameters.action == 'start' && size(hosts) > 0 && !parameters.skip_unreachable
     run: { targets: hosts, service: mirror_maker, do: start }
     timeout: 2m
     if_failed: not_done
     if_in_doubt: not_done
 
+  - title: Has the check left out a node?
+    if: parameters.action == 'ready' && parameters.skip_unreachable && size(lost_workers + lost_hosts) > 0
+    then:
+      - finish: { outcome: not_needed, message: "${{ (lost_workers + lost_hosts).join(', ') }} cannot be reached" }
   - id: done
     finish:
       outcome: succeeded

@@ -11,7 +11,6 @@ owner: kafka-platform
 
 parameters:
   datacenter: { type: string, description: The cluster that takes over or its datacenter }
-  bootstrap_servers: { type: string, default: "", description: The field target_servers of the failover probe }
   gradual: { type: bool, default: false, description: Whether the consumers move in three stages }
   share_pause: { type: duration, default: 10m, description: The pause between two stages }
   skip_unreachable: { type: bool, default: false, description: Whether a client that does not answer is left out }
@@ -46,7 +45,6 @@ steps:
             previous_share: int(stage[1])
             share: int(stage[2])
             datacenter: parameters.datacenter
-            bootstrap_servers: parameters.bootstrap_servers
             skip_unreachable: parameters.skip_unreachable
             site_folder: parameters.site_folder
       - title: Let these consumers catch up

@@ -79,7 +79,7 @@ cases:
         expect: { outcome: escalated, commands: [..., { west_mirror: start mirror_maker }, { engine: selfheal failover unlock }] }
       - row: or reports that it cannot
         commands: [{ step: apply_offsets, fails: always }]
-        timeline: [{ at: 3m25s, cut: west_mirror }]
+        timeline: [{ at: 3m28s, cut: west_mirror }]
         expect: { outcome: escalated, notices: [..., "The rollback is incomplete: the mirror", ...] }
 
   - case: a success that cannot be recorded is still a success
@@ -150,16 +150,16 @@ cases:
     expect: { outcome: succeeded, path: [..., drain, ..., ask_cto, ...] }
 
   - case: a run that stops before the primary is opened is rolled back
-    answers: [{ ssh: [is-fenced, west], from: 3m30s, exit_status: 1 }]
+    answers: [{ ssh: [is-fenced, west], from: 3m33s, exit_status: 1 }]
     table:
       - { row: cleo denies the loss, answers: [*stuck], people: { cleo: { answer: deny } } }
       - { row: cleo does not answer, answers: [*stuck], people: { cleo: { answer: never } } }
       - row: a group has no checkpoint
         answers: [*stuck, { failover: west, from: 4m, missing_records: 7, groups_without_checkpoint: [billing] }]
         expect: { avoids: [ask_cto] }
-      - { row: a client writes behind the fence, answers: [{ failover: west, from: 3m24s, caught_up: true, missing_records: 1 }] }
+      - { row: a client writes behind the fence, answers: [{ failover: west, from: 3m27s, caught_up: true, missing_records: 1 }] }
       - row: it does so during the handover
-        answers: [{ failover: west, from: 3m26s, caught_up: true, missing_records: 1 }]
+        answers: [{ failover: west, from: 3m29s, caught_up: true, missing_records: 1 }]
         expect: { path: [..., apply_offsets, nothing_followed, ...] }
       - { row: the offsets cannot be set, commands: [{ step: apply_offsets, fails: always }] }
       - { row: setting them hangs, commands: [{ step: apply_offsets, hangs: always }] }
@@ -171,16 +171,16 @@ cases:
   - case: a group that exceeds its bound behind the fence needs another approval within two minutes
     table:
       - row: it is given
-        answers: [{ failover: west, from: 3m22s, skips_covered: false }]
+        answers: [{ failover: west, from: 3m25s, skips_covered: false }]
         expect: { outcome: succeeded, ends_after: 3m }
       - row: it is denied
         people: { mary: { roles: on_call, answer: deny, after: { min: 10s, max: 3m } } }
         seed: 7                            # in time for only the last approval
-        answers: [{ failover: west, from: 3m22s, skips_covered: false }]
+        answers: [{ failover: west, from: 3m25s, skips_covered: false }]
         expect: { outcome: escalated, path: [..., may_groups_skip, ...], avoids: [apply_offsets] }
       - row: it comes too late
         people: { vera: { after: 3m } }
-        answers: [{ failover: west, from: 7m22s, skips_covered: false }, { ssh: [is-fenced, west], from: 8m, exit_status: 1 }]
+        answers: [{ failover: west, from: 7m25s, skips_covered: false }, { ssh: [is-fenced, west], from: 8m, exit_status: 1 }]
         expect: { outcome: escalated, ends_within: 9m, notices: [..., was rolled back, ...] }
 
   - case: a rollback that cannot be completed is reported
@@ -234,7 +234,8 @@ cannot_be_walked:
   - { step: may_we_begin, on: refused, because: *known }
   - { step: may_we_finish, on: refused, because: *known }
   - { step: copy_back, on: refused, because: *known }
-  - { step: stop_mirror, on: refused, because: *known }
-  - { step: mirror_again, on: refused, because: *known }
   - { step: stop_old_mirror, on: refused, because: *known }
   - { step: may_groups_skip, on: refused, because: *known }
+  - { step: stop_mirror, on: refused, because: *known }
+  - { step: check_site, on: failed, because: &handled it handles the failures of its steps }
+  - { step: unfence_secondary, on: failed, because: *handled }

@@ -55,44 +55,10 @@ settings:
 targets:
   primary_brokers: { role: kafka_broker, cluster: "${{ parameters.primary }}" }
   secondary_brokers: { role: kafka_broker, cluster: "${{ parameters.secondary }}" }
-  test_clients: { role: test_client, cluster: "*" }
 
 autonomy: observe                          # an operator starts it at a planned time
 deadline: 47h
 locks: [cluster]
-
-assume:
-  cancels: 1
-  nodes: { primary_brokers: 1, secondary_brokers: 1, test_clients: 1 }
-  summarized: [failover_witnesses, failover_fence, failover_mirror, failover_clients]
-properties:
-  - exclusive:
-      the secondary accepts writes:
-        initially: true
-        until_calls:
-          - { runbook: failover_fence, with: { action: "'fence'", datacenter: active, brokers: active_listeners } }
-          - { runbook: failover_fence, with: { action: "'check'", datacenter: active, brokers: active_listeners } }
-        from_calls: [{ runbook: failover_fence, with: { action: "'unfence'", datacenter: active } }]
-      the primary accepts writes: &opened
-        from: switch_clients
-        from_calls: [{ runbook: failover_fence, with: { action: "'unfence'", datacenter: to } }]
-  - exclusive:                             # with the identity policy, both together are a replication loop
-      the mirror copies back:
-        from_calls: [{ runbook: failover_mirror, with: { action: "'start'", datacenter: to } }]
-        until_calls: [{ runbook: failover_mirror, with: { action: "'stop'", datacenter: to } }]
-      the mirror copies forward:
-        from_calls: [{ runbook: failover_mirror, with: { action: "'start'", datacenter: active } }]
-  - every_change: { after: [may_we_begin, may_we_finish] }
-  - every_change: { after: take_lock, until: [release_lock, give_lock_back] }
-  - before: { first: [is_fenced, position_mirror_back], then: copy_back }
-  - before: { first: [catch_up, may_producers_stop, skips_are_accepted], then: fence_secondary }
-  - before: { first: fence_secondary, then: [drain, stop_copying_back] }
-  - before: { first: stop_copying_back, then: apply_offsets }
-  - exclusive:                             # a retry reaches was_fenced only after an earlier run's apply_offsets
-      the groups lack their offsets: { initially: true, until: [apply_offsets, was_fenced] }
-      clients use the primary: *opened
-  - before: { first: position_mirror_forward, then: mirror_forward }
-  - possible: { ends: succeeded }
 
 define:
   is_outbound: parameters.to == parameters.secondary
@@ -101,15 +67,12 @@ define:
   to_brokers: "is_outbound ? secondary_brokers : primary_brokers"
   programs: parameters.site_folder
   found: steps.assess.results[0]
+  obstacles: found.obstacles + steps.check_site.outputs.obstacles + steps.check_site.outputs.risks
   copied: steps.catch_up.results[0]
   after_approval: steps.kept_up.results[0]
   drained: steps.drain.results[0]
   at_the_end: steps.applications.results[0]
-  to_listeners: found.target_addresses.join(',')
-  active_listeners: found.source_addresses.join(',')
   is_retry: found.handed_over              # the other cluster may be open, so the only way is forward
-  untested: "size(test_clients) > 0 ? [] : ['Risk: No test_client confirms the fence.']"
-  copying: "to + (found.mirrored ? ' is the mirror of ' : ' lacks the new records of ') + active + '.'"
 
 report_to: [oncall]
 if_failed:
@@ -128,44 +91,34 @@ steps:
         title: Compare the clusters
         probe: { failover: &pair { source: "${{ active }}", target: "${{ to }}", purpose: failback } }
         timeout: 1m
+      - id: check_site
+        title: Check the witnesses, the fence, the mirrors and the clients
+        call:
+          runbook: failover_checks
+          with: { source: active, target: to, is_planned: "true", site_folder: programs }
       - title: Nothing prevents the move
-        ensure: size(found.obstacles) == 0
-        else: { escalate: "No move to ${{ to }}: ${{ found.obstacles.join('\\n') }}", severity: warning }
-      - title: Check that the witnesses reach the other cluster
-        call: { runbook: failover_witnesses, with: { datacenter: to, other_datacenter: active, expect: "'reachable'" } }
+        ensure: size(obstacles) == 0
+        else: { escalate: "No move to ${{ to }}: ${{ obstacles.join('\\n') }}", severity: warning }
       - id: is_fenced
         title: Check that the other cluster is still fenced, if it has ever had clients
         when: "!is_retry && !found.first_move"
-        call:
-          runbook: failover_fence
-          with: { action: "'check'", datacenter: to, brokers: to_listeners, site_folder: programs }
+        call: { runbook: failover_fence, with: { action: "'check'", datacenter: to, site_folder: programs } }
         if_failed:
           severity: warning
           escalate: >-
             No move to ${{ to }}: ${{ run.reason }}. If ${{ to }} is the active cluster, move with to=${{ active }}.
-      - title: Check that the active cluster can be fenced
-        call:
-          runbook: failover_fence
-          with: { datacenter: active, brokers: active_listeners, site_folder: programs }
-      - title: Check that the mirror into the other cluster can be controlled
-        call: { runbook: failover_mirror, with: { datacenter: to } }
-      - title: Check that the mirror into the active cluster can be controlled
-        call: { runbook: failover_mirror, with: { datacenter: active } }
-      - title: Check that the clients can be switched
-        call:
-          runbook: failover_clients
-          with: { clients: "'all'", datacenter: to, bootstrap_servers: found.target_servers, site_folder: programs }
 
   - title: Ask for approval, and take the lock
     steps:
       - id: may_we_begin
-        title: Begin the move?
+        title: Prepare the move?
         when: "!is_retry"
         approve:
           message: |-
-            ${{ ([copying] + found.skips + found.warnings).join('\n') }}
-            ${{ found.mirrored ? 'Prepare' : 'Start copying them for' }} a move to ${{ to }}?
-            No failover can start until it ends. Clients do not move yet.
+            ${{ active }} ${{ found.situation }}.
+            ${{ found.findings }}
+            ${{ found.mirrored ? 'Take' : 'Start copying, and take' }} the failover lock?
+            That blocks failovers. Clients do not move yet.
           from: [role:on_call, role:eng_vp]
           needed: 2
           timeout: 2h
@@ -229,9 +182,10 @@ steps:
         title: Pause the producers now?
         approve:
           message: |-
-            ${{ ([to + ' has caught up.'] + copied.skip_warnings + copied.warnings + untested).join('\n') }}
+            ${{ to }} has caught up.${{ steps.ask_eng_vp.succeeded ? ' Consumers will wait for their stage.' : '' }}
+            ${{ copied.findings }}
+            ${{ copied.client_risks }}
             Block all clients of ${{ active }} for up to ${{ parameters.drain_time }}, then move them to ${{ to }}?
-            Consumers ${{ steps.ask_eng_vp.succeeded ? 'wait for their stage, and ' : '' }}may read some records again.
           from: [role:on_call, role:eng_vp]
           needed: 2
           timeout: 12h
@@ -258,9 +212,7 @@ steps:
             ${{ after_approval.skips.join('\n') }}
       - id: fence_secondary
         title: Block the active cluster's clients
-        call:
-          runbook: failover_fence
-          with: { action: "'fence'", datacenter: active, brokers: active_listeners, site_folder: programs }
+        call: { runbook: failover_fence, with: { action: "'fence'", datacenter: active, site_folder: programs } }
       - id: drain
         title: Wait for the last record
         wait:
@@ -316,9 +268,7 @@ steps:
     else:
       - id: was_fenced
         title: Check that the fence of the earlier run still holds
-        call:
-          runbook: failover_fence
-          with: { action: "'check'", datacenter: active, brokers: active_listeners, site_folder: programs }
+        call: { runbook: failover_fence, with: { action: "'check'", datacenter: active, site_folder: programs } }
 
   - title: Move the clients
     if_failed:
@@ -329,16 +279,13 @@ steps:
     steps:
       - id: open_primary
         title: Unblock the other cluster's clients
-        call:
-          runbook: failover_fence
-          with: { action: "'unfence'", datacenter: to, brokers: to_listeners, site_folder: programs }
+        call: { runbook: failover_fence, with: { action: "'unfence'", datacenter: to, site_folder: programs } }
       - id: switch_clients
         title: Switch the consumers and the producers
         call:
           runbook: failover_switch
           with:
             datacenter: to
-            bootstrap_servers: found.target_servers
             gradual: steps.ask_eng_vp.succeeded
             share_pause: parameters.share_pause
             site_folder: programs
@@ -409,30 +356,64 @@ finally:
     if: steps.take_lock.outcome != '' && steps.open_primary.outcome == '' && !is_retry
     then:
       - id: unfence_secondary
-        when: steps.fence_secondary.outcome != ''
+        title: Unblock the active cluster's clients, and restore the mirror
         call:
-          runbook: failover_fence
-          with: { action: "'unfence'", datacenter: active, brokers: active_listeners, site_folder: programs }
-        if_failed:
-          - notify:
-              channels: [oncall]
-              severity: critical
-              message: >-
-                The rollback is incomplete, and producers may be blocked: ${{ run.reason }}. Unless another move needs
-                the fence, run builtin:failover_fence with action=unfence.
+          runbook: failover_rollback
+          with:
+            source: active
+            target: to
+            unfence: steps.fence_secondary.outcome != ''
+            start_mirror: steps.stop_copying_back.outcome != '' && found.mirrored
+            site_folder: programs
+        if_failed: continue
       - id: stop_mirror
+        title: Stop the mirror that this run has started
         when: steps.copy_back.outcome != '' && !found.mirrored
         call: { runbook: failover_mirror, with: { action: "'stop'", datacenter: to } }
-        if_failed: &incomplete
+        if_failed:
           - notify: { channels: [oncall], severity: critical, message: "The rollback is incomplete: ${{ run.reason }}" }
-      - id: mirror_again
-        when: steps.stop_copying_back.outcome != '' && found.mirrored
-        call: { runbook: failover_mirror, with: { action: "'start'", datacenter: to } }
-        if_failed: *incomplete
       - id: give_lock_back
+        title: Release the lock
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
-      - when: steps.unfence_secondary.succeeded
-        notify:
-          channels: [oncall]
-          severity: warning
-          message: "The move was rolled back: ${{ active }} is no longer fenced, and the lock is released."
+
+# The rest is for 'selfheal verify', which proves these properties on every path.
+assume:
+  cancels: 1
+  nodes: { primary_brokers: 1, secondary_brokers: 1 }
+  summarized: [failover_witnesses, failover_fence, failover_mirror, failover_clients]
+properties:
+  - exclusive:
+      the secondary accepts writes:
+        initially: true
+        until_calls:
+          - { runbook: failover_fence, with: { action: "'fence'", datacenter: active } }
+          - { runbook: failover_fence, with: { action: "'check'", datacenter: active } }
+        from_calls:
+          - { runbook: failover_fence, with: { action: "'unfence'", datacenter: active } }
+          - { runbook: failover_rollback, with: { source: active } }
+      the primary accepts writes: &opened
+        from: switch_clients
+        from_calls:
+          - { runbook: failover_fence, with: { action: "'unfence'", datacenter: to } }
+          - { runbook: failover_rollback, with: { source: to } }
+  - exclusive:                             # with the identity policy, both together are a replication loop
+      the mirror copies back:
+        from_calls:
+          - { runbook: failover_mirror, with: { action: "'start'", datacenter: to } }
+          - { runbook: failover_rollback, with: { target: to } }
+        until_calls: [{ runbook: failover_mirror, with: { action: "'stop'", datacenter: to } }]
+      the mirror copies forward:
+        from_calls:
+          - { runbook: failover_mirror, with: { action: "'start'", datacenter: active } }
+          - { runbook: failover_rollback, with: { target: active } }
+  - every_change: { after: [may_we_begin, may_we_finish] }
+  - every_change: { after: take_lock, until: [release_lock, give_lock_back] }
+  - before: { first: [is_fenced, position_mirror_back], then: copy_back }
+  - before: { first: [catch_up, may_producers_stop, skips_are_accepted], then: fence_secondary }
+  - before: { first: fence_secondary, then: [drain, stop_copying_back] }
+  - before: { first: stop_copying_back, then: apply_offsets }
+  - exclusive:                             # a retry reaches was_fenced only after an earlier run's apply_offsets
+      the groups lack their offsets: { initially: true, until: [apply_offsets, was_fenced] }
+      clients use the primary: *opened
+  - before: { first: position_mirror_forward, then: mirror_forward }
+  - possible: { ends: succeeded }

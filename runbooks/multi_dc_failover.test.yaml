@@ -155,7 +155,7 @@ cases:
       - { row: cleo does not answer, answers: [*tolerated, *larger], people: { cleo: { answer: never } } }
       - { row: ada denies the larger loss, answers: [*late], people: { ada: { answer: deny } } }
       - { row: ada does not answer, answers: [*late], people: { ada: { answer: never } } }
-      - { row: the final loss cannot be measured, answers: [{ failover: east, from: 7m, silent: true }] }
+      - { row: the final loss cannot be measured, answers: [{ failover: east, from: 7m16s, silent: true }] }
       - { row: the offsets cannot be set, commands: [{ step: apply_offsets, fails: always }] }
       - { row: setting them hangs, commands: [{ step: apply_offsets, hangs: always }] }
       - { row: the canary is refused, commands: [{ step: canary, fails: always }] }
@@ -221,21 +221,35 @@ cases:
       - row: it is silent
         expect:
           outcome: succeeded
-          path: [..., cto_confirms_mirror_off, mirror_is_silent, ...]
+          path: [..., cto_confirms_mirror_off, ..., stop_mirroring, ..., mirror_is_silent, ...]
           notices: [..., waits up to 15m for the role cto, ...]
       - { row: cleo cannot confirm it, people: { cleo: { answer: deny } }, expect: { outcome: escalated, commands: [] } }
       - { row: cleo does not answer, people: { cleo: { answer: never } }, expect: { outcome: escalated, commands: [] } }
       - row: it still writes
         answers: [{ failover: east, from: 2s, source_serving: false, mirror_silent: false }]
-        expect: { outcome: escalated, commands: [], reason: may still be writing }
-      - row: it returns during the approval
+        expect: { outcome: escalated, avoids: [apply_offsets], reason: may still be writing }
+      - row: it returns just after it was silent
         answers:
-          - { failover: east, from: 8m, source_serving: false, mirror_silent: false }
-          - { ssh: [is-fenced, east], from: 8m42s, exit_status: 1 }
-        expect: { outcome: escalated, avoids: [apply_offsets], notices: [..., was rolled back, ...] }
+          - { failover: east, from: 2s, source_serving: false, mirror_silent: false }
+          - { failover: east, from: 9m, source_serving: false, mirror_silent: true }
+          - { failover: east, from: 9m1s, source_serving: false, mirror_silent: false }
+          - { ssh: [is-fenced, east], from: 9m, exit_status: 1 }
+        expect: { outcome: escalated, path: [..., mirror_is_off, ...], avoids: [apply_offsets], notices: [..., was rolled back, ...] }
       - row: a readiness check names it
         answers: [{ ssh: can-reach, from: 1s }, { failover: east, from: 2s, source_serving: true }]
         expect: { outcome: escalated, avoids: [cto_confirms_mirror_off], reason: west_mirror }
+
+  - case: a mirror's surviving node is stopped before the run waits for silence
+    cluster: { nodes: { west_mirror2: { roles: mirror, service: mirror_maker, datacenter: west } } }
+    timeline: [{ at: 1s, cut: west_mirror }]
+    table:
+      - row: the mirror falls silent
+        answers: [{ failover: east, from: 11m, source_serving: false, mirror_silent: true }]
+        expect: { outcome: succeeded, commands: [..., { west_mirror2: stop mirror_maker }, ...] }
+      - row: the other node still writes
+        expect:
+          outcome: escalated
+          commands: [..., { west_mirror2: start mirror_maker }, { engine: selfheal failover unlock }]
 
   - case: no one overrules a mirror that answers and cannot be controlled
     answers: [*silent, { service: mirror_maker, controllable: false }]
@@ -248,12 +262,12 @@ cases:
   - case: a rollback starts no mirror that did not run
     answers: [{ failover: east, from: 1s, source_serving: false, mirrored: false }]
     commands: [{ step: apply_offsets, fails: always }]
-    expect: { outcome: escalated, avoids: [mirror_again/start_service] }
+    expect: { outcome: escalated, avoids: [unfence_primary/mirror_again/start_service] }
 
 cannot_be_walked:
   - { step: ask_cto, on: refused, because: &known the probe has either all results or an obstacle }
   - { step: ask_eng_vp, on: refused, because: *known }
   - { step: ask_on_call, on: refused, because: *known }
   - { step: ask_on_call_again, on: refused, because: the gate before it reads the same results }
-  - { step: check_that_the_witnesses_reach_the_primary, on: refused, because: the condition around it reads the same result }
-  - { step: mirror_again, on: refused, because: *known }
+  - { step: check_site, on: failed, because: &handled it handles the failures of its steps }
+  - { step: unfence_primary, on: failed, because: *handled }

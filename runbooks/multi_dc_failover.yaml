@@ -76,7 +76,6 @@ settings:
 targets:
   primary_brokers: { role: kafka_broker, cluster: "${{ parameters.primary }}" }
   secondary_brokers: { role: kafka_broker, cluster: "${{ parameters.secondary }}" }
-  test_clients: { role: test_client, cluster: "*" }
 
 triggers:
   # An isolated datacenter times out, so its health is unknown rather than down. 'problem' reports the timeout.
@@ -91,66 +90,21 @@ mass_failure: true
 deadline: 12h
 locks: [cluster]
 
-assume:
-  cancels: 1
-  nodes: { primary_brokers: 1, secondary_brokers: 1, test_clients: 1 }
-  summarized: [failover_witnesses, failover_fence, failover_mirror, failover_clients]
-# A retry reaches was_fenced only after an earlier run has stopped the mirror and set the offsets.
-properties:
-  - exclusive:
-      the primary accepts writes:
-        initially: true
-        until_calls:
-          - { runbook: failover_fence, with: { action: "'fence'", datacenter: primary, brokers: primary_listeners } }
-          - { runbook: failover_fence, with: { action: "'check'", datacenter: primary, brokers: primary_listeners } }
-        from_calls: [{ runbook: failover_fence, with: { action: "'unfence'", datacenter: primary } }]
-      the secondary accepts writes: &opened
-        from: switch_clients
-        from_calls: [{ runbook: failover_fence, with: { action: "'unfence'", datacenter: secondary } }]
-  - exclusive:
-      the mirror runs:
-        initially: true
-        until: was_fenced
-        until_calls:
-          - runbook: failover_mirror
-            with: { action: "'stop'", datacenter: secondary, skip_unreachable: is_mirror_lost }
-        from_calls: [{ runbook: failover_mirror, with: { action: "'start'", datacenter: secondary } }]
-      clients write to its copies: *opened
-  - exclusive:
-      an unreachable mirror runs (assumed off once cto confirms it and it is silent):
-        initially: true
-        until: [reach_mirror, mirror_is_silent, was_fenced]
-      clients write beside it: *opened
-  - before: { first: cto_confirms_mirror_off, then: mirror_is_silent }
-  - every_change: { after: [ask_on_call, ask_cto, ask_eng_vp] }
-  - every_change: { after: take_lock, until: [release_lock, give_lock_back] }
-  - before: { first: stop_mirroring, then: apply_offsets }
-  - exclusive:
-      the groups lack their offsets: { initially: true, until: [apply_offsets, was_fenced] }
-      clients use the secondary: *opened
-  - possible: { ends: succeeded }
-
 define:
   primary: parameters.primary
   secondary: parameters.secondary
   programs: parameters.site_folder
   remaining: parameters.detection_threshold - parameters.isolated_for
   at_first: steps.assess.results[0]
+  checked: steps.check_site.outputs
   found: steps.measure.results[0]
   fenced: steps.measure_again.results[0]
   at_the_end: steps.applications.results[0]
-  primary_listeners: at_first.source_addresses.join(',')
-  secondary_listeners: at_first.target_addresses.join(',')
   is_retry: at_first.handed_over           # the secondary may be open, so the only way is forward
-  is_outage: "!at_first.source_serving"
-  is_overruled: size(doubts) > 0           # the witnesses do not confirm the outage, so only the role cto may go on
-  is_mirror_lost: "!is_retry && !steps.reach_mirror.succeeded"
-  findings: "([found.loss] + found.skips + found.warnings + unready + doubts).join('\\n')"
-  outage: "is_overruled ? 'takes no writes from Selfheal' : 'is isolated'"
-  situation: "is_retry ? 'was fenced by a failover that stopped halfway' : outage"
-  fence_it: "is_retry ? 'Keep it fenced' : 'Fence it'"
-  untested: "size(test_clients) > 0 ? '' : ' No test_client confirms the fence.'"
-  fence_risk: "'Risk: Clients inside ' + primary + ' may bypass the fence and write to it.' + untested"
+  is_outage: "!at_first.source_serving && !is_retry"
+  is_check: at_first.source_serving && !is_retry
+  doubts: "is_outage ? steps.ask_witnesses.outputs.doubts : []"
+  findings: "([found.findings] + checked.risks + doubts).join('\\n')"
 
 report_to: [oncall]
 if_failed:
@@ -171,84 +125,53 @@ steps:
           escalate: >-
             No failover of ${{ primary }}: ${{ at_first.obstacles.join(' ') }}
             Run it without the parameters primary and secondary.
-      - set: { blocked: "[]", unready: "[]", doubts: "[]" }
       - title: Has Selfheal lost the primary?
-        if: is_outage && !is_retry
+        if: is_outage
         then:
           - when: parameters.isolated_for < parameters.detection_threshold
             notify:
               channels: [oncall]
               severity: critical
               message: >-
-                ${{ primary }} takes no writes from Selfheal. Unless it returns within ${{ remaining }}, approval for a
+                ${{ primary }} ${{ at_first.situation }}. Unless it returns within ${{ remaining }}, approval for a
                 failover will be requested.
-          # A failure of Selfheal's own link must not cause a failover.
           - id: ask_witnesses
-            title: Wait for the witnesses to reach the primary
+            title: Confirm that the outage is real and lasts
             call:
-              runbook: failover_witnesses
-              with: { datacenter: primary, other_datacenter: secondary, period: remaining }
-            if_failed: [set: { doubts: "['Risk: ' + run.reason + '.']" }]
-          - title: Do the witnesses reach it?
+              runbook: failover_outage
+              with:
+                source: primary
+                target: secondary
+                period: remaining
+                may_hang: at_first.source_port_open || parameters.overrule_witnesses
+          - title: Has it recovered?
+            if: steps.ask_witnesses.outputs.has_recovered
+            then: &recovered
+              - finish:
+                  outcome: not_needed
+                  severity: warning
+                  message: ${{ primary }} takes writes again. No failover.
+          - title: Is only Selfheal cut off?
             if: steps.ask_witnesses.outcome == 'not_needed'
-            then:
-              - title: Is only Selfheal cut off?
-                if: "!at_first.source_port_open && !parameters.overrule_witnesses"
-                then:
-                  - finish: &reachable
-                      outcome: not_needed
-                      severity: warning
-                      message: >-
-                        A witness reaches ${{ primary }}. No failover. If it takes no writes, run again with
-                        overrule_witnesses=true.
-              # An open port proves nothing: brokers hang, and a proxy accepts connections for dead ones.
-              - id: await_writes
-                title: Wait for the primary to take writes
-                when: remaining > run.elapsed
-                wait: { failover: *pair, until: result.source_serving, every: 10s }
-                timeout: remaining - run.elapsed + duration('1s')
-                if_timed_out: continue
-              - title: Has it recovered?
-                if: steps.await_writes.succeeded
-                then:
-                  - finish: &recovered
-                      outcome: not_needed
-                      severity: warning
-                      message: ${{ primary }} takes writes again. No failover.
-              - set:
-                  doubts: "['Risk: the witnesses still connect to ' + primary + ', so its clients may be writing.']"
-        else:
-          - title: Check that the witnesses reach the primary
-            when: "!is_retry"
-            call:
-              runbook: failover_witnesses
-              with: { datacenter: primary, other_datacenter: secondary, expect: "'reachable'" }
-            if_failed: &note_obstacle [set: { blocked: "blocked + [run.reason]" }]
-      - title: Check that the primary can be fenced
+            then: &reachable
+              - finish:
+                  outcome: not_needed
+                  severity: warning
+                  message: >-
+                    A witness reaches ${{ primary }}. No failover. If it takes no writes, run again with
+                    overrule_witnesses=true.
+      - id: check_site
+        title: Check the fence, the mirror and the clients
         call:
-          runbook: failover_fence
-          with: { datacenter: primary, brokers: primary_listeners, site_folder: programs }
-        if_failed: *note_obstacle
-      - id: reach_mirror
-        title: Check that the mirror can be stopped
-        call: { runbook: failover_mirror, with: { datacenter: secondary } }
-        if_failed:
-          - title: Check again, in an outage without the hosts that do not answer
-            call: { runbook: failover_mirror, with: { datacenter: secondary, skip_unreachable: is_outage || is_retry } }
-            if_failed: *note_obstacle
-            next: continue
-      - title: Check that the clients can be switched
-        call:
-          runbook: failover_clients
-          with:
-            clients: "'all'"
-            datacenter: secondary
-            bootstrap_servers: at_first.target_servers
-            site_folder: programs
-        if_failed: [set: { unready: "['Risk: ' + run.reason]" }]
+          runbook: failover_checks
+          with: { source: primary, target: secondary, is_outage: "!is_check", site_folder: programs }
+      - title: Note what only the role cto may accept
+        set:
+          is_overruled: size(doubts) > 0   # the witnesses do not confirm the outage
+          is_mirror_lost: is_outage && checked.is_mirror_lost
       # This comes before the measurement, because the loss grows while a person looks at the host.
       - title: Is the mirror out of reach?
-        if: is_outage && is_mirror_lost && size(blocked) == 0
+        if: is_mirror_lost && size(checked.obstacles) == 0
         then:
           - title: Page, because a manual step is only a warning
             notify:
@@ -261,34 +184,26 @@ steps:
             title: Is the mirror switched off?
             confirm:
               message: |-
-                ${{ primary }} ${{ outage }}, and Selfheal cannot reach the mirror into ${{ secondary }}.
+                ${{ primary }} ${{ at_first.situation }}, and Selfheal cannot reach the mirror into ${{ secondary }}.
                 Risk: If that mirror runs again, it appends old records after new ones.
-                Make sure that it is off and stays off. A failover still needs approval.
+                Make sure that its unreachable hosts are off and stay off. A failover still needs approval.
               from: [role:cto]
               timeout: 15m
               channels: [oncall]
-          - id: mirror_is_silent
-            title: Wait until the secondary shows no recent write of the mirror
-            wait: { failover: *pair, until: result.mirror_silent, every: 3s }
-            timeout: settings.mirror_stale_after + duration('2m')
-            if_failed: &mirror_writes
-              escalate: >-
-                No failover of ${{ primary }}: the mirror into ${{ secondary }} may still be writing. Switch its host
-                off, and run the failover again.
       - id: measure
         title: Measure the loss
         probe: { failover: *pair }
         timeout: 1m
       - title: Nothing prevents a failover
-        ensure: size(found.obstacles + blocked) == 0
+        ensure: size(found.obstacles + checked.obstacles) == 0
         else: |-
           ${{ secondary }} cannot take over from ${{ primary }}:
-          ${{ (found.obstacles + blocked + found.risks + unready).join('\n') }}
+          ${{ (found.obstacles + checked.obstacles + found.risks + checked.risks).join('\n') }}
       - title: Is this only a check?
-        if: "!is_outage && !is_retry"
+        if: is_check
         then:
           - title: No risk was found
-            ensure: size(found.risks + unready) == 0
+            ensure: size(found.risks + checked.risks) == 0
             else:
               severity: warning
               escalate: "${{ primary }} is serving, but a failover would be at risk.\n${{ findings }}"
@@ -307,10 +222,10 @@ steps:
         when: "!found.tolerated || is_overruled"
         approve:
           message: |-
-            ${{ primary }} ${{ situation }}.
+            ${{ primary }} ${{ found.situation }}.
             ${{ findings }}
-            ${{ fence_risk }}
-            ${{ fence_it }}, fail over to ${{ secondary }}, and accept this loss? Returning needs a planned move.
+            ${{ found.client_risks }}
+            Fail over to ${{ secondary }}, and accept this loss? ${{ primary }} stays fenced until a planned move.
           from: [role:cto]
           timeout: 15m
           on_timeout: refused
@@ -320,10 +235,10 @@ steps:
         when: found.tolerated && !is_overruled && found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
         approve:
           message: |-
-            ${{ primary }} ${{ situation }}. Consumers are ${{ found.consumer_lag_seconds }} s behind.
+            ${{ primary }} ${{ found.situation }}. Consumers are ${{ found.consumer_lag_seconds }} s behind.
             ${{ findings }}
-            ${{ fence_risk }}
-            ${{ fence_it }} and fail over to ${{ secondary }}?
+            ${{ found.client_risks }}
+            Fence it and fail over to ${{ secondary }}?
             Consumers move in three stages, ${{ parameters.share_pause }} apart, and cannot read until then.
           from: [role:eng_vp]
           timeout: 15m
@@ -334,14 +249,20 @@ steps:
         when: found.tolerated && !is_overruled && !steps.ask_eng_vp.succeeded
         approve:
           message: |-
-            ${{ primary }} ${{ situation }}.
+            ${{ primary }} ${{ found.situation }}.
             ${{ findings }}
-            ${{ fence_risk }}
-            ${{ fence_it }} and fail over to ${{ secondary }}? Returning needs a planned move.
+            ${{ found.client_risks }}
+            Fail over to ${{ secondary }}? ${{ primary }} stays fenced until a planned move.
           from: [role:on_call]
           timeout: 15m
           on_timeout: refused
           channels: [oncall]
+      - title: Note what the approval covers
+        set: { approved_loss: found.allowance, approved_skips: found.skip_allowance }
+      - id: mirror_ran
+        title: Note for a rollback that the mirror ran
+        when: found.mirrored
+        pause: 0s
       - id: take_lock
         title: Take the failover lock
         run: { local: true, command: [selfheal, failover, lock, "${{ primary }}"], effect: changes }
@@ -355,7 +276,7 @@ steps:
         call: { runbook: failover_witnesses, with: { datacenter: primary, other_datacenter: secondary } }
       - title: Do the witnesses reach it again?
         if: steps.confirm.outcome == 'not_needed'
-        then: [finish: *reachable]
+        then: *reachable
       - id: confirm_outage
         title: Check that the primary still takes no writes
         when: is_overruled
@@ -363,25 +284,38 @@ steps:
         timeout: 1m
       - title: Does it take writes again?
         if: is_overruled && steps.confirm_outage.results[0].source_serving
-        then: [finish: *recovered]
+        then: *recovered
       - id: fence_primary
         title: Block the primary's clients
-        call:
-          runbook: failover_fence
-          with: { action: "'fence'", datacenter: primary, brokers: primary_listeners, site_folder: programs }
+        call: { runbook: failover_fence, with: { action: "'fence'", datacenter: primary, site_folder: programs } }
       # A primary that returns would otherwise append old records after new ones.
       - id: stop_mirroring
         title: Stop the mirror
         call:
           runbook: failover_mirror
           with: { action: "'stop'", datacenter: secondary, skip_unreachable: is_mirror_lost }
+      # The mirror's other nodes write until they are stopped, so silence cannot be seen earlier.
+      - id: mirror_is_silent
+        title: Wait until the secondary shows no recent write of the mirror
+        when: is_mirror_lost
+        wait: { failover: *pair, until: result.mirror_silent, every: 3s }
+        timeout: settings.mirror_stale_after + duration('2m')
+        if_failed: &mirror_writes
+          escalate: >-
+            No failover of ${{ primary }}: the mirror into ${{ secondary }} may still be writing. Switch its host off,
+            and run the failover again.
       - id: measure_again
         title: Measure the final loss
         probe:
-          failover: { source: "${{ primary }}", target: "${{ secondary }}", approved_loss: "${{ found.allowance }}" }
+          failover:
+            source: ${{ primary }}
+            target: ${{ secondary }}
+            approved_loss: ${{ approved_loss }}
+            approved_skips: ${{ approved_skips }}
         timeout: 1m
-      - title: A mirror that is out of reach has stayed silent
-        ensure: "!is_mirror_lost || fenced.mirror_silent"
+      - id: mirror_is_off
+        title: The mirror is stopped, or confirmed to be off and still silent
+        ensure: "!is_mirror_lost || steps.cto_confirms_mirror_off.succeeded && fenced.mirror_silent"
         else: *mirror_writes
       - id: ask_cto_again
         title: Continue the failover with a larger loss?
@@ -410,9 +344,7 @@ steps:
     else:
       - id: was_fenced
         title: Check that the fence of the earlier run still holds
-        call:
-          runbook: failover_fence
-          with: { action: "'check'", datacenter: primary, brokers: primary_listeners, site_folder: programs }
+        call: { runbook: failover_fence, with: { action: "'check'", datacenter: primary, site_folder: programs } }
 
   - id: canary
     title: Write and read a test record in the secondary
@@ -432,25 +364,20 @@ steps:
     steps:
       - id: open_secondary
         title: Unblock the secondary's clients, which a failback leaves blocked
-        call:
-          runbook: failover_fence
-          with: { action: "'unfence'", datacenter: secondary, brokers: secondary_listeners, site_folder: programs }
+        call: { runbook: failover_fence, with: { action: "'unfence'", datacenter: secondary, site_folder: programs } }
       - id: switch_clients
         title: Switch the consumers and the producers
         call:
           runbook: failover_switch
           with:
             datacenter: secondary
-            bootstrap_servers: at_first.target_servers
             gradual: steps.ask_eng_vp.succeeded
             share_pause: parameters.share_pause
             skip_unreachable: "true"
             site_folder: programs
       - id: still_fenced
         title: Check that the primary is still fenced
-        call:
-          runbook: failover_fence
-          with: { action: "'check'", datacenter: primary, brokers: primary_listeners, site_folder: programs }
+        call: { runbook: failover_fence, with: { action: "'check'", datacenter: primary, site_folder: programs } }
       - id: record
         title: Record the secondary as active
         run: { local: true, command: [selfheal, failover, record, "${{ secondary }}"], effect: changes }
@@ -477,27 +404,63 @@ finally:
     if: steps.take_lock.outcome != '' && steps.open_secondary.outcome == '' && !is_retry
     then:
       - id: unfence_primary
-        when: steps.fence_primary.outcome != ''
+        title: Unblock the primary's clients, and restore the mirror
         call:
-          runbook: failover_fence
-          with: { action: "'unfence'", datacenter: primary, brokers: primary_listeners, site_folder: programs }
-        if_failed:
-          - notify:
-              channels: [oncall]
-              severity: critical
-              message: >-
-                The rollback is incomplete: ${{ run.reason }}. Unless another failover needs the fence, run
-                builtin:failover_fence with action=unfence.
-      # A mirror that did not run has no position, and would copy old records back.
-      - id: mirror_again
-        when: steps.stop_mirroring.outcome != '' && found.mirrored
-        call: { runbook: failover_mirror, with: { action: "'start'", datacenter: secondary } }
-        if_failed:
-          - notify: { channels: [oncall], severity: critical, message: "The rollback is incomplete: ${{ run.reason }}" }
+          runbook: failover_rollback
+          with:
+            source: primary
+            target: secondary
+            unfence: steps.fence_primary.outcome != ''
+            # A mirror that did not run has no position, and would copy old records back.
+            start_mirror: steps.stop_mirroring.outcome != '' && steps.mirror_ran.succeeded
+            skip_unreachable: steps.cto_confirms_mirror_off.succeeded
+            site_folder: programs
+        if_failed: continue
       - id: give_lock_back
+        title: Release the lock
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
-      - when: steps.unfence_primary.succeeded
-        notify:
-          channels: [oncall]
-          severity: warning
-          message: "The failover was rolled back: ${{ primary }} is no longer fenced, and the lock is released."
+
+# The rest is for 'selfheal verify', which proves these properties on every path.
+assume:
+  cancels: 1
+  nodes: { primary_brokers: 1, secondary_brokers: 1 }
+  summarized: [failover_witnesses, failover_fence, failover_mirror, failover_clients]
+# A retry reaches was_fenced only after an earlier run has stopped the mirror and set the offsets.
+properties:
+  - exclusive:
+      the primary accepts writes:
+        initially: true
+        until_calls:
+          - { runbook: failover_fence, with: { action: "'fence'", datacenter: primary } }
+          - { runbook: failover_fence, with: { action: "'check'", datacenter: primary } }
+        from_calls:
+          - { runbook: failover_fence, with: { action: "'unfence'", datacenter: primary } }
+          - { runbook: failover_rollback, with: { source: primary } }
+      the secondary accepts writes: &opened
+        from: switch_clients
+        from_calls:
+          - { runbook: failover_fence, with: { action: "'unfence'", datacenter: secondary } }
+          - { runbook: failover_rollback, with: { source: secondary } }
+  - exclusive:
+      the mirror runs:
+        initially: true
+        until: was_fenced
+        until_calls:
+          - runbook: failover_mirror
+            with: { action: "'stop'", datacenter: secondary, skip_unreachable: is_mirror_lost }
+        from: unfence_primary
+        from_calls: [{ runbook: failover_mirror, with: { action: "'start'", datacenter: secondary } }]
+      clients write to its copies: *opened
+  - exclusive:
+      an unreachable mirror runs (assumed off once cto confirms it and it is silent):
+        initially: true
+        until: [mirror_is_off, was_fenced]
+      clients write beside it: *opened
+  - before: { first: cto_confirms_mirror_off, then: mirror_is_silent }
+  - every_change: { after: [ask_on_call, ask_cto, ask_eng_vp] }
+  - every_change: { after: take_lock, until: [release_lock, give_lock_back] }
+  - before: { first: stop_mirroring, then: apply_offsets }
+  - exclusive:
+      the groups lack their offsets: { initially: true, until: [apply_offsets, was_fenced] }
+      clients use the secondary: *opened
+  - possible: { ends: succeeded }

@@ -203,6 +203,36 @@ import Testing
         #expect(measurement.busyTopics == [])
     }
 
+    /// A pattern has an `x` for each interval with records, the newest first.
+    @Test(arguments: [
+        ("xxx", true), ("-xxxx", true), ("x-xxx", true), ("--xxxx", true), ("x---", false), ("-xx--", false),
+        ("x--x-", false),
+    ])
+    func `a stall does not make a steady topic bursty`(pattern: String, isSteady: Bool) {
+        var history = WriteHistory()
+        for length in 1...pattern.count {
+            #expect(history.isSteady == nil)
+            history.extend(toTotal: Double(pattern.prefix(length).count { $0 == "x" }))
+        }
+        #expect(history.isSteady == isSteady)
+    }
+
+    @Test func `a failover's approval covers only the skips that it showed, unless the loss was unknown`() throws {
+        let shown = try Self.loss(Self.backlog(77), at: 120)
+        let (within, beyond) = (try Self.loss(Self.backlog(197), at: 120), try Self.loss(Self.backlog(198), at: 120))
+        #expect(within.isCovered(by: shown.allowance, skips: shown.skips.allowance))
+        #expect(!beyond.isCovered(by: shown.allowance, skips: shown.skips.allowance))
+        #expect(beyond.isCovered(by: shown.allowance) && beyond.isCovered(by: nil, skips: ""))
+    }
+
+    @Test(arguments: [true, false]) func `only a mirror that should run needs offset syncs`(shouldRun: Bool) throws {
+        var measurement = Self.measurement
+        measurement.topics["orders"]?.isMeasured = false
+        var readiness = Readiness(try Self.direction(), TargetState(), measurement, at: Self.second(100))
+        readiness.expectsCopying = shouldRun
+        #expect(readiness.risks.contains { $0.text.contains("no offset sync") } == shouldRun)
+    }
+
     @Test func `a mirror is silent only if that was read, and has returned with its next heartbeat`() throws {
         let settings = try Self.direction().settings
         var target = TargetState()

@@ -27,4 +27,13 @@ import Testing
         let story = try await running.end()
         #expect(story.status == 0 && story.output.hasSuffix("passed\n"), "\(story)")
     }
+
+    @Test(.enabled("it needs a network namespace with nftables") { await canFilterInPrivateNetwork() })
+    func `the coordinator's direction holds in the API and across a reload`() async throws {
+        let script = "\(Selfheal.repository)/scripts/failover-lab"
+        let running = try Running(["direction"], program: script, environment: ["SELFHEAL": Selfheal.path])
+        try await running.writes("the API leaves west")
+        let story = try await running.end()
+        #expect(story.status == 0 && story.output.hasSuffix("passed\n"), "\(story)")
+    }
 }

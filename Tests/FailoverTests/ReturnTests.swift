@@ -71,6 +71,17 @@ import Testing
         #expect(Uncopied(now, rebuilt).text(of: "east").contains("It is unknown how much was copied of orders"))
     }
 
+    @Test(arguments: ["default", "identity"])
+    func `records that consumers will read are not to be exported`(policy: String) throws {
+        let direction = try Self.direction(["mirror_policy": policy])
+        var now = Self.east(["orders": 130])
+        now.topics["orders"]?.partitions = [.init(end: 130, position: 100, missing: 30, copyEnd: 100)]
+        let uncopied = Uncopied(now, RebuiltTopics(now, since: Self.handover(source: now), direction))
+        let advice = uncopied.advice(for: "east", at: "east1:9092", direction.settings)
+        #expect(advice.contains("--offset 100 --max-messages 30") == (policy == "identity"))
+        #expect(advice.contains("do not produce them again") == (policy == "default"))
+    }
+
     /// A round has the new records of the passive topic, and the offsets that the mirror has copied.
     @Test(
         arguments: [

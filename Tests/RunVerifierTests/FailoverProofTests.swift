@@ -55,6 +55,7 @@ import Testing
     @Test(arguments: [
         ("multi_dc_failover", "open_secondary", "fence_primary", writers),
         ("multi_dc_failover", "switch_clients", "fence_primary", writers),
+        ("multi_dc_failover", "open_secondary", "mirror_is_off", "never at the same time: an unreachable mirror"),
         ("multi_dc_failover", "take_lock", "ask_cto", approval),
         ("multi_dc_failover", "fence_primary", "take_lock", lock),
         ("multi_dc_failover", "release_lock", "record", lock),
@@ -88,14 +89,14 @@ import Testing
             "multi_dc_failover", "fence_primary", "datacenter: primary", "datacenter: secondary",
             writers
         ),
-        ("multi_dc_failover", "fence_primary", "brokers: primary_listeners", "brokers: secondary_listeners", writers),
+        ("multi_dc_failover", "unfence_primary", "source: primary", "source: secondary", writers),
         ("multi_dc_failover", "stop_mirroring", "'stop'", "'start'", "never at the same time: the mirror runs"),
         (
             "multi_dc_failover", "stop_mirroring", "is_mirror_lost", "is_outage",
             "never at the same time: the mirror runs"
         ),
         ("multi_dc_failback", "fence_secondary", "'fence'", "'ready'", writers),
-        ("multi_dc_failback", "unfence_secondary", "datacenter: active", "datacenter: \"'east'\"", writers),
+        ("multi_dc_failback", "unfence_secondary", "source: active", "source: \"'east'\"", writers),
     ])
     func `a wrong argument is found, whatever the step's id`(
         runbook: String,
@@ -112,19 +113,21 @@ import Testing
     }
 
     @Test func `passing over a mirror that no one has confirmed to be off is found`() throws {
-        let (text, condition) = (try Prover.shipped("multi_dc_failover"), "is_mirror_lost && size(blocked) == 0")
+        let (text, condition) = (
+            try Prover.shipped("multi_dc_failover"), "is_mirror_lost && size(checked.obstacles) == 0"
+        )
         try #require(text.contains(condition))
-        let report = try Self.report(on: text.replacing(condition, with: "\(condition) && is_overruled"), faults: 1)
-        #expect(report.violated.contains { $0.contains("an unreachable mirror runs") }, "\(report.violated)")
+        let report = try Self.report(on: text.replacing(condition, with: "\(condition) && is_overruled"), faults: 0)
+        #expect(report.violated.contains { $0.hasPrefix("'cto_confirms_mirror_off' before") }, "\(report.violated)")
     }
 
     @Test func `a summary of a call that changes something is a change`() throws {
-        let check = "with: { datacenter: secondary } }"
+        let check = "      - id: measure\n"
         let text = try Prover.shipped("multi_dc_failover")
         try #require(text.contains(check))
-        let stop = "with: { action: \"'stop'\", datacenter: secondary } }"
+        let stop = "      - call: { runbook: failover_mirror, with: { action: \"'stop'\", datacenter: secondary } }\n"
         #expect(
-            try Self.report(on: text.replacing(check, with: stop), faults: 0).violated.contains {
+            try Self.report(on: text.replacing(check, with: stop + check), faults: 0).violated.contains {
                 $0.hasPrefix(Self.approval)
             }
         )

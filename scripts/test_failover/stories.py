@@ -100,6 +100,18 @@ class OtherSide(Switchover):
             aborted = set(self.applications.ids("aborted")) & set(self.applications.ids("read", group))
             self.check(not aborted, f"{group} has read aborted {sample(aborted)}")
         self.check_passive_writes(expected=False)
+        self.check_advice()
+
+    def check_advice(self) -> None:
+        """Checks that no message misleads, and that only records which consumers do not read are to be exported."""
+        self.daemon.await_notice("close-uncopied west")
+        notices = "\n".join(self.daemon.notices())
+        self.check(("To export" in notices) == self.case.is_identity, "the advice does not fit the mirror's policy")
+        for group in [] if self.case.is_identity else GROUPS:
+            unread = self.left_behind - set(self.applications.ids("read", group))
+            self.check(not unread, f"against the advice, {group} has not read {sample(unread)}")
+        for words in ("left down", "tolerated", "no offset sync"):
+            self.check(words not in notices, f"a message says '{words}'")
 
     def audit(self, move: str, active: Datacenter, question: Question) -> None:
         """Compares the clients' logs with the active cluster, and with what the approvers were told."""
@@ -141,8 +153,7 @@ class HungThenUnfenced(RoundTrip):
         unfence(self.east)
         wait_slowly("the page", lambda: any("Clients write to east" in each for each in self.daemon.notices()[pages:]))
         self.figures["s from lost fence to page"] = round(time.time() - lost_fence)
-        brokers = f"brokers={self.east.servers},{self.east.stale_servers}"
-        self.daemon.start("failover_fence", "--param", "action=fence", "--param", "datacenter=east", "--param", brokers)
+        self.daemon.start("failover_fence", "--param", "action=fence", "--param", "datacenter=east")
         wait_slowly("east is fenced again", lambda: is_fenced(self.east))
         self.audit_failover()
 

@@ -88,8 +88,12 @@ package struct Loss: Hashable, Sendable {
         }
     }
 
-    package func isCovered(by allowance: Int64?) -> Bool {
-        allowance.map { allowance in self.total.map { $0 <= allowance } ?? false } ?? true
+    /// An approval of an unknown loss, which has no allowance, also covers any skips.
+    package func isCovered(by allowance: Int64?, skips approved: String? = nil) -> Bool {
+        guard let allowance else {
+            return true
+        }
+        return self.total.map { $0 <= allowance } == true && approved.map(self.skips.isCovered) != false
     }
 
     /// Whether at most the writes of this period are left to copy.

@@ -51,7 +51,7 @@ package struct Measurement: Hashable, Sendable, Codable {
         /// The smoothed records per second, which an outage does not lower.
         package var rate: Double?
         package var passive: PassiveTopic?
-        /// Whether its writes had a pause in the last minute, so that none may follow soon.
+        /// Whether its recent writes were not steady, so that none may follow soon; see ``WriteHistory``.
         package var isBursty: Bool?
         /// It is read only if the copies have other names.
         package var isCompacted: Bool?

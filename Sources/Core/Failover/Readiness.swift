@@ -65,6 +65,8 @@ package struct Readiness {
     let target: TargetState
     let measurement: Measurement?
     let now: Instant
+    /// Whether the mirror should be running, so that a missing offset sync is a fault.
+    package var expectsCopying = true
 
     package init(_ direction: Direction, _ target: TargetState, _ measurement: Measurement?, at now: Instant) {
         self.direction = direction
@@ -270,7 +272,7 @@ package struct Readiness {
     private var unknown: Risk? {
         var parts = self.target.unknown + (self.measurement?.groupProblem.map { ["the consumer groups (\($0))"] } ?? [])
         let unmeasured = (self.measurement?.topics ?? [:]).filter { !$0.value.isMeasured }.keys
-        if !unmeasured.isEmpty {
+        if self.expectsCopying, !unmeasured.isEmpty {
             let remedy = "check settings.primary_alias and settings.secondary_alias"
             parts.append("the lag of \(unmeasured.shortList) (MirrorMaker has no offset sync for it; \(remedy))")
         }

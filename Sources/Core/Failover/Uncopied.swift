@@ -62,6 +62,19 @@ package struct Uncopied: Hashable, Sendable, Codable {
         return "\(records) never copied, at these offsets: \(shown.joined(separator: ", ")).\(unknown)"
     }
 
+    /// Says what to do about these records; `server` is a broker of their cluster.
+    package func advice(for cluster: String, at server: String, _ settings: FailoverSettings) -> String {
+        let close = "selfheal failover close-uncopied \(cluster)"
+        // Under the default policy, groups return to their own offsets in these topics.
+        guard settings.keepsNames else {
+            return "Consumers read them late, once \(cluster) is active again, so do not produce them again. "
+                + "To close this: \(close)"
+        }
+        return "Consumers may have read some before the move. "
+            + "To export the first range: \(self.ranges.first?.export(from: server) ?? ""). "
+            + "When they are dealt with: \(close)"
+    }
+
     private enum CodingKeys: String, CodingKey {
         case ranges = "ranges"
         case unknown = "unknown"

@@ -407,6 +407,12 @@ static const cpages_file files[] = {
 {"runbooks/drain_broker.yaml", (const unsigned char[]){
 #embed "../../../runbooks/drain_broker.yaml" suffix(,)
 0}},
+{"runbooks/failover_checks.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_checks.test.yaml" suffix(,)
+0}},
+{"runbooks/failover_checks.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_checks.yaml" suffix(,)
+0}},
 {"runbooks/failover_clients.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_clients.test.yaml" suffix(,)
 0}},
@@ -424,6 +430,18 @@ static const cpages_file files[] = {
 0}},
 {"runbooks/failover_mirror.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_mirror.yaml" suffix(,)
+0}},
+{"runbooks/failover_outage.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_outage.test.yaml" suffix(,)
+0}},
+{"runbooks/failover_outage.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_outage.yaml" suffix(,)
+0}},
+{"runbooks/failover_rollback.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_rollback.test.yaml" suffix(,)
+0}},
+{"runbooks/failover_rollback.yaml", (const unsigned char[]){
+#embed "../../../runbooks/failover_rollback.yaml" suffix(,)
 0}},
 {"runbooks/failover_switch.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/failover_switch.test.yaml" suffix(,)

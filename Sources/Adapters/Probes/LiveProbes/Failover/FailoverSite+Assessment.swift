@@ -89,10 +89,9 @@ extension FailoverSite {
                             "\(direction.source) cannot be measured: \(found.outage ?? "the login is refused")"
                         )
                     }
-                    found.targetAddresses = self.clientAddresses(
-                        of: direction.target,
-                        ports: try? await target.clientPorts()
-                    )
+                    let ports = try? await target.clientPorts()
+                    self.context.listeners.add(ports, of: direction.target)
+                    found.targetAddresses = self.clientAddresses(of: direction.target, ports: ports)
                     try await self.checkReturn(source, target, since: handover, into: &found)
                 }
             }
@@ -209,7 +208,9 @@ extension FailoverSite {
         )
         found.measurement = live
         found.sourceAddresses = self.clientAddresses(of: direction.source, ports: (live ?? stored)?.listeners)
-        let readiness = Readiness(direction, state, live ?? stored, at: self.now)
+        self.context.listeners.add((live ?? stored)?.listeners, of: direction.source)
+        var readiness = Readiness(direction, state, live ?? stored, at: self.now)
+        readiness.expectsCopying = found.isMirrored || found.lock != nil
         found.risks += readiness.risks
         if found.lock != nil, found.risks.contains(where: { $0.kind == .passiveWrites }),
             try await self.coordinator.handover(to: direction.target)?.at ?? start > start

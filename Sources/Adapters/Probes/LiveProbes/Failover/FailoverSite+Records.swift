@@ -17,11 +17,7 @@ extension FailoverSite {
         package let uncopied: Uncopied
         /// The command that prints each range.
         package let exports: [String]
-
-        package var text: String {
-            "\(self.uncopied.text(of: self.cluster)) To export the first range: \(self.exports.first ?? ""). "
-                + "When they are dealt with: selfheal failover close-uncopied \(self.cluster)"
-        }
+        package let text: String
     }
 
     /// Returns the daemon's last measurement, or the coordinator's copy if that is needed and newer.
@@ -56,7 +52,9 @@ extension FailoverSite {
                 OpenLoss(
                     cluster: cluster,
                     uncopied: left.uncopied,
-                    exports: left.uncopied.ranges.map { $0.export(from: server) }
+                    exports: left.uncopied.ranges.map { $0.export(from: server) },
+                    text: left.uncopied.text(of: cluster) + " "
+                        + left.uncopied.advice(for: cluster, at: server, self.settings)
                 )
             }
         }

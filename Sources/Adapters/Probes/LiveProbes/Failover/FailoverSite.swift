@@ -22,6 +22,7 @@ package struct FailoverContext: Sendable {
     /// Returns the approvers that the runbook needs and that cannot sign in, such as `role:cto`.
     package var absentApprovers: @Sendable () async -> [String] = { [] }
     let member = Coordinator.Member()
+    let listeners = KnownListeners()
 
     package init(settings: Result<FailoverSettings, FailoverSettings.Invalid>, holder: String?) {
         self.settings = settings
@@ -73,22 +74,6 @@ package struct FailoverSite: Sendable {
             throw FailoverProblem("the configuration has no Kafka broker in '\(cluster.printable)'")
         }
         return brokers
-    }
-
-    /// Returns the addresses of a cluster's listeners for clients: the configured ones, and the ports that were read.
-    func clientAddresses(of cluster: String, ports: [String: [Int]]?) -> [String] {
-        self.nodes(RoleTraits.kafkaBroker.name, of: cluster).flatMap { broker in
-            let read = broker.id.flatMap { ports?["\($0)"] } ?? (ports ?? [:]).values.flatMap { $0 }
-            let named = broker.ports.filter { $0.key == "broker" || $0.key.hasPrefix("clients") }.map { Int($0.value) }
-            return Set(read + named).sorted().map { "\(broker.host):\($0)" }
-                + LiveProbeRunner.names(in: broker.labels["client_addresses"])
-        }
-    }
-
-    /// Returns the addresses that a cluster's clients are given.
-    func bootstrapServers(of cluster: String) throws(FailoverProblem) -> String {
-        try self.brokers(of: cluster).map { "\($0.host):\($0.ports["clients"] ?? $0.ports["broker"] ?? 0)" }
-            .joined(separator: ",")
     }
 
     func connect(to cluster: String) async throws(FailoverProblem) -> MirroredCluster {

@@ -18,14 +18,20 @@ extension LiveProbeRunner {
             var site = try FailoverSite(self, in: inventory, timeout: Milliseconds(timeout.count * 3 / 4))
             site.waitsForCoordinator = timeout >= .minutes(1)
             let direction = Direction(from: call[required: "source"], to: call[required: "target"], site.settings)
-            var facts =
-                call.descriptor == .takeover
-                ? try await site.takeover(direction)
-                : Self.facts(
-                    of: await site.assess(direction, isReturn: call["purpose"] == "failback"),
-                    for: site.context,
-                    call
+            var facts: [String: Fact]
+            if call.descriptor == .takeover {
+                facts = try await site.takeover(direction)
+            } else if call["purpose"] == "addresses" {
+                facts = try await site.addresses(direction)
+            } else {
+                let isPlanned = call["purpose"] == "failback"
+                let question = MoveQuestion(
+                    found: await site.assess(direction, isReturn: isPlanned),
+                    isPlanned: isPlanned,
+                    hasTestClient: inventory.nodes.contains { $0.roles.contains("test_client") }
                 )
+                facts = Self.facts(of: question, for: site.context, call)
+            }
             facts["answered"] = .bool(true)
             facts["problem"] = .string("")
             facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
@@ -36,18 +42,13 @@ extension LiveProbeRunner {
     }
 
     private static func facts(
-        of found: Assessment,
+        of question: MoveQuestion,
         for context: FailoverContext,
         _ call: ProbeCall<String>
     ) -> [String: Fact] {
-        let approvedLoss = call["approved_loss"].flatMap { Int64($0) }
-        let notes = found.notes + [found.uncopied?.text(of: found.direction.target)].compactMap { $0 }
+        let found = question.found
+        let approvedLoss = call["approved_loss"].flatMap { Int64($0) }.flatMap { $0 < 0 ? nil : $0 }
         let active = found.active ?? found.direction.source
-        let isPlanned = call["purpose"] == "failback"
-        let siteRisks = found.risks.filter { !$0.kind.concernsCopying }.map(\.text)
-        let risks = (isPlanned || found.isMirrored ? [] : [found.direction.missingCopy]) + found.risks.map(\.text)
-        // A planned move waits for the copy, so only the faults of a mirror that should already run are news.
-        let shown = isPlanned && (!found.isMirrored || found.lock != nil) ? siteRisks : risks
         var facts: [String: Fact] = [
             "source_serving": .bool(found.isSourceServing),
             "source_port_open": .bool(found.isSourcePortOpen),
@@ -57,10 +58,11 @@ extension LiveProbeRunner {
             "target_addresses": .strings(found.targetAddresses),
             "handed_over": .bool(found.isHandedOver && found.lock == context.holder),
             "obstacles": .strings(found.obstacles.map(\.text)),
-            "risks": .strings(risks),
-            "site_risks": .strings(siteRisks),
-            "notes": .strings(notes),
-            "warnings": .strings(shown.map { "Risk: \($0)" } + notes),
+            "risks": .strings(question.risks),
+            "site_risks": .strings(question.siteRisks),
+            "notes": .strings(question.notes),
+            "situation": .string(question.situation),
+            "client_risks": .string(question.clientRisks),
             "target_servers": .string(found.targetServers),
             "source_passive": .bool(found.lock == nil && found.isCoordinatorRead && active != found.direction.source),
             "mirror_silent": .bool(found.isMirrorSilent),
@@ -75,7 +77,7 @@ extension LiveProbeRunner {
         let isMeasured = found.measurement != nil && loss.isComplete && found.isCoordinatorRead
         facts["loss"] = .string(loss.text)
         facts["skips"] = .strings(loss.skips.lines(withBounds: false))
-        facts["skip_warnings"] = .strings(loss.skips.lines(withBounds: true))
+        facts["findings"] = .string(question.findings(loss))
         facts["skip_allowance"] = .string(loss.skips.allowance)
         facts["skips_covered"] = .bool(loss.skips.isCovered(by: call["approved_skips"] ?? ""))
         facts["missing_records"] = loss.missing.map { .int($0) }
@@ -83,7 +85,7 @@ extension LiveProbeRunner {
         // Without the consumers' lag, it is unknown whether they must move in stages.
         facts["tolerated"] = .bool(loss.isTolerated && found.consumerLag != nil)
         facts["allowance"] = .int(loss.allowance ?? -1)
-        facts["covered"] = .bool(loss.isCovered(by: approvedLoss.flatMap { $0 < 0 ? nil : $0 }))
+        facts["covered"] = .bool(loss.isCovered(by: approvedLoss, skips: call["approved_skips"]))
         facts["measured"] = .bool(isMeasured && found.measurement?.groupProblem == nil && found.consumerLag != nil)
         // A mirror that has just been started has written no offset sync yet.
         let hasBegun = loss.missing == 0 || found.measurement?.syncTopic != nil

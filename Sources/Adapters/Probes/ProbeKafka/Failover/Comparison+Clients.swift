@@ -36,25 +36,26 @@ extension Comparison {
             .sorted()
     }
 
-    /// Marks the busy topics that got no record in one third of the last minute.
+    /// Marks the busy topics whose writes are not steady.
     func markBursts(
         in measurement: inout Measurement,
         ends: [TopicPartition: Int64],
         isInterrupted: Bool
     ) async throws(KafkaProblem) {
         let busy = Set(measurement.busyTopics)
-        let ends = ends.filter { busy.contains($0.key.topic) }
-        var (steady, later) = (busy, [String: Double]())
-        for third in 1...Int64(3) where !steady.isEmpty {
-            let start = measurement.at.milliseconds - Measurement.ratePeriod.count * third / 3
+        var histories = Dictionary(uniqueKeysWithValues: busy.map { ($0, WriteHistory()) })
+        var (open, start) = (busy, measurement.at.milliseconds)
+        while !open.isEmpty {
+            start -= WriteHistory.interval.count
+            let ends = ends.filter { open.contains($0.key.topic) }
             let counts = try await self.source.client.countOffsets(from: start, to: ends)
-            steady = steady.filter { counts[$0, default: 0] > later[$0, default: 0] }
-            later = counts
+            for name in open { histories[name]?.extend(toTotal: counts[name, default: 0]) }
+            open = open.filter { histories[$0]?.isSteady == nil }
         }
         for name in busy {
             // A fence or an outage makes a pause in every topic.
             let wasSteady = isInterrupted && self.previous?.topics[name]?.isBursty == false
-            measurement.topics[name]?.isBursty = !steady.contains(name) && !wasSteady
+            measurement.topics[name]?.isBursty = histories[name]?.isSteady == false && !wasSteady
         }
     }
 

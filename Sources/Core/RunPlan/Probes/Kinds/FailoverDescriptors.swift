@@ -21,7 +21,12 @@ extension ProbeDescriptor {
         summary:
             "Assesses a move of clients between two mirrored Kafka clusters: its obstacles, its risks and its loss.",
         arguments: pairArguments + [
-            ProbeArgument("purpose", .choice(["failover", "failback"]), "the kind of move", default: "failover"),
+            ProbeArgument(
+                "purpose",
+                .choice(["failover", "failback", "addresses"]),
+                "the kind of move; addresses reads only source_addresses and target_servers",
+                default: "failover"
+            ),
             ProbeArgument("approved_loss", .text, "the allowance of an earlier result, for covered"),
             ProbeArgument("approved_skips", .text, "the skip_allowance of an earlier result, for skips_covered"),
         ],
@@ -69,18 +74,15 @@ extension ProbeDescriptor {
                 .list(.string),
                 "Remarks for the approver, such as the records never copied."
             ),
-            ProbeField(
-                "warnings",
-                .list(.string),
-                "The risks and notes that apply to this move, as lines of a question."
-            ),
+            ProbeField("situation", .string, "The state of the source, as the words that follow its name."),
+            ProbeField("findings", .string, "The loss, skips, risks and notes of this move, as lines of a question."),
+            ProbeField("client_risks", .string, "The risks of fencing and moving the clients, as lines of a question."),
             ProbeField(
                 "skips",
                 .list(.string),
                 "The groups that would skip records, and the incomplete topics, in words."
             ),
-            ProbeField("skip_warnings", .list(.string), "The same, with the bounds that an approval accepts."),
-            ProbeField("skip_allowance", .string, "Those bounds, for approved_skips."),
+            ProbeField("skip_allowance", .string, "The skips that an approval accepts, for approved_skips."),
             ProbeField(
                 "skips_covered",
                 .bool,
@@ -100,7 +102,7 @@ extension ProbeDescriptor {
                 "The loss that an approval of this result covers; -1 for any.",
                 range: -1...Int64.max
             ),
-            ProbeField("covered", .bool, "Whether the loss is within approved_loss."),
+            ProbeField("covered", .bool, "Whether the loss is within approved_loss, and any approved_skips."),
             ProbeField("measured", .bool, "Whether every topic and group of the source was measured just now."),
             ProbeField("caught_up", .bool, "Whether at most 10 seconds of writes are left to copy."),
             ProbeField("groups_without_checkpoint", .list(.string), "The groups whose offsets cannot be translated."),
@@ -114,8 +116,8 @@ extension ProbeDescriptor {
         headlineFields: ["source_serving", "missing_records"],
         health: nil,
         samples: ProbeSamples(subject: .argument("source"), results: failoverSamples) { facts in
-            if facts["warnings"] == .strings([]), case .strings(let risks)? = facts["risks"] {
-                facts["warnings"] = .strings(risks.map { "Risk: \($0)" })
+            if facts["findings"] == .string(""), case .strings(let risks)? = facts["risks"], let loss = facts["loss"] {
+                facts["findings"] = .string(([loss.text] + risks.map { "Risk: \($0)" }).joined(separator: "\n"))
             }
         }
     )
@@ -130,9 +132,9 @@ extension ProbeDescriptor {
             "consumer_lag_seconds": .int(0), "handed_over": .bool(false), "source_port_open": .bool(false),
             "first_move": .bool(false), "mirrored": .bool(false), "source_addresses": .strings(["source:9092"]),
             "target_addresses": .strings(["target:9092"]), "target_servers": .string("target:9092"),
-            "source_passive": .bool(false), "mirror_silent": .bool(false), "warnings": .strings([]),
-            "skips": .strings([]), "skip_warnings": .strings([]), "skip_allowance": .string(""),
-            "skips_covered": .bool(true),
+            "source_passive": .bool(false), "mirror_silent": .bool(false), "findings": .string(""),
+            "skips": .strings([]), "situation": .string("is serving"), "skip_allowance": .string(""),
+            "skips_covered": .bool(true), "client_risks": .string("Risk: Consumers may read some records twice."),
         ]
         let risk = Fact.strings(["A group has no checkpoint."])
         let variants: [[String: Fact]] = [
@@ -143,6 +145,7 @@ extension ProbeDescriptor {
         ]
         let lost: [String: Fact] = [
             "source_serving": .bool(false), "measured": .bool(false), "caught_up": .bool(false),
+            "situation": .string("takes no writes from Selfheal"),
         ]
         return [[:], lost].flatMap { source in
             variants.map { healthy.merging($0) { $1 }.merging(source) { $1 } }
@@ -188,10 +191,13 @@ extension ProbeDescriptor {
 }
 
 extension Plan {
-    /// Whether it has the `failover` probe, for which the daemon measures the primary.
+    /// Whether it assesses a move with the `failover` probe, for which the daemon measures the primary.
     package var assessesFailover: Bool {
         self.states.contains {
-            if case .probe(let action) = $0.state.action { action.probe.descriptor == .failover } else { false }
+            guard case .probe(let action) = $0.state.action, case .generic(let call) = action.probe else {
+                return false
+            }
+            return call.descriptor == .failover && call.literals["purpose"] != "addresses"
         }
     }
 }
