@@ -19,6 +19,11 @@ struct TutorialTests {
         try await Self.follow("switchover")
     }
 
+    @Test(.enabled("it needs a network namespace with nftables") { await canFilterInPrivateNetwork() })
+    func `the failover's incident works as written`() async throws {
+        try await Self.follow("../kafka/failover")
+    }
+
     private static func follow(_ name: String) async throws {
         let page = "\(Selfheal.repository)/docs/tutorials/\(name).md"
         let running = try Running(
