@@ -117,7 +117,7 @@ steps:
           message: |-
             ${{ active }} ${{ found.situation }}.
             ${{ found.findings }}
-            ${{ found.mirrored ? 'Take' : 'Start copying, and take' }} the failover lock?
+            ${{ found.mirrored ? 'Prepare' : 'Start copying for' }} a move to ${{ to }}?
             That blocks failovers. Clients do not move yet.
           from: [role:on_call, role:eng_vp]
           needed: 2

@@ -271,3 +271,4 @@ cannot_be_walked:
   - { step: ask_on_call_again, on: refused, because: the gate before it reads the same results }
   - { step: check_site, on: failed, because: &handled it handles the failures of its steps }
   - { step: unfence_primary, on: failed, because: *handled }
+  - { step: mirror_ran, on: refused, because: *known }
