@@ -182,7 +182,7 @@ steps:
         title: Pause the producers now?
         approve:
           message: |-
-            ${{ to }} has caught up.${{ steps.ask_eng_vp.succeeded ? ' Consumers will wait for their stage.' : '' }}
+            ${{ to }} has caught up.${{ steps.ask_eng_vp.succeeded ? ' Consumers await their stage.' : '' }}
             ${{ copied.findings }}
             ${{ copied.client_risks }}
             Block all clients of ${{ active }} for up to ${{ parameters.drain_time }}, then move them to ${{ to }}?

@@ -238,7 +238,7 @@ steps:
             ${{ primary }} ${{ found.situation }}. Consumers are ${{ found.consumer_lag_seconds }} s behind.
             ${{ findings }}
             ${{ found.client_risks }}
-            Fence it and fail over to ${{ secondary }}?
+            Fail over to ${{ secondary }}?
             Consumers move in three stages, ${{ parameters.share_pause }} apart, and cannot read until then.
           from: [role:eng_vp]
           timeout: 15m
