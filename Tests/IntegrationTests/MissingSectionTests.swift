@@ -24,6 +24,64 @@ import Testing
         #expect(first.status != 0 && second.status == 0, "\(second)")
     }
 
+    private static let incomplete = [
+        "notifications: { smtp: { host: localhost, port: 1025 } }",
+        """
+        recovery: { actions: [restart_service, ansible] }
+        security: { ssl: { enabled: true }, sasl: { enabled: true } }
+        notifications: { escalation: { enabled: true } }
+        """,
+        "recovery: { cascade_failure_detection: { enabled: true }, zookeeper: { quorum_loss_detection: true } }",
+        "monitoring: { load_aware_thresholds: { cpu_threshold: 85 } }",
+        """
+        multi_datacenter:
+          failover: { automatic: false }
+          coordination: { primary_dc: us-east-1, secondary_dc: us-west-2, coordination_service: consul }
+        notifications:
+          escalation: { datacenter_failure: { immediate: [cto@example.com], sms: ["+12025550143"], pagerduty: site } }
+        """,
+        """
+        disaster_recovery:
+          backup: { enabled: true, storage: { type: s3, bucket: backups, encryption: true } }
+          failover: { enabled: true, automation: { notification_channels: [pagerduty, slack, email] } }
+        """,
+        "high_availability: { enabled: true, cluster: { nodes: [{ id: a, host: localhost, port: 8080 }] } }",
+    ]
+
+    @Test(arguments: incomplete)
+    func `the block also has what its own entries need`(sections: String) async throws {
+        let text = Self.cluster + sections + "\n"
+        let first = try await Project(["selfheal.yaml": text]).run("config", "check")
+        let start = try #require(first.output.firstRange(of: "# Add this to the end"), "\(first)").lowerBound
+        let project = try Project(["selfheal.yaml": text + first.output[start...]])
+        let second = try await project.run("check", project.directory)
+        #expect(second.status == 0 && !second.output.contains("RB0592"), "\(first) \(second)")
+    }
+
+    @Test func `a mail channel without its password is not replaced`() async throws {
+        let text = """
+            recovery: { actions: [restart_service] }
+            notifications: { smtp: { host: localhost, from: a@b.c, to: d@b.c, user: a, password: "${UNSET}" } }
+
+            """
+        let first = try await Project(["selfheal.yaml": Self.cluster + text]).run("config", "check").output
+        let block = first[try #require(first.firstRange(of: "# Add this")).lowerBound...]
+        let second = try await Project(["selfheal.yaml": Self.cluster + text + block]).run("config", "check")
+        #expect(!block.contains("channels") && second.status == 0, "\(second)")
+    }
+
+    @Test func `a block that extends a list asks for a merge`() async throws {
+        let text = """
+            recovery: { cascade_failure_detection: { enabled: true } }
+            watch: { runbooks: [builtin:zookeeper_quorum_loss] }
+            """
+        let output = try await Project(["selfheal.yaml": Self.cluster + text]).run("config", "check").output
+        #expect(
+            ["Merge the sections", "- builtin:cascade_failure", "data_dir:"].allSatisfy(output.contains),
+            "\(output)"
+        )
+    }
+
     @Test(arguments: ["cascade_failure_detection: { enabled: true }", "zookeeper: { quorum_loss_detection: true }"])
     func `the hint about a runbook names one that exists`(section: String) async throws {
         let text = Self.cluster + "recovery: { \(section) }\n"

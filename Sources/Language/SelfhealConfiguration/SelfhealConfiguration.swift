@@ -184,6 +184,9 @@ package struct SelfhealConfiguration: Hashable, Settings {
         }
         let causes = layers.diagnostics + layers.consul.diagnostics + expansion.diagnostics
         loaded.diagnostics = Self.unique(causes + consequences).inSourceOrder()
+        loaded.additions = reader.additions.all
+        loaded.origin = LoadedConfiguration.Origin(document: document, sources: sources, baseDirectory: baseDirectory)
+        loaded.incomplete += reader.leftOutAlias(in: tree, of: configuration)
         loaded.windowNames = reader.windowNaming.names
         loaded.configuration = loaded.diagnostics.hasErrors ? nil : configuration
         if let configuration, !layers.diagnostics.hasErrors, !layers.consul.diagnostics.hasErrors, !loaded.lacksLayer {

@@ -120,8 +120,8 @@ package struct RunbookFile {
     /// Adds the sections that a configuration lacks; `loaded` is its state before its runbooks were checked.
     package func withMissingSections(of loaded: LoadedConfiguration) -> RunbookFile {
         var file = self
-        if self.diagnostics.hasErrors, let configuration = loaded.configuration {
-            file.missingSections = MissingSections.text(for: configuration, incomplete: loaded.incomplete)
+        if self.diagnostics.hasErrors {
+            file.missingSections = MissingSections.text(for: loaded)
         }
         return file
     }

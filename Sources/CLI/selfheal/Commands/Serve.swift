@@ -178,8 +178,8 @@ struct Serve: AsyncParsableCommand {
 
     private func printMissingSections() {
         guard case .success = TextFile.readStored(self.configuration.resolvedPath),
-            let configuration = try? self.configuration.loadFiles(needsCurrentNodes: false).configuration,
-            let sections = MissingSections.text(for: configuration)
+            let loaded = try? self.configuration.loadFiles(needsCurrentNodes: false),
+            let sections = MissingSections.text(for: loaded)
         else {
             return
         }

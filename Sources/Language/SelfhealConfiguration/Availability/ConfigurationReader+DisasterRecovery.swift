@@ -46,6 +46,11 @@ extension ConfigurationReader {
                 if file == nil {
                     let help = "add 'key_file: PATH' with the output of 'openssl rand -hex 32', or 'encryption: false'"
                     let span = storage.keySpan("encryption") ?? key.span
+                    self.additions.add(
+                        "disaster_recovery.backup.storage.key_file",
+                        "backup.key",
+                        comment: "create it with 'openssl rand -hex 32'"
+                    )
                     self.sink.report(.lacking("'key_file'", for: Spanned("encryption", at: span), help: help))
                 }
             } else if let file {
@@ -113,6 +118,9 @@ extension ConfigurationReader {
             for channel in automation.texts("notification_channels") ?? [] {
                 // The short form `notifications.smtp` defines the mail channel under that name.
                 let name = channel.value == "email" && !names.contains("email") ? "smtp" : channel.value
+                if !names.contains(name), names.isEmpty || ["smtp", "slack", "pagerduty"].contains(name) {
+                    self.additions.add(.channel(channel.value, kind: name))
+                }
                 if names.isEmpty {
                     let help = "define '\(channel.value)' under 'notifications.channels'"
                     self.sink.report(.lacking("a channel of that name", for: channel, help: help))

@@ -42,6 +42,7 @@ extension ConfigurationReader {
             settings.isEnabled = true
             if site.storePostgres == nil {
                 let help = "add 'store: { postgres: URL }', which all instances share"
+                self.additions.add("store.postgres", #""${POSTGRES_URL}""#)
                 self.sink.report(.lacking("'store.postgres'", for: key, help: help))
             }
             settings.lease = self.span("lease", &section)?.value ?? settings.lease
@@ -49,6 +50,11 @@ extension ConfigurationReader {
                 settings.nodes = self.instances(&cluster)
                 if site.http == nil {
                     let help = "add 'http: { listen: ADDRESS:PORT }', on which the instances reach each other"
+                    self.additions.add(
+                        "http.listen",
+                        "0.0.0.0:\(settings.nodes.first?.port ?? 9_480)",
+                        comment: "each daemon also needs its id in SELFHEAL_INSTANCE"
+                    )
                     self.sink.report(.lacking("a listener", for: key, help: help))
                 }
             }

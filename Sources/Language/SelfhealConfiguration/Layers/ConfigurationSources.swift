@@ -100,6 +100,9 @@ package struct LoadedConfiguration: Sendable {
     var unreadExternal: Set<SourceSpan> = []
     /// Whether a layer from Consul is missing, which may explain any other error.
     var lacksLayer = false
+    /// The entries that would fix errors among the diagnostics.
+    package var additions: [Addition] = []
+    var origin: Origin?
 
     /// Whether a diagnostic may disappear once Vault and Consul have been read.
     package func isAboutExternalValue(_ diagnostic: Diagnostic) -> Bool {

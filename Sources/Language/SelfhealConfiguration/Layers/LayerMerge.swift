@@ -22,7 +22,7 @@ struct LayerMerge {
     var allowsRemovingAbsentKeys = false
 
     /// Whether the elements of the list at this path have names.
-    private static func isNamedList(_ path: [String]) -> Bool {
+    static func isNamedList(_ path: [String]) -> Bool {
         let isInCluster = path.count == 2 && path[0] == "cluster" || path.count == 3 && path[0] == "clusters"
         return path == ["people"] || isInCluster && NodeList.all.contains { $0.key == path.last }
     }

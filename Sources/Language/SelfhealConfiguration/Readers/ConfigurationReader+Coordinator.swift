@@ -35,10 +35,25 @@ extension ConfigurationReader {
         self.give(url, toSetting: "coordination_url", &site)
         self.give(prefix, toSetting: "coordination_prefix", &site)
         if site.watches("multi_dc_failover"), !site.hasBuiltInFailover {
+            self.addClusters(reader, site)
             let help =
                 "it uses the site's program 'lock'; for the built-in actions, list both clusters' brokers under 'clusters'"
             self.sink.report(.unusedCoordinator(by: "'multi_dc_failover'", at: service.span, help: help))
         }
+    }
+
+    /// Suggests a cluster for each datacenter that has none; the default cluster becomes the primary.
+    private func addClusters(_ reader: MappingReader, _ site: SelfhealConfiguration) {
+        guard !site.usesSitePrograms, !site.hasSeveralClusters, let primary = reader.text("primary_dc")?.value,
+            let secondary = reader.text("secondary_dc")?.value
+        else {
+            return
+        }
+        if site.inventory.clusterName != primary {
+            self.additions.add("cluster.name", primary)
+        }
+        self.additions.add("clusters.secondary.name", secondary)
+        self.additions.add("clusters.secondary.kafka_brokers", "[{ name: standby1, host: standby1.example.com }]")
     }
 
     /// Checks that the built-in failover has two different clusters to switch between.

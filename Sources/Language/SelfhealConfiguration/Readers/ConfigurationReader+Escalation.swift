@@ -144,6 +144,7 @@ extension ConfigurationReader {
         if site.channels.isEmpty {
             let help =
                 "add one under 'notifications: { channels: … }', or a mail server as 'notifications: { smtp: … }'"
+            self.additions.add(.channel("oncall"))
             self.sink.report(.lacking("a channel", for: Spanned("escalation", at: span), help: help))
         }
         var first = EscalationPolicy.Level(after: .zero)
@@ -177,6 +178,7 @@ extension ConfigurationReader {
             if level.channels.isEmpty {
                 let help = "add a channel of that name: { kind: pagerduty, routing_key: \"${PAGERDUTY_KEY}\" }"
                 let key = Spanned("pagerduty", at: name.span)
+                self.additions.add(.channel(candidates.isEmpty ? "pagerduty" : name.value, kind: "pagerduty"))
                 self.sink.report(.lacking("the 'routing_key' of the service", for: key, help: help))
             }
         }
@@ -303,6 +305,7 @@ extension ConfigurationReader {
         if !routes.contains(where: { $0.medium == medium }) {
             let (channel, kind) = medium == .email ? ("a mail server", "smtp") : ("an SMS gateway", "sms")
             let help = "add a channel with 'kind: \(kind)' under 'notifications: { channels: … }'"
+            self.additions.add(.channel(medium == .email ? "email" : kind, kind: kind))
             self.sink.report(.lacking(channel, for: text, help: help))
         }
         return (medium == .email ? self.mailAddress(text) : self.phoneNumber(text)).map { .address(medium, $0) }

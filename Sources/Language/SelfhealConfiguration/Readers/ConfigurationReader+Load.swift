@@ -90,6 +90,7 @@ extension ConfigurationReader {
     func loadRule(_ words: LoadSections, _ inventory: Inventory) -> LoadRule? {
         if let asker = words.asker, !words.hasSource {
             let remedy = "add 'watch: { load: { url: \"http://prometheus.example.com:9090\" } }'"
+            self.additions.add("watch.load.url", "http://prometheus.example.com:9090")
             self.sink.report(.lacking("a source for the load", for: asker, help: remedy))
         }
         guard let url = words.url else {

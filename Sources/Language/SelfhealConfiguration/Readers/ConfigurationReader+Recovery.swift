@@ -53,6 +53,7 @@ extension ConfigurationReader {
         where action.value == "ansible"
             && !site.defaults.contains(where: { $0.runbook.value == "ansible" && $0.name.value == "playbook" })
         {
+            self.additions.add("defaults.ansible.playbook", "/etc/selfheal/repair.yml")
             self.sink.report(
                 .lacking("a playbook", for: action, help: "add 'defaults: { ansible: { playbook: PATH } }'")
             )
@@ -62,6 +63,17 @@ extension ConfigurationReader {
             channel.name = "oncall"
             site.channels.append(channel)
         }
+    }
+
+    /// Returns the channel `oncall` that `actions` would add if the secrets of the only channel were available.
+    func leftOutAlias(in root: YAMLNode, of site: SelfhealConfiguration?) -> [IncompleteChannel] {
+        guard root["recovery"]?["actions"]?[0] != nil, site?.channels.isEmpty == true, self.channelsLeftOut.count == 1,
+            var channel = self.channelsLeftOut.first, channel.name != "oncall"
+        else {
+            return []
+        }
+        channel.name = "oncall"
+        return [channel]
     }
 
     private func cascade(_ recovery: inout MappingReader, _ site: inout SelfhealConfiguration) {
@@ -135,6 +147,7 @@ extension ConfigurationReader {
         let isThere = site.watches(runbook)
         if isWatched, !isThere {
             let remedy = "add 'watch: { runbooks: [\(BuiltinPath.prefix)\(runbook)] }'"
+            self.additions.add(Addition("watch.runbooks", BuiltinPath.prefix + runbook, isElement: true))
             self.sink.report(.lacking("the runbook '\(runbook)'", for: key, help: remedy))
         } else if !isWatched, isThere {
             let remedy = "it is disabled here, but '\(runbook)' is watched; remove it from 'watch: { runbooks: … }'"

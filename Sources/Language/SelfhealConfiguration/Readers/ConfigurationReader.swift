@@ -26,6 +26,7 @@ struct ConfigurationReader {
     let wanted = JumpRequests()
     let knownNodes = KnownNodes()
     let ownMonitors = OwnMonitors()
+    let additions = Additions()
     let windowNaming = WindowNaming()
 
     /// Returns `nil` if the root is not a mapping.
@@ -63,6 +64,12 @@ struct ConfigurationReader {
         site.consul = reader.take("consul").flatMap { self.consul($0).settings }
         site.people = self.people(&reader)
         site.channels = reader.take("notifications").map(self.channels) ?? []
+        if let mail = root["notifications"]?["smtp"], mail.mapping != nil, (mail["from"] ?? mail["from_email"]) == nil {
+            self.additions.add("notifications.smtp.from", "selfheal@example.com")
+            if (mail["to"] ?? mail["to_emails"]) == nil {
+                self.additions.add("notifications.smtp.to", "[oncall@example.com]")
+            }
+        }
         // An invalid channel still counts as defined, so that it is reported only once.
         let written = root["notifications"]?["channels"]?.mapping?.map(\.key.text) ?? []
         let names = Set(site.channels.map(\.name) + written + self.channelsLeftOut.map(\.name)).sorted()
@@ -194,6 +201,10 @@ struct ConfigurationReader {
                 let asked = site.clusters.filter { !site.hasSeveralClusters || !$0.voters(of: .kafkaBroker).isEmpty }
                 if sasl.flag("enabled"), asked.contains(where: { $0.kafka?.login == nil }) {
                     let remedy = "add 'kafka: { sasl: { mechanism: SCRAM-SHA-512, user: …, password: … } }'"
+                    self.additions.add(
+                        "kafka.sasl",
+                        #"{ mechanism: SCRAM-SHA-512, user: selfheal, password: "${KAFKA_PASSWORD}" }"#
+                    )
                     self.sink.report(.lacking("a user and a password", for: key, help: remedy))
                 }
             }

@@ -1,0 +1,52 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunbookYAML
+
+/// An entry that a configuration lacks, with an example of its value.
+package struct Addition: Hashable, Sendable {
+    let path: [String]
+    /// YAML on one line.
+    let value: String
+    /// Whether the value is one more element of the list at the path.
+    let isElement: Bool
+    let comment: String?
+
+    /// `path` has dots between its keys.
+    package init(_ path: String, _ value: String, isElement: Bool = false, comment: String? = nil) {
+        self.path = path.split(separator: ".").map(String.init)
+        (self.value, self.isElement, self.comment) = (value, isElement, comment)
+    }
+
+    /// Returns a channel of a kind; any other word gives a mail channel.
+    package static func channel(_ name: String, kind: String = "smtp") -> Addition {
+        let keys =
+            switch kind {
+            case "pagerduty": #"pagerduty, routing_key: "${PAGERDUTY_KEY}""#
+            case "slack": #"slack, url: "${SLACK_WEBHOOK_URL}""#
+            case "sms": #"sms, url: "${SMS_GATEWAY_URL}""#
+            default: "smtp, host: smtp.example.com, port: 587, from: selfheal@example.com, to: [oncall@example.com]"
+            }
+        return Addition("notifications.channels.\(name)", "{ kind: \(keys) }")
+    }
+
+    /// Returns the value in a tree that this entry would replace, because layers do not merge it.
+    func replaced(in tree: YAMLNode?) -> YAMLNode? {
+        LayerMerge.isNamedList(self.path) ? nil : self.path.reduce(tree) { $0?[$1] }
+    }
+}
+
+/// Collects the additions that would fix the errors of a ``ConfigurationReader``.
+final class Additions {
+    private(set) var all: [Addition] = []
+
+    func add(_ addition: Addition) {
+        if !self.all.contains(addition) {
+            self.all.append(addition)
+        }
+    }
+
+    func add(_ path: String, _ value: String, comment: String? = nil) {
+        self.add(Addition(path, value, comment: comment))
+    }
+}
