@@ -23,6 +23,7 @@ import Testing
     @Test(arguments: [
         "echo, '3', '>', caches", "echo, '3 > /proc/caches'", "dump, -v, '>', out", "dump, '2>err.log'",
         "mkdir, -p, releases/$VERSION", "mkdir, 'r/${version}'", "touch, 'dump-$(date +%F)'", "mkdir, -p, ~/dumps",
+        "ls, ~deploy/x", "dump, 'db>out.sql'", "awk, '{ print }', $FILE",
         "dump, --to=~/dumps", "jq, ., in, '>', out", "awk, '{ print $1 }', $HOME/in", "sh, up.sh, $VERSION",
     ])
     func `shell syntax is found anywhere in an argument`(words: String) throws {
@@ -42,7 +43,10 @@ import Testing
         #expect(!found.contains { $0.code.number == 407 || $0.severity == .error }, "\(found)")
     }
 
-    @Test(arguments: ["run: echo hi", "{ \(date), loop: [a, b] }", "{ \(date), ignore_errors: true }"])
+    @Test(arguments: [
+        "run: echo hi", "{ \(date), loop: [a, b] }", "{ \(date), ignore_errors: true }", "{ \(date), on: db }",
+        "run: { local: true, command: [date], effect: reads, ignore_errors: true }",
+    ])
     func `another tool's step gets a valid step`(step: String) throws {
         #expect(try Self.check(Self.example(in: Self.check(step))) == [])
     }

@@ -95,6 +95,10 @@ enum CommonMistakeRules {
         ("disable_self_healing_for", ["enable_self_healing_for"], "the suspension of Cruise Control's self-healing"),
         ("pause-reconciliation=true", ["pause-reconciliation-", "pause-reconciliation=false"], "the operator's pause"),
         ("kubectl cordon", ["kubectl uncordon"], "the cordon"),
+        ("ceph osd set no", ["ceph osd unset no"], "the Ceph flag"),
+        ("patronictl pause", ["patronictl resume"], "the pause of Patroni"),
+        ("stopBalancer", ["startBalancer"], "the stop of MongoDB's balancer"),
+        ("disableautocompaction", ["enableautocompaction"], "the suspension of compactions"),
         ("amtool silence add", ["amtool silence expire"], "the silence"),
         ("snapshot.trust.empty=true", ["snapshot.trust.empty=false", "sed -i"], "the option snapshot.trust.empty"),
     ]

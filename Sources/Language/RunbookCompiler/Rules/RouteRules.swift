@@ -49,16 +49,20 @@ enum RouteRules {
         guard let loop = region.loop, let name = loop.syntax.name?.value, let list = loop.syntax.elements?.text else {
             return []
         }
-        // If another action or a `choose` uses the element, targeting all may be intended.
-        guard !region.acts.contains(where: { $0.nodes?.cel?.freeNames.contains(name) == true }),
-            !region.junctions.contains(where: { if case .choose = region.steps[$0].verb { true } else { false } })
+        guard !region.junctions.contains(where: { if case .choose = region.steps[$0].verb { true } else { false } })
         else {
             return []
         }
+        // If another action uses the element, targeting all may be intended, but not while the element is out of service.
+        let own = region.acts.filter { $0.nodes?.cel?.freeNames.contains(name) == true }
+        let stops = own.filter { $0.effect == .stops }.map(\.index)
+        let starts = own.filter { $0.effect == .starts || $0.effect == .restarts }.map(\.index)
+        let out = region.states.firstIndex { $0.drains != nil } ?? stops.first ?? .max
+        let back = region.states.lastIndex { $0.returns != nil } ?? starts.last ?? .max
         return region.acts.compactMap { act in
             let run = act.syntax
             guard act.effect.isMutating, let targets = run.targets?.nodes, targets.text == list,
-                act.step.when == nil,
+                act.step.when == nil, own.isEmpty || out < act.index && act.index < back,
                 run.environment.isEmpty, run.input == nil, run.directory == nil, !run.text.holds("${{")
             else {
                 return nil

@@ -50,10 +50,12 @@ enum ShellHabit {
         }
         // Options with values may precede an interpreter's program, so only its paths are judged.
         let isPath = word.contains("/") && word.allSatisfy { $0.isLetter || $0.isNumber || "/$~._-".contains($0) }
-        guard interpreter == nil || isPath && !word.contains("$NF") else {
+        // Without options, every word after the program names a file.
+        let isFile = interpreter.map { !earlier[$0...].contains { $0.hasPrefix("-") } } ?? true
+        guard isFile || isPath && !word.contains("$NF") else {
             return nil
         }
-        if word == "~" || word.hasPrefix("~/") || word.contains("=~/") {
+        if word == "~" || word.hasPrefix("~/") || word.hasPrefix("~") && isPath || word.contains("=~/") {
             return .home
         }
         // SQL quotes its names with backticks.
@@ -96,7 +98,8 @@ enum ShellHabit {
             return false
         }
         let (before, file) = (word[..<sign], word[sign...].drop { $0 == ">" || $0 == " " })
-        return file.hasPrefix("/") && before.last != "-" && before.last != "="
+        let isFile = file.hasPrefix("/") || [".log", ".txt", ".sql", ".gz", ".out"].contains(where: file.hasSuffix)
+        return isFile && before.last != "-" && before.last != "="
             || ["", "1", "2", "&"].contains(before) && file.first?.isLetter == true && file.contains(".")
     }
 

@@ -25,6 +25,7 @@ struct ForeignForms {
 
     private static let stepKeys = [
         "name": "a step has an 'id' for expressions, and a 'title' for readers, as in: title: Restart the server",
+        "on": "the nodes are the command's targets, as in: run: { targets: web, command: [uptime], effect: reads }",
         "loop": loop, "with_items": loop,
         "ignore_errors":
             "'if_failed: continue' goes on to the next step, and 'max_failures' to the next host, as in: "
@@ -44,6 +45,9 @@ struct ForeignForms {
         }
         _ = root.replacingSteps { step in
             forms.find(self.stepKeys, in: step, of: "a step")
+            if let run = step["run"] {
+                forms.find(self.stepKeys.filter { $0.key != "on" }, in: run, of: "'run'")
+            }
             if let text = step["run"]?.spannedText {
                 forms.add(Diagnostic.Code(101), "'run' must be a mapping", at: text.span, in: step, self.script)
             }
