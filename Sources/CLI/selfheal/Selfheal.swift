@@ -8,7 +8,11 @@ struct Selfheal: AsyncParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "selfheal",
-        abstract: "Check, simulate, verify and run operational runbooks.",
+        abstract: "Check, test and run operational runbooks.",
+        discussion: """
+            Preview a runbook with 'check', 'test' and 'run --dry-run', which change nothing. Their deeper forms are \
+            'verify', 'simulate' and 'plan'.
+            """,
         version: Selfheal.version,
         groupedSubcommands: [
             CommandGroup(

@@ -69,7 +69,15 @@ struct Init: AsyncParsableCommand {
         guard let kafka = self.kafka else {
             try self.refuseExisting(StarterProject.files.map(\.path), or: "add a runbook with 'selfheal new NAME'")
             try self.write(StarterProject.files)
-            Terminal.printMessage("next: \(self.place)run 'selfheal run runbooks/hello.yaml' and 'selfheal test'")
+            Terminal.printMessage(
+                """
+                next: \(self.place)preview the runbook, and then run it:
+                  selfheal check .                             # finds mistakes in the files
+                  selfheal test                                # runs its cases in a simulated cluster
+                  selfheal run --dry-run runbooks/hello.yaml   # shows what it would do now
+                  selfheal run runbooks/hello.yaml
+                """
+            )
             return
         }
         let bootstrap = try Self.address(kafka, of: "--kafka")

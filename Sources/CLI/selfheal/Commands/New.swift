@@ -49,7 +49,8 @@ struct New: ParsableCommand {
             Terminal.printMessage("\(test) was not written: \(error.reason)")
         }
         Terminal.printMessage(
-            "next: add your roles and services to it, then run 'selfheal check \(path)' and 'selfheal test \(path)'"
+            "next: add your roles and services to it, then run 'selfheal check \(path)', 'selfheal test \(path)' "
+                + "and 'selfheal run --dry-run \(path)'"
         )
     }
 }
