@@ -175,7 +175,10 @@ let package = Package(
         ),
         module(
             "Analysis/RunVerifier",
-            ["CELExpressions", "KafkaAssessment", "RunActions", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary"]
+            [
+                "CELExpressions", "KafkaAssessment", "RunActions", "RunCore", "RunPlan", "RunSimulator",
+                "RunVocabulary", "RunbookCompiler",
+            ]
         ),
         module(
             "Analysis/RunbookTesting",

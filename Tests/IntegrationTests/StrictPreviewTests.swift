@@ -18,6 +18,25 @@ import Testing
         "report_to: [oncall]\nsteps: [{ for_each: { as: node, in: web }, steps: [\(steps.joined(separator: ", "))] }]"
     }
 
+    private static let allAtOnce = roll(restart, ready).replacing("in: web", with: "in: web, serial: 100%")
+    private static let stopAndStart = """
+        report_to: [oncall]
+        steps:
+        - for_each: { as: node, in: web }
+          steps:
+          - run: { targets: node, service: web, do: stop }
+          - run: { targets: node, service: web, do: start }
+        """
+
+    private static func job(_ effect: String) -> String {
+        let wait = "{ wait: { targets: web, http: { port: 80 }, until: result.status == 200 }, timeout: 1m }"
+        return "steps: [\(wait), { run: { targets: web, command: [work], effect: \(effect) } }]"
+    }
+
+    private static func allow(_ code: Int) -> String {
+        "  # selfheal: allow RB0\(code) because it is intended"
+    }
+
     private static func project(_ text: String) throws -> Project {
         try Project(["it.yaml": "runbook: it\ntargets: { web: { role: web } }\n\(text)\n"])
     }
@@ -26,6 +45,12 @@ import Testing
         (roll(restart), false), (roll(restart, ready), true), ("assume: { full_stop: [web] }\n" + roll(restart), true),
         ("triggers: [{ cron: '0 2 * * *' }]\nautonomy: automatic\nsteps:\n- \(prune), effect: changes }", true),
         (wipe, false), ("\(wipe)  # selfheal: allow RB0401 because they are old", true),
+        (roll(restart, ready.replacing("await-startup", with: "sleep, '9'")), false),
+        (roll(restart) + allow(414), true), (stopAndStart, false), (stopAndStart + allow(414), true),
+        (allAtOnce, false), (allAtOnce + allow(411), true), (allAtOnce + allow(414), false),
+        (stopAndStart + allow(414) + "\n- { for_each: { as: node, in: web }, steps: [\(restart)] }", false),
+        ("steps:\n- \(prune), effect: changes }", true), (job("changes"), true), (job("starts"), false),
+        (job("starts") + allow(442), true),
     ]
 
     @Test(arguments: cases)
@@ -35,6 +60,17 @@ import Testing
             let outcome = try await Selfheal.run(command, "--strict", "\(project.directory)/it.yaml")
             #expect(outcome.status == (passes ? 0 : 1), "\(outcome)")
         }
+    }
+
+    @Test(arguments: [false, true])
+    func `a comment in a called runbook applies to its steps`(isAllowed: Bool) async throws {
+        let roll = Self.roll(Self.restart) + (isAllowed ? Self.allow(414) : "")
+        let project = try Project([
+            "roll.yaml": "runbook: roll\ntargets: { web: { role: web } }\n\(roll)",
+            "it.yaml": "runbook: it\nreport_to: [oncall]\nsteps: [{ call: { runbook: roll } }]",
+        ])
+        let outcome = try await Selfheal.run("verify", "--strict", "\(project.directory)/it.yaml")
+        #expect(outcome.status == (isAllowed ? 0 : 1), "\(outcome)")
     }
 
     @Test func `a roll that drains every server fails only a strict verification, and is reported first`() async throws

@@ -164,6 +164,7 @@ import Testing
         let text = """
             runbook: sample
             targets: { brokers: { role: kafka_broker } }
+            triggers: [{ webhook: repair }]
             steps: [{ id: both, parallel: { branches: { a: [{ id: fix, \(Self.act("[brokers[0]]")) }], b: \(talk) } } }]
             """
         let report = try Prover(faults: 1).report(on: text)

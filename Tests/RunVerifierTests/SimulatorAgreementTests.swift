@@ -73,6 +73,10 @@ import Testing
                         continue
                     }
                     switch item.verdict {
+                    // An ordinary job need not notify, but the search must still find its silent failure.
+                    case .notApplicable where report.exploration.violations[item.property] != nil:
+                        #expect(item.property == .operatorIsNotified)
+                        caught += isViolated ? 1 : 0
                     case .holds, .vacuous, .notApplicable:
                         checked += 1
                         #expect(!isViolated, "\(item.text)\n\(runbook.text)\(scenario)\n\(history.result.text)")

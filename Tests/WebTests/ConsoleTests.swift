@@ -191,7 +191,10 @@ import Testing
             targets: { web: { role: web } }
             triggers: [{ condition: size(web) == 1 }]
             properties: [{ every_path: { passes: rest } }, { every_path: { ends_within: 1s } }]
-            steps: [{ id: rest, pause: 1m }, { id: rest_again, pause: 1s }]
+            steps:
+              - { id: rest, pause: 1m }
+              # selfheal: allow RB0401 because it is a cache
+              - { id: clear, run: { local: true, command: [clear-cache], effect: wipes } }
             """
         let site = try Site(files: ["greet.yaml": runbook])
         let configuration = """
@@ -213,6 +216,7 @@ import Testing
         let html = try await site.page(path, as: lin) { !$0.contains("data-pending") }.html
         #expect(html.contains(">proved</span><span>every path passes"))
         #expect(html.contains(">violated</span><span>every path ends within"))
+        #expect(html.contains("for which a comment allows RB0401"))
     }
 
     @Test func `the default simulation of a shipped runbook has a failure to repair, and says which`() async throws {

@@ -22,14 +22,10 @@ extension RunbookFile {
     }
 
     /// Loads the steps that run for a path in a configuration, by default the local one, and says if they are others.
-    static func loadOrExit(
-        _ path: String,
-        _ format: OutputFormat = .text,
-        asIn given: SelfhealConfiguration?
-    ) throws -> Plan {
+    static func load(_ path: String, asIn given: SelfhealConfiguration?) -> RunbookFile {
         let written = self.load(path)
         guard written.hasVariants, let configuration = given ?? LocalSite.configuration else {
-            return try written.planOrExit(format)
+            return written
         }
         let variant = written.variant(for: configuration)
         if variant.plan?.regions != written.plan?.regions {
@@ -38,7 +34,7 @@ extension RunbookFile {
                 inPlaceOf: path
             )
         }
-        return try variant.planOrExit(format)
+        return variant
     }
 
     func planOrExit(_ format: OutputFormat = .text) throws -> Plan {

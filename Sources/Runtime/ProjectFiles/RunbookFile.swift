@@ -43,11 +43,6 @@ package struct RunbookFile {
             .inSourceOrder()
     }
 
-    /// The lines of the steps that may lose data without an approval, for `check` and `verify` alike.
-    package var unapprovedLines: Set<Int> {
-        Suppressions.lines(allowing: Diagnostic.Code(401), in: self.file, self.root)
-    }
-
     /// Every file that a diagnostic may refer to.
     package var files: [SourceFile] {
         [self.file] + self.called

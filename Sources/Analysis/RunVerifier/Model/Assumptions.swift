@@ -3,6 +3,7 @@
 
 package import RunPlan
 package import RunVocabulary
+package import RunbookCompiler
 
 /// The fault model and bounds of a search, on which every verification result depends.
 package struct Assumptions: Hashable, Sendable {
@@ -26,8 +27,7 @@ package struct Assumptions: Hashable, Sendable {
     package var kafka = KafkaAssumptions()
     /// The values that the user chose, as `parameters.NAME` and `settings.NAME`, even if they equal the defaults.
     package var givenValues: Set<String> = []
-    /// The lines of the steps that may lose data without an approval, because a comment allows RB0401 there.
-    package var unapprovedLines: Set<Int> = []
+    package var waivers = Waivers()
     /// Whether the nodes come from a configuration, so that their labels and ports are the real ones.
     package var isConfigured = false
     /// Whether the data that the model lacks is opaque, so that conditions over it are guessed.

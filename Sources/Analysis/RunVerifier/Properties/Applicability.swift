@@ -5,6 +5,7 @@ import CELExpressions
 import RunCore
 import RunPlan
 import RunVocabulary
+import RunbookCompiler
 
 /// Withdraws the proof of a property that the model could not have violated.
 ///
@@ -38,7 +39,8 @@ struct Applicability {
                 ? .holds : .notApplicable(reason: "no path leaves a command in doubt that is unsafe to repeat")
         case .dataLossIsApproved:
             let allowed = StepLocations(self.verification.binding.plan).steps(
-                onLines: self.verification.assumptions.unapprovedLines
+                waiving: .approvalFirst,
+                self.verification.assumptions.waivers
             )
             if let steps = self.steps(where: { $0.effect.endangersData && !allowed.isDisjoint(with: $0.enclosingSteps) }
             ) {

@@ -5,6 +5,7 @@ import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary
+import RunbookCompiler
 
 /// Tracks the nodes that a path has taken down and has not seen to be back.
 ///
@@ -81,6 +82,10 @@ struct OutageMonitor: Sendable {
             return []
         }
         let findings = self.down & node == 0 ? self.weakWait(rules) + self.overlaps(of: act, in: steps, rules) : []
+        if rules.waives(.backBeforeNext, in: steps) {
+            // The earlier nodes count as back, so that a later step without a waiver is judged on its own.
+            self.away &= node
+        }
         self.busy |= node
         return findings
     }
@@ -113,10 +118,14 @@ struct OutageMonitor: Sendable {
         guard rules.mayOverlap & node == 0, !isFence else {
             return []
         }
-        return rules.groups.filter { $0.nodes & node != 0 && $0.nodes & self.down != 0 }.flatMap { group in
+        return rules.groups.filter { $0.nodes & node != 0 && $0.nodes & self.down != 0 }.flatMap { group -> [Finding] in
             let (others, width) = (group.nodes & self.down, rules.width(of: steps, in: group))
+            let rule: SharedRule = width > others.nonzeroBitCount ? .fewAtOnce : .backBeforeNext
+            guard !rules.waives(rule, in: steps) else {
+                return []
+            }
             let wait =
-                width > others.nonzeroBitCount
+                rule == .fewAtOnce
                 ? "take down fewer nodes at a time, with 'batch' or 'serial'"
                 : "start each node and wait for it before the next; a wait that does not mention the node needs 'means_up'"
             let help = "\(wait); \(rules.declaration("full_stop", for: group.nodes))"
@@ -126,7 +135,7 @@ struct OutageMonitor: Sendable {
                 let text = "\(takedown), the last node of the role '\(group.role)'"
                 findings.append(rules.finding(.allNodesDown, at: act.step, text, help: help))
             }
-            if others.nonzeroBitCount >= width {
+            if rule == .backBeforeNext {
                 let text = "\(takedown) before the run has seen \(rules.list(others)) to be back"
                 findings.append(rules.finding(.nextNodeDown, at: act.step, text, help: help))
             }

@@ -5,6 +5,7 @@ import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary
+import RunbookCompiler
 
 /// The nodes and steps that the warnings concern, with sets of nodes as bit masks.
 struct OutageRules: Sendable {
@@ -13,14 +14,6 @@ struct OutageRules: Sendable {
         let nodes: UInt16
         /// Whether the model has all nodes of the role, because the runbook selects them all.
         let isWhole: Bool
-    }
-
-    /// The started nodes that a step's success shows to be back.
-    enum Evidence: Sendable {
-        /// A command that only reads, or has a `verify`, shows its target to be back; a local one shows all nodes.
-        case target
-        /// An operator has confirmed a manual step, or a wait has asked Kafka or ZooKeeper about the cluster.
-        case all
     }
 
     let model: ClusterModel
@@ -39,7 +32,9 @@ struct OutageRules: Sendable {
     let oversights: OversightRules
     /// Whether a step drains or returns nodes.
     let hasTraffic: Bool
-    let evidence: [StepName: Evidence]
+    let evidence: [StepName: ReturnEvidence]
+    /// The steps at which a comment waives each rule.
+    private let waived: [SharedRule: Set<StepName>]
     /// The states that can take a node down or return it to service.
     let takingDown: [StateID]
     /// The states whose `wait` or `verify` may or may not show a node to be back.
@@ -48,7 +43,14 @@ struct OutageRules: Sendable {
     private let widths: [StepName: TargetCount?]
     private let selections: [(name: String, nodes: UInt16)]
 
-    init(_ places: StepLocations, _ preview: PlanPreview, _ model: ClusterModel, selections: [String: UInt16]) {
+    init(
+        _ places: StepLocations,
+        _ preview: PlanPreview,
+        _ model: ClusterModel,
+        selections: [String: UInt16],
+        waivers: Waivers
+    ) {
+        self.waived = SharedRule.allCases.reduce(into: [:]) { $0[$1] = places.steps(waiving: $1, waivers) }
         let plan = places.plan
         func targets(of effect: EffectClass) -> UInt16 {
             let steps = preview.steps.filter {
@@ -81,22 +83,15 @@ struct OutageRules: Sendable {
             $0.state.action.acting?.effect.takesDown == true || $0.state.returns != nil
         }.map(\.id)
         self.waiting = plan.states.filter(\.state.waitsForOneServer).map(\.id)
-        var (evidence, widths): ([StepName: Evidence], [StepName: TargetCount?]) = ([:], [:])
+        var (evidence, widths): ([StepName: ReturnEvidence], [StepName: TargetCount?]) = ([:], [:])
         for (_, state) in plan.states {
             switch state.action {
             case .run(let action):
                 widths[state.step] = .some(action.batch.computedSize == nil ? action.batch.size : nil)
             case .forEach(let action): widths[state.step] = .some(action.computedSerial == nil ? action.serial : nil)
-            case .confirm: evidence[state.step] = .all
-            case .wait(let action) where [.kafka, .zookeeper].contains(action.probe.descriptor):
-                evidence[state.step] = .all
             default: break
             }
-            if let acting = state.action.acting,
-                acting.effect == .reads || acting.verify != nil && acting.effect != .stops
-            {
-                evidence[state.step] = .target
-            }
+            evidence[state.step] = state.returnEvidence ?? evidence[state.step]
         }
         (self.evidence, self.widths) = (evidence, widths)
     }
@@ -107,8 +102,11 @@ struct OutageRules: Sendable {
         else {
             return false
         }
-        return words.first == "find" && !node.has(.kafkaBroker) && self.model.inventory.quorums(of: node).isEmpty
-            && zip(words, words.dropFirst()).contains { ["-mtime", "-mmin"].contains($0) && $1.hasPrefix("+") }
+        return !node.has(.kafkaBroker) && self.model.inventory.quorums(of: node).isEmpty && SharedRule.onlyPrunes(words)
+    }
+
+    func waives(_ rule: SharedRule, in steps: [StepName]) -> Bool {
+        self.waived[rule]?.isDisjoint(with: steps) == false
     }
 
     func bit(of node: NodeName?) -> UInt16 {

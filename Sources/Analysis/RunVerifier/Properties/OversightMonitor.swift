@@ -6,6 +6,7 @@ import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary
+import RunbookCompiler
 
 /// The steps that ``OversightMonitor`` concerns; the plan has the step names of ``StepLocations``.
 struct OversightRules: Sendable {

@@ -304,12 +304,13 @@ struct PropertyMonitor: Hashable, Sendable {
             findings += rules.periods.change(by: steps, in: &self.periods)
         }
         let owner = rules.places.owner(ofCleanup: act.step)
-        let needsApproval = act.effectClass.endangersData && rules.unapproved.isDisjoint(with: steps)
+        let needsApproval =
+            act.effectClass.endangersData && rules.unapproved.isDisjoint(with: owner.map(rules.places.steps) ?? steps)
         if needsApproval, !self.grants.contains(where: (owner ?? act.step).undone.hasPrefix) {
             let what = self.grants.isEmpty ? "anything" : "this iteration"
             let text = "no approver had approved \(what) before '\(act.summary)' (\(act.effectClass.rawValue))"
             findings.append(Finding(property: .dataLossIsApproved, text: text))
-        } else if act.effectClass.endangersData, self.isRefused, !act.step.isUndo, owner == nil {
+        } else if needsApproval, self.isRefused, !act.step.isUndo, owner == nil {
             let text = "the last approval request before '\(act.summary)' (\(act.effectClass.rawValue)) was not granted"
             findings.append(Finding(property: .dataLossIsApproved, text: text))
         }

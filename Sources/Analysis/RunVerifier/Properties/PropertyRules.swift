@@ -4,6 +4,7 @@
 import RunCore
 import RunPlan
 import RunVocabulary
+import RunbookCompiler
 
 /// A property to verify: one of the runbook's own, or a built-in one.
 package enum Property: Hashable, Sendable {
@@ -107,7 +108,7 @@ final class PropertyRules: Sendable {
         }
         self.mayDefer = outages != nil && (assumptions.guesses || declaresWaits)
         self.places = StepLocations(walked)
-        self.unapproved = self.places.steps(onLines: assumptions.unapprovedLines)
+        self.unapproved = self.places.steps(waiving: .approvalFirst, assumptions.waivers)
         let plan = self.places.plan
         self.plan = plan
         self.periods = PeriodRules(plan.properties)

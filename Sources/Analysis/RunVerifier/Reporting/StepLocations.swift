@@ -4,6 +4,7 @@
 import RunCore
 import RunPlan
 import RunVocabulary
+import RunbookCompiler
 
 /// Maps step keys to steps and their source positions, which include the runbook's name for a called runbook.
 ///
@@ -57,9 +58,12 @@ struct StepLocations: Sendable {
         self.spots[self.step(key)]
     }
 
-    /// Returns the steps that begin on these lines of the runbook's own file.
-    func steps(onLines lines: Set<Int>) -> Set<StepName> {
-        Set(self.spots.filter { $0.value.runbook == nil && lines.contains($0.value.line) }.keys)
+    /// Returns the steps at which a comment waives a rule.
+    ///
+    /// A called runbook cannot waive an approval for its caller, at whose `call` step `check` reports RB0401.
+    func steps(waiving rule: SharedRule, _ waivers: Waivers) -> Set<StepName> {
+        let spots = self.spots.filter { $1.runbook == nil || rule != .approvalFirst }
+        return Set(spots.filter { waivers.waive(rule, in: $1.runbook ?? self.plan.runbook, line: $1.line) }.keys)
     }
 
     /// Returns the key's step, or for an undo the step that it undoes.

@@ -4,6 +4,7 @@
 import RunCore
 package import RunPlan
 package import RunVocabulary
+import RunbookCompiler
 
 /// The verdict of each property, and the bounds under which it holds.
 package struct VerificationReport: Sendable {
@@ -111,12 +112,7 @@ package struct VerificationReport: Sendable {
             let verdict: Verdict =
                 switch property {
                 case .everyStepCanBeReached: Self.reachability(coverage, vacuity, hasChoices: exemptions.hasChoices)
-                case .operatorIsNotified where plan.assumptions?.callerNotifies == true:
-                    .notApplicable(reason: "the runbook declares that its caller notifies")
-                case .operatorIsNotified
-                where plan.triggers.isEmpty && plan.alerts?.allSatisfy({ $0.kind == .cron }) == true
-                    && exploration.violations[property] != nil:
-                    .notApplicable(reason: "the daemon notifies 'watch.channels' if a scheduled job fails")
+                case .operatorIsNotified: Self.reporting(of: plan, verification.assumptions.waivers, exploration)
                 default: Self.verdict(property, exploration)
                 }
             return Item(property: property, text: property.text, verdict: verdict)
@@ -239,6 +235,17 @@ package struct VerificationReport: Sendable {
             }
             return verdict
         }
+    }
+
+    private static func reporting(of plan: Plan, _ waivers: Waivers, _ exploration: Exploration) -> Verdict {
+        let waiver = waivers.waive(.failureIsReported, in: plan.runbook) ? "a comment allows RB0442" : nil
+        // An exempt runbook that notifies anyway keeps its proof.
+        guard let reason = plan.reportingExemption ?? waiver,
+            exploration.violations[.operatorIsNotified] != nil || plan.assumptions?.callerNotifies == true
+        else {
+            return self.verdict(.operatorIsNotified, exploration)
+        }
+        return .notApplicable(reason: reason)
     }
 
     /// The verdict on "every step can be reached".

@@ -57,7 +57,13 @@ final class SearchSetting: Sendable {
             ($0.name, rules.mask(runState.machine.nodes(selectedBy: $0.name).compactMap { rules.index(of: $0) }))
         }
         self.selections = Dictionary(names) { first, _ in first }
-        let outages = OutageRules(plain.places, PlanPreview(of: binding), rules, selections: self.selections)
+        let outages = OutageRules(
+            plain.places,
+            PlanPreview(of: binding),
+            rules,
+            selections: self.selections,
+            waivers: assumptions.waivers
+        )
         let properties = PropertyRules(binding.plan, outages: outages, assumptions)
         let asksReplication = Self.touching(rules.brokers.map(rules.name), by: [.wipes], binding)
             .union(

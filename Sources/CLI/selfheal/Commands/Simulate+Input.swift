@@ -65,7 +65,7 @@ extension Simulate {
         let option = try ConfigurationOption.parse(self.config.map { ["--config=\($0)"] } ?? [])
         let isConfigured = option.isNamed || self.cluster.name != nil || TextFile.exists(option.resolvedPath)
         let configuration = isConfigured ? try option.loadForReading().selectingOrExit(self.cluster.name) : nil
-        var plan = try RunbookFile.loadOrExit(self.file, asIn: configuration)
+        var plan = try RunbookFile.load(self.file, asIn: configuration).planOrExit()
         if let configuration {
             plan = try PreparedRun.settle(plan, by: configuration)
         }

@@ -9,6 +9,7 @@ import RunPlan
 import RunReports
 import RunVerifier
 import RunVocabulary
+import RunbookCompiler
 import SelfhealConfiguration
 
 struct Verify: ParsableCommand {
@@ -16,6 +17,7 @@ struct Verify: ParsableCommand {
         commandName: "verify",
         abstract: "Verify a runbook's properties on every path.",
         discussion: """
+            It is the deeper form of 'check'. \
             It explores every state that the runbook can reach in a simulated cluster, and prints a counterexample \
             for each violated property. No host is contacted. The result holds for the assumptions and cluster sizes \
             in the report.
@@ -121,7 +123,8 @@ struct Verify: ParsableCommand {
 
     func run() throws {
         let configuration = try self.configuration()
-        var written = try RunbookFile.loadOrExit(self.file, self.format, asIn: configuration)
+        let runbook = RunbookFile.load(self.file, asIn: configuration)
+        var written = try runbook.planOrExit(self.format)
         if let configuration {
             try configuration.requireClusterOrExit(for: written)
             written = try PreparedRun.settle(written, by: configuration)
@@ -140,11 +143,7 @@ struct Verify: ParsableCommand {
         assumptions.kafka = kafka
         assumptions.isConfigured = configuration != nil
         assumptions.givenValues = self.givenValues(plan)
-        if plan.source == self.file,
-            plan.states.contains(where: { $0.state.action.acting?.effect.endangersData == true })
-        {
-            assumptions.unapprovedLines = RunbookFile.load(self.file).unapprovedLines
-        }
+        assumptions.waivers = Waivers(in: runbook.files)
         let clock = ContinuousClock()
         let began = clock.now
         let report: VerificationReport

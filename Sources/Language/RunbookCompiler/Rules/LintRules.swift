@@ -16,6 +16,7 @@ struct LintRules {
     let plan: Plan
     /// The quorums besides the built-in ones.
     let declaredQuorums: [RoleTraits]
+    let isExemptFromReporting: Bool
     /// The runbook's own step lists.
     private let lists: [RegionID: RuleRegion]
     /// Which steps' results are read.
@@ -48,6 +49,7 @@ struct LintRules {
         self.syntax = syntax
         self.plan = plan
         self.declaredQuorums = Self.declaredQuorums(of: plan, configured: configuredRoles)
+        self.isExemptFromReporting = plan.reportingExemption != nil
         self.lists = lists
         self.stepUse = stepUse
         self.asked = asked
@@ -73,14 +75,9 @@ struct LintRules {
         !self.syntax.triggers.isEmpty || !self.syntax.alerts.isEmpty
     }
 
-    /// Whether only schedules start it automatically.
-    var isScheduledJob: Bool {
-        self.isTriggered && self.syntax.triggers.isEmpty && self.syntax.alerts.allSatisfy { $0.kind == .cron }
-    }
-
     /// Whether it is a scheduled job that neither takes a node down nor endangers data.
     func isOrdinaryJob(_ regions: [RuleRegion]) -> Bool {
-        self.isScheduledJob
+        self.plan.isScheduledJob
             && regions.allSatisfy { Set($0.effects).isSubset(of: [.reads, .changes, .starts]) }
     }
 

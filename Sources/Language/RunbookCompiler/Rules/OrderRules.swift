@@ -220,13 +220,10 @@ extension RuleRegion {
             return wait.until?.cel?.freeNames.isEmpty != true && !step.isAboutAnotherNode(than: back.step)
         case .probe: return !step.isAboutAnotherNode(than: back.step)
         case .call: return self.calls.contains { $0.index == index && $0.probing }
-        case .approve, .confirm, .forEach, .parallel: return true
-        case .run where self.states[index].action.effect == .reads && step.verify == nil:
-            // A command that reads the node fails while that is down, unless it only passes time.
-            let commands = self.acts.first { $0.index == index }?.commands ?? []
-            return !step.isAboutAnotherNode(than: back.step)
-                && !commands.allSatisfy { ["sleep", "echo", "true", "date", "logger"].contains($0.program) }
-        case .run, .request, .notify, .choose, .set, .pause, .finish, .invalid: return step.verify != nil
+        case .forEach, .parallel: return true
+        case .run, .request, .approve, .confirm, .notify, .choose, .set, .pause, .finish, .invalid:
+            return self.states[index].returnEvidence != nil
+                && (step.verify != nil || !step.isAboutAnotherNode(than: back.step))
         }
     }
 }

@@ -44,9 +44,9 @@ package enum Suppressions {
         self.apply(self.find(in: file, root).silences, to: diagnostics).left
     }
 
-    /// Returns the lines on which a comment allows a warning.
-    package static func lines(allowing code: Diagnostic.Code, in file: SourceFile, _ root: YAMLNode?) -> Set<Int> {
-        Set(self.find(in: file, root).silences.filter { $0.code == code }.map(\.line))
+    /// Returns each allowed warning with the line to which its comment applies.
+    static func allowed(in file: SourceFile, _ root: YAMLNode?) -> [(code: Diagnostic.Code, line: Int)] {
+        self.find(in: file, root).silences.map { ($0.code, $0.line) }
     }
 
     /// The warnings that released versions report in more places, so that their comments must stay valid.

@@ -152,7 +152,7 @@ enum TimeRules {
     /// Warns about a wait that can fail without any notification or cleanup.
     private static func unhandledWaitFailure(_ region: RuleRegion, _ rules: LintRules) -> [Diagnostic] {
         guard rules.syntax.reportTo.isEmpty, rules.syntax.onFailure == nil, rules.syntax.finally == nil,
-            !region.isHandled, !rules.isScheduledJob
+            !region.isHandled, !rules.isExemptFromReporting
         else {
             return []
         }

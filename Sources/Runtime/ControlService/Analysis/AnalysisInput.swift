@@ -3,10 +3,12 @@
 
 import RunPlan
 import RunVocabulary
+import RunbookCompiler
 
 /// A plan with the values and nodes that the verifier and the simulator need.
 struct AnalysisInput: Hashable, Sendable, Codable {
     var plan: Plan
     let parameters: [String: Fact]
     let inventory: Inventory
+    var waivers = Waivers()
 }

@@ -72,6 +72,7 @@ actor BackgroundVerifier {
         // A plan that cannot be summarized is refused below.
         let plan = (try? input.plan.summarizingCalls()) ?? input.plan
         var assumptions = Assumptions(input.plan.assumptions)
+        assumptions.waivers = input.waivers
         assumptions.isConfigured = true
         assumptions.stateLimit = self.stateLimit
         assumptions.givenValues = Set(

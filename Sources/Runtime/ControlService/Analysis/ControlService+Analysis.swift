@@ -7,6 +7,7 @@ import RunPlan
 import RunStorage
 import RunVerifier
 import RunVocabulary
+import RunbookCompiler
 import SelfhealConfiguration
 import SelfhealEngine
 
@@ -18,6 +19,12 @@ extension ControlService {
     ) async throws(ControlFailure) -> PropertyReport {
         var input = try await self.input(of: subject, as: principal)
         input.plan = input.plan.withoutEntryGate
+        // A stored run has no comments. Those of the loaded file apply if its steps are still on the same lines.
+        func lines(of plan: Plan) -> Set<String> { Set(plan.states.map { "\($0.state.step):\($0.state.place.line)" }) }
+        let loaded = self.loadedRunbooks.first {
+            $0.plan.runbook == input.plan.runbook && lines(of: $0.plan) == lines(of: input.plan)
+        }
+        input.waivers = Waivers(in: loaded?.files ?? [])
         return await self.verifier.report(on: input) { self.analysisMemoryBytes }
     }
 

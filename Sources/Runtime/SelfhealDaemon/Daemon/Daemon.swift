@@ -13,6 +13,7 @@ package import RunPlan
 package import RunPorts
 import RunStorage
 package import RunVocabulary
+package import RunbookSource
 package import SelfhealConfiguration
 package import SelfhealEngine
 import SlackApprovals
@@ -107,6 +108,8 @@ package struct Daemon: Sendable {
         /// The only clusters in which it may be started, or `nil` for all.
         package var clusters: [String]?
         package var revision: ProjectRevision?
+        /// Its own file, its scripts and the runbooks that it calls.
+        package var files: [SourceFile] = []
 
         package init(plan: Plan, parameters: [String: Fact], source: String, objection: String? = nil) {
             self.plan = plan

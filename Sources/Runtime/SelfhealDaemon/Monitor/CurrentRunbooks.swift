@@ -31,6 +31,7 @@ final class CurrentRunbooks: Sendable {
                 )
                 loaded.manualScope = runbook.isForOneCluster ? runbook.scope : nil
                 (loaded.clusters, loaded.revision) = (runbook.clusters, runbook.revision)
+                loaded.files = runbook.files
                 return loaded
             }
             self.all = all

@@ -25,6 +25,7 @@ struct ServedRunbooks {
         /// The plan as it is written, without any cluster's settings.
         let plan: Plan
         let source: String
+        let files: [SourceFile]
     }
 
     private let configuration: SelfhealConfiguration
@@ -55,6 +56,7 @@ struct ServedRunbooks {
             return (self.watchedCopies(of: entry) + self.manualCopies(of: entry)).map { copy in
                 var copy = copy
                 (copy.revision, copy.clusters) = (entry.version.revision, entry.plan.spansClusters ? nil : clusters)
+                copy.files = entry.files
                 return copy
             }
         }
@@ -172,7 +174,7 @@ struct ServedRunbooks {
         else {
             return false
         }
-        self.entries.append(Entry(version: version, plan: plan, source: file.file.text))
+        self.entries.append(Entry(version: version, plan: plan, source: file.file.text, files: file.files))
         return true
     }
 
@@ -232,7 +234,7 @@ struct ServedRunbooks {
             placements: isManual ? [] : try self.placements(of: written, in: file, at: path),
             revision: self.revisions?.revision(ofRunbook: path, texts: reader.inputs.files)
         )
-        return Entry(version: version, plan: written, source: file.file.text)
+        return Entry(version: version, plan: written, source: file.file.text, files: file.files)
     }
 
     private mutating func placements(

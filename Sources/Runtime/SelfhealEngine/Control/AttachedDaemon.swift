@@ -4,6 +4,7 @@
 package import Monitoring
 package import RunPlan
 package import RunVocabulary
+package import RunbookSource
 
 /// The daemon of an engine.
 package protocol AttachedDaemon: Sendable {
@@ -67,6 +68,8 @@ package struct LoadedRunbook: Sendable {
     /// The only clusters in which it may be started, or `nil` for all.
     package var clusters: [String]?
     package var revision: ProjectRevision?
+    /// Its own file, its scripts and the runbooks that it calls.
+    package var files: [SourceFile] = []
 
     package init(plan: Plan, source: String, scope: MonitorScope?) {
         self.plan = plan
