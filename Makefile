@@ -169,6 +169,7 @@ test-package: packages-test-package package
 image: packages-image package
 	scripts/build-image dist
 	$(if $(filter 0,$(shell id -u)),,sudo) scripts/test-image "dist/selfheal-$$('$(abspath $(BINARY))' --version)-image.tar"
+	$(if $(filter 0,$(shell id -u)),,sudo) scripts/test-compose '$(abspath $(BINARY))'
 
 bench-jobs: packages-bench-jobs $(if $(PROGRAM),,release)
 ifeq ($(PROGRAM),)

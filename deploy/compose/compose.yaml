@@ -8,6 +8,8 @@ x-broker: &broker
 
 x-broker-environment: &broker-environment
   KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
+  KAFKA_LISTENERS: PLAINTEXT://0.0.0.0:9092,HOST://0.0.0.0:19092    # HOST is for clients on your machine
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
   KAFKA_HEAP_OPTS: -Xmx512m
@@ -15,20 +17,33 @@ x-broker-environment: &broker-environment
 services:
   zookeeper:
     image: confluentinc/cp-zookeeper:7.7.1
+    ports: ["127.0.0.1:2181:2181"]
     environment: { ZOOKEEPER_CLIENT_PORT: 2181 }
 
   kafka1:
     <<: *broker
     container_name: selfheal-kafka1
-    environment: { <<: *broker-environment, KAFKA_BROKER_ID: 1, KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka1:9092" }
+    ports: ["127.0.0.1:9092:19092"]
+    environment:
+      <<: *broker-environment
+      KAFKA_BROKER_ID: 1
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kafka1:9092,HOST://127.0.0.1:9092
   kafka2:
     <<: *broker
     container_name: selfheal-kafka2
-    environment: { <<: *broker-environment, KAFKA_BROKER_ID: 2, KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka2:9092" }
+    ports: ["127.0.0.1:9093:19092"]
+    environment:
+      <<: *broker-environment
+      KAFKA_BROKER_ID: 2
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kafka2:9092,HOST://127.0.0.1:9093
   kafka3:
     <<: *broker
     container_name: selfheal-kafka3
-    environment: { <<: *broker-environment, KAFKA_BROKER_ID: 3, KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka3:9092" }
+    ports: ["127.0.0.1:9094:19092"]
+    environment:
+      <<: *broker-environment
+      KAFKA_BROKER_ID: 3
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://kafka3:9092,HOST://127.0.0.1:9094
 
   selfheal:
     build: { context: ../../dist, dockerfile: ../deploy/Containerfile }

@@ -38,6 +38,10 @@ class FileTests(Case):
         cluster = documents(configuration.read_text())[0]["cluster"]
         for node in cluster["zookeeper_nodes"] + cluster["kafka_brokers"]:
             self.assertIn(node["host"], services)
+        for broker in (services[node["host"]] for node in cluster["kafka_brokers"]):
+            port, variables = broker["ports"][0], broker["environment"]
+            self.assertIn(f"HOST://0.0.0.0:{port['target']}", variables["KAFKA_LISTENERS"])
+            self.assertIn(f"HOST://127.0.0.1:{port['published']}", variables["KAFKA_ADVERTISED_LISTENERS"])
         self.assertIn(
             "rules found", run("promtool", "check", "config", self.directory / "etc/prometheus/prometheus.yml")
         )
@@ -54,7 +58,7 @@ class FileTests(Case):
         scripts = {step.get("name"): step.get("run") for step in steps}
         for name in ("Check", "Test", "Verify"):
             run("bash", "-e", "-c", scripts[name], cwd=self.directory, env=environment)
-        silent = {"runbook": "fail_silently", "steps": [{"id": "fail", "finish": {"outcome": "failed"}}]}
+        silent = {"runbook": "fail_silently", "steps": [{"id": "fail", "finish": {"outcome": "escalated"}}]}
         self.write("runbooks/fail_silently.yaml", silent)
         output = run("bash", "-e", "-c", scripts["Verify"], cwd=self.directory, env=environment, status=1)
         self.assertIn("without a notification", output)
@@ -65,6 +69,10 @@ class FileTests(Case):
         steps = documents((DEPLOY / "github/runbooks.yml").read_text())[0]["jobs"]["runbooks"]["steps"]
         scripts = {step.get("name"): step.get("run") for step in steps}
         for name in ("Test", "Verify"):
+            run("bash", "-e", "-c", scripts[name], cwd=self.directory, env=environment)
+        clean = {"run": {"targets": "web", "command": ["apt-get", "clean"], "effect": "changes"}}
+        self.write("runbooks/job.yaml", {"runbook": "job", "targets": {"web": {"role": "web"}}, "steps": [clean]})
+        for name in ("Check", "Test", "Verify"):
             run("bash", "-e", "-c", scripts[name], cwd=self.directory, env=environment)
         drain = {"run": {"targets": "web", "command": ["drain"], "effect": "changes", "drains": "target"}}
         roll = {"runbook": "roll", "targets": {"web": {"role": "web"}}, "report_to": ["oncall"], "steps": [drain]}

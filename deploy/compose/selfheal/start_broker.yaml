@@ -31,4 +31,4 @@ steps:
       - title: Wait until it serves
         wait: { targets: broker, kafka: {}, until: result.serving }
         timeout: 3m
-  - finish: { outcome: succeeded, message: "These brokers were started, and are serving again: ${{ stopped }}" }
+  - finish: { outcome: succeeded, message: "These brokers were started, and are serving again: ${{ stopped.map(b, b.name).join(', ') }}" }
