@@ -123,6 +123,16 @@ extension IntegrationTests {
                 )
                 #expect(exited.output.contains("No readable meta.properties | INFO shutting down | INFO"), "\(exited)")
 
+                let state = ["probe", "service", "kafka3", "--timeout", "2m"] + configuration
+                #expect(try await Selfheal.run(state).output.contains(/state +"?crashed/))
+                let stop = try Running(
+                    ["kafka", "stop"],
+                    program: "\(self.lab.directory)/bin/service",
+                    environment: ["SELFHEAL_LAB_HOST": "kafka3"]
+                )
+                #expect(try await stop.end().status == 0)
+                #expect(try await Selfheal.run(state).output.contains(/state +"?stopped/))
+
                 try await self.command("break", "cut", "--member", "kafka2")
                 let end = ContinuousClock.now + Selfheal.timeLimit
                 var cut: Selfheal.Outcome

@@ -102,7 +102,7 @@ struct EngineConfiguration: Sendable {
     private func controller(_ controller: LabRecord.Host) -> String {
         """
             - { name: \(controller.name), host: \(controller.address), port: \(self.record.ports.controller), \
-        id: \(controller.number), datacenter: lab, ssh: \(self.ssh(controller)) }
+        id: \(controller.number), datacenter: lab,\(self.labels(controller)) ssh: \(self.ssh(controller)) }
         """
     }
 
@@ -119,8 +119,25 @@ struct EngineConfiguration: Sendable {
         let controller = self.record.setup.mode == .combined ? " controller_port: \(self.record.ports.controller)," : ""
         return """
                 - { name: \(broker.name), host: \(broker.address), port: \(self.brokerPort),\(controller) id: \(broker.number), \
-            datacenter: lab, ssh: \(self.ssh(broker)) }
+            datacenter: lab,\(self.labels(broker)) ssh: \(self.ssh(broker)) }
             """
+    }
+
+    /// Returns the labels by which the assessment finds a Kafka server's data.
+    private func labels(_ host: LabRecord.Host) -> String {
+        guard let setup = self.record.kafka else {
+            return ""
+        }
+        let directory = self.layout.host(host.name)
+        var labels: [String] = []
+        if self.record.brokers.contains(host) {
+            let paths = setup.logPaths.map { "\(directory.directory)/\($0)" }
+            labels.append("log_dirs: \(Self.quote(paths.joined(separator: ",")))")
+        }
+        if self.record.controllers.contains(host) {
+            labels.append("metadata_dir: \(Self.quote(directory.metadata))")
+        }
+        return " labels: { \(labels.joined(separator: ", ")) },"
     }
 
     private func ssh(_ host: LabRecord.Host) -> String {
@@ -132,7 +149,10 @@ struct EngineConfiguration: Sendable {
 
     private func service(_ service: Service) -> String {
         let verbs = ["start", "stop", "restart", "status", "logs"].map { verb in
-            "\(verb): [\(Self.quote(self.layout.serviceCommand)), \(service.rawValue), \(verb)]"
+            // A status command cannot distinguish a crash from a stop, but the `systemctl` of a Kafka lab can.
+            verb == "status" && self.record.kafka != nil
+                ? "systemctl: \(service.rawValue)"
+                : "\(verb): [\(Self.quote(self.layout.serviceCommand)), \(service.rawValue), \(verb)]"
         }
         return "  \(service.rawValue): { \(verbs.joined(separator: ", ")) }"
     }

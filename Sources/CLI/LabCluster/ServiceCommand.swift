@@ -19,7 +19,7 @@ enum ServiceCommand {
         #!/bin/sh
         # Replaces systemctl: starts and stops one service on one lab host.
         #
-        #   SELFHEAL_LAB_HOST=zk1 service NAME start|stop|restart|status|logs
+        #   SELFHEAL_LAB_HOST=zk1 service NAME start|stop|restart|status|show|logs
         #
         # sshd sets SELFHEAL_LAB_HOST for every login. 'start' returns once the daemon is launched, before it is serving.
         # Starting a running service and stopping a stopped one both succeed.
@@ -96,7 +96,20 @@ enum ServiceCommand {
             fi
         }
 
-        [ $# -eq 2 ] || refuse 2 'usage: service NAME start|stop|restart|status|logs'
+        # Prints the state as 'systemctl show' does. Only 'stop' removes the pid file, so any other end is a crash.
+        # The real exit status is unknown, because no process waits for the daemon.
+        show() {
+            if running; then
+                printf '%s\n' ActiveState=active SubState=running
+                LC_ALL=C date -u -r "$pidfile" '+ExecMainStartTimestamp=%a %F %T UTC'
+            elif [ -e "$pidfile" ]; then
+                printf '%s\n' ActiveState=failed Result=unexpected-exit ExecMainStatus=1
+            else
+                printf '%s\n' ActiveState=inactive Result=success ExecMainStatus=143
+            fi
+        }
+
+        [ $# -eq 2 ] || refuse 2 'usage: service NAME start|stop|restart|status|show|logs'
         name=$1
         host=${SELFHEAL_LAB_HOST:-}
         [ -n "$host" ] || refuse 2 'SELFHEAL_LAB_HOST is not set, so this is not a lab host'
@@ -128,8 +141,9 @@ enum ServiceCommand {
             stop) stop ;;
             restart) stop && start ;;
             status) status ;;
+            show) show ;;
             logs) tail -n 200 "$home/log/$name.log" ;;
-            *) refuse 2 "'$2' is not one of start, stop, restart, status, logs" ;;
+            *) refuse 2 "'$2' is not one of start, stop, restart, status, show, logs" ;;
         esac
 
         """#

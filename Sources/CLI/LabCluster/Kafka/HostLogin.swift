@@ -24,8 +24,9 @@ enum HostLogin {
     static func systemctl(layout: Layout) -> String {
         """
         #!/bin/sh
-        # systemctl start|stop|restart|status|is-active UNIT, for the services of a lab host.
-        [ $# -eq 2 ] || { echo 'usage: systemctl start|stop|restart|status|is-active UNIT' >&2; exit 2; }
+        # systemctl start|stop|restart|status|is-active|show UNIT, for the services of a lab host.
+        case $#:${1:-}:${3:-} in 3:show:--property=*) set -- show "$2" ;; esac
+        [ $# -eq 2 ] || { echo 'usage: systemctl start|stop|restart|status|is-active|show UNIT' >&2; exit 2; }
         verb=$1
         [ "$verb" != is-active ] || verb=status
         exec \(Shell.quote(layout.serviceCommand)) "${2%.service}" "$verb"
