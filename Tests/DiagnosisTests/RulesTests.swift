@@ -20,7 +20,7 @@ import Testing
 
     private static func example(_ name: String) throws -> String {
         let rest = try #require(
-            try self.page("on-call/problems").components(separatedBy: "```yaml\n# \(name)\n").dropFirst().first
+            try self.page("reference/diagnosis").components(separatedBy: "```yaml\n# \(name)\n").dropFirst().first
         )
         return rest.components(separatedBy: "```")[0]
     }

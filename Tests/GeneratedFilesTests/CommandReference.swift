@@ -15,7 +15,7 @@ struct CommandReference {
         }
         let head = [
             Markdown.notice(source: "the command-line help"), "# Command reference",
-            "Every command also takes `--help`. Most use the same [exit statuses](../on-call/tasks.md#exit-statuses).",
+            "Every command also takes `--help`. Most use the same [exit statuses](formats.md#exit-statuses).",
             Markdown.table(["Command", "Purpose"], index),
         ]
         return (head + commands.flatMap(Self.section)).joined(separator: "\n\n") + "\n"

@@ -81,7 +81,7 @@ import Testing
         }
     }
 
-    @Test func `the README shows the example that it simulates`() throws {
+    @Test func `the README shows the example that it tests`() throws {
         let page = try String(contentsOfFile: "\(Selfheal.repository)/README.md", encoding: .utf8)
         let file = try String(contentsOfFile: "\(Selfheal.repository)/examples/start_web.yaml", encoding: .utf8)
         #expect(page.contains("```yaml\n\(file)```"))

@@ -77,7 +77,7 @@ import Testing
         try await daemon.writes("run_ended")
         #expect(!daemon.output.contains(/"level":"(info|debug|trace)"/))
 
-        let words = try example(startingWith: "selfheal debug --level", in: "on-call/troubleshooting.md").prefix {
+        let words = try example(startingWith: "selfheal debug --level", in: "reference/debugging.md").prefix {
             $0 != "\n"
         }
         let changed = try await Selfheal.run(
@@ -202,7 +202,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (try example(startingWith: "logging:", in: "on-call/troubleshooting.md"), ""),
+        (try example(startingWith: "logging:", in: "reference/debugging.md"), ""),
         ("logging: { audit: { enabled: true } }", ""),
         ("debug_mode: true\nprofiling_enabled: true", ""),
         ("logging: { audit: { enabled: false, file: x } }", "RB0500"),

@@ -102,7 +102,7 @@ import Testing
 
     @Test func `the manual shows what its example prints`() throws {
         let page = try TestFixture.text("docs/integrations/notifications.md")
-        let blocks = try #require(page.components(separatedBy: "\n## Escalation\n").last).components(
+        let blocks = try #require(page.components(separatedBy: "\n## Escalating ").last).components(
             separatedBy: "\n```"
         )
         let rules = try Self.rules(String(blocks[1].dropFirst("yaml".count)))

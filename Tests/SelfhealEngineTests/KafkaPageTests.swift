@@ -20,7 +20,10 @@ import Testing
         try String(contentsOf: self.root.appending(path: path).standardizedFileURL, encoding: .utf8)
     }
 
-    @Test(arguments: ["ZooKeeper mode", "KRaft with dedicated controllers", "KRaft in combined mode", "SASL and TLS"])
+    @Test(arguments: [
+        "Describe a cluster with ZooKeeper", "Describe dedicated KRaft controllers", "Describe combined KRaft nodes",
+        "Connect with SASL and TLS",
+    ])
     func `a configuration of the page fits every Kafka runbook`(heading: String) throws {
         let page = try Self.text("docs/kafka/kafka.md")
         let block = { (text: String) in text.components(separatedBy: "```")[1].dropFirst("yaml".count) }
@@ -34,7 +37,7 @@ import Testing
         )
         #expect(loaded.diagnostics == [])
         let configuration = try #require(loaded.configuration)
-        let quorumRunbook = heading == "ZooKeeper mode" ? "zookeeper_quorum_loss" : "kraft_quorum_loss"
+        let quorumRunbook = heading.contains("ZooKeeper") ? "zookeeper_quorum_loss" : "kraft_quorum_loss"
         for name in [
             "restart_service", "cascade_failure", "under_replicated_partitions", "rolling_restart_kafka",
             "broker_disk_full", quorumRunbook,

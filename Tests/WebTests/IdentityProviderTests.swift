@@ -37,7 +37,7 @@ import Testing
 
         init(_ heading: String) async throws {
             let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/production/security.md", encoding: .utf8)
-            let section = try #require(page.components(separatedBy: "### \(heading)\n").dropFirst().first)
+            let section = try #require(page.components(separatedBy: "### Using \(heading)\n").dropFirst().first)
             let example = section.components(separatedBy: "```")[1].dropFirst("yaml\n".count)
             let documents = self.documents
             let server = try ScriptedServer { connection, _ in

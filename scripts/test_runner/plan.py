@@ -47,6 +47,7 @@ LONG_JOBS = """
     host_tests.test_systemd
     host_tests.test_results
     page_tests.test_stories
+    page_tests.test_manual
     DiagnosisTests
     BackupTests
     ProbeZooKeeperTests

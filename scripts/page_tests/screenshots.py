@@ -1,0 +1,35 @@
+"""Plays the incident of the README, and photographs the console. scripts/screenshots runs it."""
+
+from deploy_tests.support import ROOT
+
+from .browser import Browser
+from .shop import Shop
+from .story import Story
+from .test_stories import RESTART
+
+
+class Screenshots(Story):
+    def test_every_image_of_the_manual(self) -> None:
+        shop, browser, console = Shop(self), Browser(self), f"http://127.0.0.1:{self.port}"
+        remaining = set((ROOT / "docs").rglob("*.png"))
+
+        def take(name: str, path: str, width: int = 1280, height: int = 720) -> None:
+            file = ROOT / f"docs/on-call/{name}.png"
+            browser.photograph(console + path, file, width, height)
+            remaining.discard(file)
+
+        self.configure(shop.configuration(), [RESTART, "export"], ["deploy", "canary", "drill"], report_after="5m")
+        self.write("selfheal.yaml", self.read("selfheal.yaml").replace("https://selfheal.example", console))
+        self.serve()
+        browser.sign_in(self.selfheal("login-link").strip())
+        self.selfheal("run", "export")
+        shop.control("web2", "stop")
+        run = self.wait_for_question(RESTART)
+        self.wait_for_page()
+        take("console", "/", height=600)
+        take("approval", f"/runs/{run}/approval", 390, 780)
+        self.selfheal("approve", run)
+        self.wait_for_end(RESTART, "succeeded")
+        take("run", f"/runs/{run}")
+        take("catalogue", "/runbooks", height=560)
+        self.assertEqual(remaining, set())
