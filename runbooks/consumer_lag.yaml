@@ -151,7 +151,7 @@ steps:
           severity: warning
           escalate: >-
             Group ${{ parameters.group }} is ${{ first_lag }} records behind, but the configuration has no host with the
-            role 'consumer' for it. Ask the group's owner to investigate. ${{ steps.who_is_in_it.results.map(r, r.stdout) }}
+            role 'consumer' for it. Ask the group's owner to investigate. ${{ steps.who_is_in_it.results.map(r, r.stdout).join(' ') }}
       - title: The service is not running everywhere
         ensure: steps.do_they_run.results.exists(r, !r.running)
         else:

@@ -122,7 +122,9 @@ steps:
     then:
       - finish:
           outcome: failed
-          message: "the mirror into ${{ parameters.datacenter }} cannot be controlled: ${{ problems(steps.read_rights.results) }}"
+          message: >-
+            the mirror into ${{ parameters.datacenter }} cannot be
+            ${{ (['controlled'] + problems(steps.read_rights.results)).join(': ') }}
     if_unknown: continue                   # polkit's rules and a service's own commands cannot be checked
   - id: stop_service
     when: parameters.action == 'stop' && size(hosts) > 0 && !parameters.skip_unreachable

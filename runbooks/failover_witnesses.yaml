@@ -97,7 +97,7 @@ steps:
   - id: summarize
     set:
       reports: >-
-        steps.ask.results.map(r, r.target.name + (r.problem == '' ? ' ' + r.stdout.trim() : ' cannot be asked: ' + r.problem)).join('; ')
+        steps.ask.results.map(r, (r.target.name + (r.problem == '' ? ' ' + r.stdout : ' cannot be asked: ' + r.problem)).trim()).join('; ')
       statuses: "steps.ask.results.map(r, r.problem == '' ? r.exit_status : 2)"
   - id: decide
     choose:

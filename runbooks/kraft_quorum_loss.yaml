@@ -34,7 +34,9 @@ define:
   with_log: steps.look_at_disks.results.filter(r, r.target in found.reachable && r.problem == '' && r.exit_status == 0)
   newest_first: with_log.sortBy(r, r.stdout).reverse().map(r, r.target)
   without_log: steps.look_at_disks.results.filter(r, r.problem == '' && r.exit_status == 1)
-  logs: "steps.look_at_disks.results.map(r, r.target.name + ': ' + (r.problem == '' ? r.stdout.trim() : r.problem))"
+  logs: >-
+    steps.look_at_disks.results.map(r, r.target.name + ': '
+    + (r.problem != '' ? r.problem : r.stdout.trim() == '' ? 'no answer' : r.stdout.trim()))
   # For the triggers.
   down: controllers.filter(n, n.health == 'down')
   has_crashes: controllers.exists(n, has_symptom(n, 'crashed') && start_kind(n) == 'quorum')

@@ -162,13 +162,13 @@ steps:
       - finish: &online { outcome: not_needed, message: every partition has a leader }
   - title: No last copy is on another broker now
     ensure: before.last_copy_brokers.all(name, name in located)
-    else: "No election was held in ${{ cluster.name }}, because another broker has failed: ${{ before.last_copies }}. Run this runbook again."
+    else: "No election was held in ${{ cluster.name }}, because another broker has failed. Run this runbook again. ${{ before.last_copies.join('; ') }}"
   - title: An offline partition has a live replica
     ensure: size(before.election_losses) > 0
     else: >-
       No election was held in ${{ cluster.name }}: no live broker has a replica of ${{ before.unrecoverable_partitions }}.
       Start their broker. If its disk is lost, runbook replace_broker_disk brings them back empty.
-      ${{ before.last_copies }} ${{ disks }}
+      ${{ before.last_copies.join('; ') }} ${{ disks }}
   - id: accept_loss
     title: Elect replicas that are out of sync, and lose records?
     approve:

@@ -54,7 +54,7 @@ steps:
       severity: warning
       escalate: >-
         No leader of ${{ cluster.name }} was changed: a broker is not serving, or partitions are under-replicated or being
-        moved. ${{ problems(found) }}
+        moved. ${{ problems(found).join('; ') }}
   - title: Does every partition have its preferred leader?
     if: found.all(r, r.displaced_leaders == 0)
     then:

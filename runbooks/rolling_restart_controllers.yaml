@@ -46,7 +46,7 @@ steps:
     ensure: found.all(r, r.serving) && found.exists_one(r, r.controller)
     else: &degraded
       severity: warning
-      escalate: "No controller of ${{ cluster.name }} was restarted: some may not be serving. ${{ problems(found) }}"
+      escalate: "No controller of ${{ cluster.name }} was restarted: some may not be serving. ${{ problems(found).join('; ') }}"
     if_unknown: *degraded
   - title: Announce the restart
     notify:

@@ -90,8 +90,8 @@ steps:
           severity: warning
           escalate: >-
             No broker of ${{ cluster.name }} was restarted: some partitions may be under-replicated (see runbook
-            under_replicated_partitions). Not serving: ${{ found.filter(r, !r.serving).map(r, r.target) }}. Under-replicated
-            partitions: ${{ found.filter(r, r.answered).map(r, r.under_replicated).max() }}. ${{ problems(found) }}
+            under_replicated_partitions). ${{ found.filter(r, !r.serving).map(r, r.target.name + ' is not serving. ').join('') }}Under-replicated
+            partitions: ${{ found.filter(r, r.answered).map(r, r.under_replicated).max() }}. ${{ problems(found).join('; ') }}
         if_unknown: *not_whole
       - title: No partition is being moved # a restart would delay the reassignment
         ensure: found.all(r, r.reassigning == 0)

@@ -239,7 +239,7 @@ steps:
         ensure: "!steps.complaints.results.exists(r, r.answered && r.exit_status == 1)"
         else: >-
           No action taken on ${{ cluster.name }}: all brokers are serving, and replicas are out of sync on several of
-          them. Check their load and the network between them. ${{ steps.complaints.results.map(r, r.stdout) }}
+          them. Check their load and the network between them. ${{ steps.complaints.results.map(r, r.stdout).join(' ') }}
       - title: That broker was found
         ensure: steps.complaints.results.all(r, r.answered && r.exit_status == 0)
         else: "No action taken on ${{ cluster.name }}: the broker that is out of sync was not found. ${{ steps.complaints.results[0].stderr.trim() }}"

@@ -94,7 +94,7 @@ steps:
     else: &no_quorum
       escalate: >-
         Did not fence ${{ returned }}: the new ensemble of ${{ cluster.name }} has no quorum, so they may be the only one.
-        Serving: ${{ serving }}; the quorum is ${{ quorum(ensemble) }}.
+        Members serving: ${{ size(serving) }}; the quorum is ${{ quorum(ensemble) }}.
     if_unknown: *no_quorum
   - id: check_membership
     title: Check that the ensemble no longer lists the retired hosts

@@ -112,8 +112,9 @@ steps:
         if_unknown: &members_not_ready
           escalate: >-
             No action taken on ${{ cluster.name }}: one voter must have intact data, and every other member must be intact,
-            or stopped and empty except for myid. Intact: ${{ intact.map(r, r.target) }}.
-            Running: ${{ members.filter(r, r.answered).map(r, r.target) }}. Problems: ${{ problems(members) }}
+            or stopped and empty except for myid. ${{ size(intact) }} of ${{ size(members) }} are intact.
+            ${{ members.filter(r, r.answered).map(r, r.target.name + ' is running.').join(' ') }}
+            ${{ problems(members).join('; ') }}
       - title: A voter has intact data, and the other members are intact or empty
         ensure: >-
           members.exists(r, r.target.voter && r.data == 'intact')
@@ -244,7 +245,7 @@ steps:
         else: &members_changed
           escalate: >-
             No action taken on ${{ cluster.name }}: a member changed its state or became unreachable during the approval.
-            Run this runbook again. Problems: ${{ problems(steps.probe_members_again.results) }}
+            Run this runbook again. ${{ problems(steps.probe_members_again.results).join('; ') }}
         if_unknown: *members_changed
 
   - title: Write the new membership

@@ -163,5 +163,6 @@ steps:
   - finish:
       outcome: succeeded
       message: >-
-        ${{ parameters.member }} of ${{ cluster.name }} is serving again after ${{ run.elapsed }}. Its old data, if any,
-        was moved to: ${{ steps.move_data_aside.results.map(r, r.stdout) }}
+        ${{ parameters.member }} of ${{ cluster.name }} is serving again after ${{ run.elapsed }}.
+        ${{ steps.move_data_aside.results.filter(r, r.stdout != '')
+        .map(r, 'Its old data was moved to: ' + r.stdout).join(' ') }}

@@ -118,7 +118,7 @@ import Testing
             }
             try await waitUntil("both outages in the report") {
                 try await site.host.project.run("report", "--since", "1h").output
-                    .contains("2 outages: 1 healed alone, 1 recovered without a successful run")
+                    .contains("2 outages: 1 healed alone, 1 recovered without an automatic repair")
             }
         }
     }

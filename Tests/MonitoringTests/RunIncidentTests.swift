@@ -106,6 +106,21 @@ import WatchSettings
         #expect(text.ranges(of: "exit status 1").count == 1, "\(text)")
     }
 
+    @Test(arguments: [true, false]) func `a change that was never sent concerns only its starter`(isSent: Bool) throws {
+        let drill = try Drill(before: "run: { local: true, command: [migrate], effect: changes }, timeout: 1m")
+        var (machine, remarks) = (RunMachine(binding: drill.incident.binding), RunRemarks())
+        let now = Instant(milliseconds: 0)
+        let effects = try machine.handle(.started(at: now))
+        remarks.wasSeen = true
+        remarks.add(.started(at: now), causing: effects)
+        for case .act(let action) in effects {
+            let report = CommandReport(isSent ? .exited(status: 1) : .notSent(reason: "refused"))
+            remarks.add(.ended(action.effect, report, at: now))
+        }
+
+        #expect(remarks.hasActed && remarks.concernsOnlyItsStarter != isSent)
+    }
+
     @Test(arguments: [true, false]) func `denials suspend no repair and leave no problem`(isDenied: Bool) throws {
         var drill = try Drill()
         try drill.deny()

@@ -96,7 +96,7 @@ import Testing
             """
         var run = try Transcript(runbook(steps))
         let lines = [
-            "Affected hosts include:", "  tidy_up: changes b1, b2, if 'drain' has succeeded", "Determined later:",
+            "Affected hosts include:", "  tidy up: changes b1, b2, if 'drain' has succeeded", "Determined later:",
             "  touch: changes nodes that a later step selects",
         ]
         let asked = try run.start()
@@ -190,10 +190,10 @@ import Testing
             """
         var run = try Transcript(runbook(steps))
         let lines = [
-            "Affected hosts include:", "  nudge_one: starts b1", "  here: changes the local machine",
-            "  call_it: moves data the target of a POST request", "  stop_all: stops zk1, zk2, zk3",
-            "  bring_back (on_failure): starts zk1, zk2, zk3", "Determined later:",
-            "  by_sight (on_failure): restarts (those of ensemble that are not serving), as computed later",
+            "Affected hosts include:", "  nudge one: starts b1", "  here: changes the local machine",
+            "  call it: moves data the target of a POST request", "  stop all: stops zk1, zk2, zk3",
+            "  bring back (on_failure): starts zk1, zk2, zk3", "Determined later:",
+            "  by sight (on_failure): restarts (those of ensemble that are not serving), as computed later",
         ]
         #expect(try run.start() == ["ask ask 1: May I?\n" + lines.joined(separator: "\n")])
     }

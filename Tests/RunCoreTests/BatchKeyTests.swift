@@ -68,7 +68,7 @@ import Testing
         (command("batch: { keep_going: true }"), "2 of 3 targets failed: zk1: exit status 1; zk3: exit status 2"),
         (
             loop("keep_going: true"),
-            "2 of 3 elements failed (zk1, zk3); the last at zk3 (3 of 3), step 'go': exit status 2"
+            "2 of 3 elements failed (zk1, zk3); zk1 (1 of 3), step 'go': exit status 1"
         ),
     ])
     func `keep_going tries all, and then fails`(text: String, reason: String) throws {

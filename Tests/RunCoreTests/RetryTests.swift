@@ -53,7 +53,7 @@ import Testing
         var third = try second.retry()
         #expect(try third.drain() == ["undrain on zk2", "drain on zk3", "restart on zk3", "undrain on zk3"])
         #expect(third.finish?.outcome == .succeeded)
-        #expect(third.notes.contains(.reused("each[0]", nil, reason: "each[zk1] was done in run r1")))
+        #expect(third.notes.contains(.reused("each[0]", nil, reason: "'each' for zk1 was done in run r1")))
     }
 
     @Test func `an iteration is recognized by its element when the order has changed`() throws {

@@ -1,10 +1,8 @@
 """The incidents of the README and of docs/on-call. SELFHEAL_RECORD=1 writes their output into the pages."""
 
-import fcntl
 import json
 import re
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 
 from .incident import Incident
 from .shop import NODES, Shop
@@ -46,13 +44,7 @@ class Incidents(Incident):
             # The other causes depend on this machine, such as its load.
             self.show_state("diagnose", "diagnose web2", "^web2|refuses connections|service's log")
             cause.unlink()
-            # With the default settling time, the daemon sees the recovery before the run ends.
-            with ThreadPoolExecutor() as pool, self.write("web2/restart-lock", "").open() as lock:
-                fcntl.flock(lock, fcntl.LOCK_EX)
-                repair = pool.submit(self.session, REPAIR)
-                self.wait_for_health("web2", is_up=True)
-                self.observe(2)
-            self.show("repair", repair.result())
+            self.show_command("repair", REPAIR)
             # The next sentence names either the recovery or the run.
             self.show("end", self.sms("^Resolved").partition(". ")[0] + ". …")
 

@@ -42,7 +42,8 @@ struct ServerAssessment {
         // An empty broker could be elected as a leader, and the other replicas would then be truncated to match.
         switch server.storage {
         case .empty:
-            let text = "\(name) is down with an empty disk (\(server.storageText))"
+            let text =
+                "\(name) is down with an empty disk" + (server.storageText.isEmpty ? "" : " (\(server.storageText))")
             return KafkaFinding(.emptyDisk, text, repair: server.isBroker ? .format : nil)
         case .unknown:
             return KafkaFinding(.unknownData, "\(name) is down, and may not have its data: \(server.storageText)")

@@ -15,7 +15,7 @@ struct RecipientMemory: Hashable, Codable {
     private var worsenings: [String] = []
     /// The steps of a manual run's open questions, or `nil` once any other page has been sent.
     private var questions: [String]? = []
-    /// The title of the latest alert.
+    /// The title of the latest alert, or else of the first message.
     private(set) var title: String?
     /// Whether a person has answered a question since the latest alert opened.
     private var isAnswered: Bool?
@@ -58,7 +58,7 @@ struct RecipientMemory: Hashable, Codable {
         if isPage || message.purpose == .recovery {
             self.topic = message.topic
         }
-        self.count = self.count ?? 0
+        (self.count, self.title) = (self.count ?? 0, self.title ?? message.title)
         return isPage ? [self.open(for: message)] : []
     }
 

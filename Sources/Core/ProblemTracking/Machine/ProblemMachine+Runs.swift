@@ -120,6 +120,13 @@ extension ProblemMachine {
             self.leave(.doubt, "it left a command in doubt; see 'selfheal show \(run)'", after: run, of: first)
         } else if let outcome, remarks.isUnremarkable(outcome) {
             self.closeAttempts(like: first, "Run \(run) has succeeded.", hasSucceeded: true)
+            // It also finishes the work of a failed repair whose node the monitor has yet to see up.
+            for other in self.problems(of: .trigger) + self.problems(of: .alert)
+            where first.work.digest != nil && other.work.digest == first.work.digest && other.work.runs.isEmpty
+                && other.endedRuns.last?.hasFailedHalfway == true
+            {
+                self.remember(run, outcome, at: self.now, remarks, in: other.key)
+            }
         }
         for key in keys {
             self.review(key, after: run, outcome ?? .failed, remarks)

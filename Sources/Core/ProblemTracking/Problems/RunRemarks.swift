@@ -40,6 +40,9 @@ package struct RunRemarks: Hashable, Sendable {
     private(set) var nodesOut: Set<NodeName> = []
     /// Whether a command or a wait has failed since its first change.
     private var hasFailed = false
+    /// The changes without a result, and whether all others were refused or could not be sent.
+    private var openChanges: Set<EffectID> = []
+    private var wereAllUnsent: Bool?
     /// Whether it has sent an undo.
     private var hasUndone = false
     /// The reason of its ending, with the first error.
@@ -57,6 +60,9 @@ package struct RunRemarks: Hashable, Sendable {
         if case .notified(let notice, let deliveries, _) = event, !notice.isApprovalRequest {
             self.hasNotified = deliveries.contains { $0.failure == nil && $0.warning == nil }
         }
+        if case .ended(let effect, let report, _) = event, self.openChanges.remove(effect) != nil {
+            self.wereAllUnsent = self.wereAllUnsent != false && report.wasNeverSent
+        }
         for effect in effects {
             self.add(effect)
         }
@@ -66,6 +72,7 @@ package struct RunRemarks: Hashable, Sendable {
         switch effect {
         case .act(let action):
             self.hasActed = self.hasActed || action.effectClass.isMutating
+            self.openChanges.formUnion(action.effectClass.isMutating ? [action.effect] : [])
             self.hasUndone = self.hasUndone || action.step.text.hasPrefix("undo/")
         case .notify(let notice) where notice.severity != .info:
             self.lastPage = notice.message
@@ -154,7 +161,10 @@ package struct RunRemarks: Hashable, Sendable {
     }
 
     /// Whether its starter has seen the result, and it has changed nothing that concerns anyone else.
-    package var concernsOnlyItsStarter: Bool { self.wasSeen && !self.hasActed && self.stoppedCleanup == nil }
+    package var concernsOnlyItsStarter: Bool {
+        let isUnchanged = !self.hasActed || self.wereAllUnsent == true && self.openChanges.isEmpty
+        return self.wasSeen && isUnchanged && self.stoppedCleanup == nil
+    }
 
     /// Whether the pages of a manual run must stay open after its end.
     package func needsOperator(_ outcome: RunOutcome) -> Bool {

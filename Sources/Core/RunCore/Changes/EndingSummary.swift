@@ -152,6 +152,7 @@ extension RunContext {
         let detail = self.detail([
             "changed by": shown.filter { $0.state == .done }.map(\.key),
             "may be changed by": shown.filter { $0.state != .done }.map(\.key), "failed at": changes.failures,
+            "undid": status == .halfDone ? changes.entries.filter { $0.state == .undone }.map(\.key) : [],
         ])
         return EndingSummary.Result(node: node, status: status, detail: detail)
     }
