@@ -11,6 +11,11 @@ import Testing
     /// Whether `make torture` is running, which tries more seeds.
     private static let isExhaustive = getenv("SELFHEAL_TORTURE") != nil
 
+    /// Returns the first planted fault, or all under `make torture`.
+    private static func sample(_ faults: [(History.Fault, String)]) -> [(History.Fault, String)] {
+        self.isExhaustive ? faults : Array(faults.prefix(1))
+    }
+
     private static func violations(
         _ seeds: Range<UInt64>,
         _ site: Site,
@@ -24,7 +29,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 0..<UInt64(isExhaustive ? 10 : 2))
+    @Test(arguments: 0..<UInt64(isExhaustive ? 10 : 1))
     func `problems are reported, and their pages last as long as they do`(part: UInt64) throws {
         #expect(Array(Self.violations(part * 50..<part * 50 + 50, try Site())) == [])
     }
@@ -39,19 +44,23 @@ import Testing
         #expect(Array(Self.violations(part * 40..<part * 40 + 40, try Site(), in: .varied)) == [])
     }
 
-    @Test(arguments: [
-        (History.Fault.forgetsHoldsAtRename, "held"), (.missesSilencedRecoveries, "resolved long ago"),
-        (.ignoresUnhandledNodes, "its deadline has passed"),
-    ])
+    @Test(
+        arguments: sample([
+            (History.Fault.forgetsHoldsAtRename, "held"), (.missesSilencedRecoveries, "resolved long ago"),
+            (.ignoresUnhandledNodes, "its deadline has passed"),
+        ])
+    )
     func `a planted fault in the varied world is found`(fault: History.Fault, words: String) throws {
         #expect(Self.violations(0..<300, try Site(), fault, in: .varied).contains { $0.contains(words) })
     }
 
-    @Test(arguments: [
-        (History.Fault.holdsNothingForRuns, "has stopped"), (.hidesLeftovers, "stopped, and does not say so"),
-        (.trustsExitStatus, "is not back"),
-        (.ignoresHoldsInManualRuns, "a manual run changes"),
-    ])
+    @Test(
+        arguments: sample([
+            (History.Fault.holdsNothingForRuns, "has stopped"), (.hidesLeftovers, "stopped, and does not say so"),
+            (.trustsExitStatus, "is not back"),
+            (.ignoresHoldsInManualRuns, "a manual run changes"),
+        ])
+    )
     func `a planted fault in holds or leftovers is found`(fault: History.Fault, words: String) throws {
         #expect(Self.violations(0..<300, try Site(), fault, in: .operated).contains { $0.contains(words) })
     }
@@ -62,12 +71,14 @@ import Testing
         #expect(Array(Self.violations(seed..<seed + 1, try Site())) == [])
     }
 
-    @Test(arguments: [
-        (History.Fault.resolvesWhenRunSucceeds, "is resolved, but"),
-        (.keepsObsoleteRequests, "a page is repeated"),
-        (.ignoresUnhandledNodes, "has neither a run nor an open page"),
-        (.forgetsProblemsAtRestart, "these remain"),
-    ])
+    @Test(
+        arguments: sample([
+            (History.Fault.resolvesWhenRunSucceeds, "is resolved, but"),
+            (.keepsObsoleteRequests, "a page is repeated"),
+            (.ignoresUnhandledNodes, "has neither a run nor an open page"),
+            (.forgetsProblemsAtRestart, "these remain"),
+        ])
+    )
     func `a planted fault is found`(fault: History.Fault, words: String) throws {
         #expect(Self.violations(0..<500, try Site(), fault).contains { $0.contains(words) })
     }
@@ -97,10 +108,12 @@ import Testing
         #expect(Array(Self.violationsWithRestarts(part * 12..<part * 12 + 12, try Site())) == [])
     }
 
-    @Test(arguments: [
-        (History.Fault.forgetsNodesAtRestart, "without the restart"), (.ignoresBlindness, "cannot be read"),
-        (.ignoresWindows, "a held node pages"),
-    ])
+    @Test(
+        arguments: sample([
+            (History.Fault.forgetsNodesAtRestart, "without the restart"), (.ignoresBlindness, "cannot be read"),
+            (.ignoresWindows, "a held node pages"),
+        ])
+    )
     func `a planted fault in the obscured world is found`(fault: History.Fault, words: String) throws {
         #expect(Self.violationsWithRestarts(0..<50, try Site(), fault).contains { $0.contains(words) })
     }

@@ -29,6 +29,11 @@ import Testing
         )
     }
 
+    /// Returns every fourth mistake, or all under `make torture`, because each needs a whole search.
+    private static func sample<Mistake>(_ mistakes: [Mistake]) -> [Mistake] {
+        stride(from: 0, to: mistakes.count, by: Prover.isExhaustive ? 1 : 4).map { mistakes[$0] }
+    }
+
     /// Moves a step, with all lines that are indented below it, before another one.
     private static func moving(_ step: String, before other: String, in text: String) throws -> String {
         var lines = text.split(separator: "\n", omittingEmptySubsequences: false)
@@ -52,31 +57,38 @@ import Testing
         }
     }
 
-    @Test(arguments: [
-        ("multi_dc_failover", "open_secondary", "fence_primary", writers),
-        ("multi_dc_failover", "switch_clients", "fence_primary", writers),
-        ("multi_dc_failover", "open_secondary", "mirror_is_off", "never at the same time: an unreachable mirror"),
-        ("multi_dc_failover", "take_lock", "ask_cto", approval),
-        ("multi_dc_failover", "fence_primary", "take_lock", lock),
-        ("multi_dc_failover", "release_lock", "record", lock),
-        ("multi_dc_failover", "apply_offsets", "stop_mirroring", "'stop_mirroring' before 'apply_offsets'"),
-        ("multi_dc_failback", "open_primary", "fence_secondary", writers),
-        ("multi_dc_failback", "take_lock", "may_we_begin", approval),
-        ("multi_dc_failback", "position_mirror_back", "take_lock", lock),
-        ("multi_dc_failback", "mirror_forward", "stop_copying_back", "never at the same time: the mirror copies back"),
-        ("multi_dc_failback", "fence_secondary", "catch_up", "'catch_up' before 'fence_secondary'"),
-    ])
+    @Test(
+        arguments: sample([
+            ("multi_dc_failover", "open_secondary", "fence_primary", writers),
+            ("multi_dc_failover", "switch_clients", "fence_primary", writers),
+            ("multi_dc_failover", "open_secondary", "mirror_is_off", "never at the same time: an unreachable mirror"),
+            ("multi_dc_failover", "take_lock", "ask_cto", approval),
+            ("multi_dc_failover", "fence_primary", "take_lock", lock),
+            ("multi_dc_failover", "release_lock", "record", lock),
+            ("multi_dc_failover", "apply_offsets", "stop_mirroring", "'stop_mirroring' before 'apply_offsets'"),
+            ("multi_dc_failback", "open_primary", "fence_secondary", writers),
+            ("multi_dc_failback", "take_lock", "may_we_begin", approval),
+            ("multi_dc_failback", "position_mirror_back", "take_lock", lock),
+            (
+                "multi_dc_failback", "mirror_forward", "stop_copying_back",
+                "never at the same time: the mirror copies back"
+            ),
+            ("multi_dc_failback", "fence_secondary", "catch_up", "'catch_up' before 'fence_secondary'"),
+        ])
+    )
     func `a step in the wrong place is found`(runbook: String, step: String, other: String, property: String) throws {
         let report = try Self.report(on: Self.moving(step, before: other, in: Prover.shipped(runbook)), faults: 0)
         #expect(report.violated.contains { $0.hasPrefix(property) }, "\(report.violated)")
         #expect(report.areTracesReal)
     }
 
-    @Test(arguments: [
-        ("multi_dc_failover", " && steps.open_secondary.outcome == ''", " && steps.record.outcome == ''"),
-        ("multi_dc_failover", "        title: Block the primary's clients\n", "        if_failed: continue\n"),
-        ("multi_dc_failback", " && steps.open_primary.outcome == ''", " && !steps.open_primary.succeeded"),
-    ])
+    @Test(
+        arguments: sample([
+            ("multi_dc_failover", " && steps.open_secondary.outcome == ''", " && steps.record.outcome == ''"),
+            ("multi_dc_failover", "        title: Block the primary's clients\n", "        if_failed: continue\n"),
+            ("multi_dc_failback", " && steps.open_primary.outcome == ''", " && !steps.open_primary.succeeded"),
+        ])
+    )
     func `a mistake that needs a fault is found`(runbook: String, old: String, new: String) throws {
         let text = try Prover.shipped(runbook)
         try #require(text.contains(old))
@@ -84,20 +96,22 @@ import Testing
         #expect(report.violated.contains { $0.hasPrefix(Self.writers) }, "\(report.violated)")
     }
 
-    @Test(arguments: [
-        (
-            "multi_dc_failover", "fence_primary", "datacenter: primary", "datacenter: secondary",
-            writers
-        ),
-        ("multi_dc_failover", "unfence_primary", "source: primary", "source: secondary", writers),
-        ("multi_dc_failover", "stop_mirroring", "'stop'", "'start'", "never at the same time: the mirror runs"),
-        (
-            "multi_dc_failover", "stop_mirroring", "is_mirror_lost", "is_outage",
-            "never at the same time: the mirror runs"
-        ),
-        ("multi_dc_failback", "fence_secondary", "'fence'", "'ready'", writers),
-        ("multi_dc_failback", "unfence_secondary", "source: active", "source: \"'east'\"", writers),
-    ])
+    @Test(
+        arguments: sample([
+            (
+                "multi_dc_failover", "fence_primary", "datacenter: primary", "datacenter: secondary",
+                writers
+            ),
+            ("multi_dc_failover", "unfence_primary", "source: primary", "source: secondary", writers),
+            ("multi_dc_failover", "stop_mirroring", "'stop'", "'start'", "never at the same time: the mirror runs"),
+            (
+                "multi_dc_failover", "stop_mirroring", "is_mirror_lost", "is_outage",
+                "never at the same time: the mirror runs"
+            ),
+            ("multi_dc_failback", "fence_secondary", "'fence'", "'ready'", writers),
+            ("multi_dc_failback", "unfence_secondary", "source: active", "source: \"'east'\"", writers),
+        ])
+    )
     func `a wrong argument is found, whatever the step's id`(
         runbook: String,
         step: String,
