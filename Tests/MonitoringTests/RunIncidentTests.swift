@@ -121,6 +121,22 @@ import WatchSettings
         #expect(remarks.hasActed && remarks.concernsOnlyItsStarter != isSent)
     }
 
+    @Test(arguments: ["undo_it", "continue"])
+    func `a page has the errors that the author's message leaves out`(route: String) throws {
+        let command = "timeout: 1m, run: { local: true, command: [work], effect: changes }"
+        let drill = try Drill(
+            before: """
+                \(command), if_failed: \(route) }
+                  - { ensure: steps.first.succeeded, else: Call the DBA. }
+                  - { id: undo_it, \(command), if_failed: [{ finish: { outcome: failed, message: Call the DBA. } }]
+                """
+        )
+        let text = try #require(drill.changes.added.last?.message.text)
+
+        #expect(text.contains("First error, at 'first': exit status 1"), "\(text)")
+        #expect(text.contains("Last error, at 'undo it': exit status 1") == (route != "continue"))
+    }
+
     @Test(arguments: [true, false]) func `denials suspend no repair and leave no problem`(isDenied: Bool) throws {
         var drill = try Drill()
         try drill.deny()

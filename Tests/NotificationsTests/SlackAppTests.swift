@@ -46,6 +46,18 @@ import Testing
         #expect(updated == ["1700000000.101"])
     }
 
+    @Test func `the report of a run keeps its text when that run ends`() async throws {
+        let mock = try SlackMock()
+        defer { mock.stop() }
+        try await withWorld { transfer, _ in
+            let sender = try Sender(Self.app(mock), transfer)
+            var report = OutboxMessage.sample()
+            report.step = "report_to"
+            for notice in [report, .followUp(.runEnded), .followUp(.resolved)] { try await sender.send(notice) }
+        }
+        #expect(mock.calls.map(\.method) == ["chat.postMessage", "chat.update"])
+    }
+
     @Test func `a run has one thread, whose messages are updated when their gate closes and the run ends`() async throws
     {
         let mock = try SlackMock()

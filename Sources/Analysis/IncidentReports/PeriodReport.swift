@@ -14,7 +14,7 @@ package struct PeriodReport {
         /// The number of runs by outcome, with `nil` for the unfinished ones.
         var counts: [RunOutcome?: Int] = [:]
         var recoveries: [Milliseconds] = []
-        /// The number of failed and escalated runs that only an approver's denial has ended.
+        /// The number of runs that only an approver's denial has ended, by outcome.
         var denials: [RunOutcome?: Int] = [:]
 
         var denied: Int { self.denials.values.reduce(0, +) }
@@ -23,7 +23,8 @@ package struct PeriodReport {
 
         /// The share of successes among the runs that attempted a repair and were neither cancelled nor denied.
         var successPercent: Int? {
-            let decided = self[.succeeded] + self[.failed] + self[.escalated] - self.denied
+            let decided =
+                self[.succeeded] + self[.failed] + self[.escalated] - self.denied + self.denials[.cancelled, default: 0]
             return decided == 0 ? nil : self[.succeeded] * 100 / decided
         }
 
@@ -82,7 +83,7 @@ package struct PeriodReport {
         self.runbooks[runbook, default: Runs()].add(outcome, took: took)
     }
 
-    /// Takes a failed or escalated run that was added before out of the success rates.
+    /// Counts a run that was added before as denied, and takes it out of the success rates.
     package mutating func addDenial(of runbook: String, endedAs outcome: RunOutcome?, isJob: Bool) {
         self.all.denials[outcome, default: 0] += 1
         self.runbooks[runbook]?.denials[outcome, default: 0] += 1

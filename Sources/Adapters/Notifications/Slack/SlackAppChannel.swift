@@ -73,7 +73,8 @@ struct SlackAppChannel: Channel {
                         isRoot: root == nil,
                         gate: gate,
                         run: summary.notice.run,
-                        excerpt: summary.body.shortened(to: SlackThreads.excerptLimit)
+                        excerpt: summary.body.shortened(to: SlackThreads.excerptLimit),
+                        isEnding: notice.step == "report_to" || notice.id == "\(notice.run)-failed"
                     )
                 )
             }

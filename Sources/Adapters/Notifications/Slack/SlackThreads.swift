@@ -22,12 +22,15 @@ struct SlackThreads: Hashable {
         var run: String?
         /// The start of the message, because an update replaces all of it.
         var excerpt: String
+        /// Whether the message reports its run's ending, which an update would only repeat.
+        var isEnding = false
 
         /// Whether a follow-up concerns this message; that of one run leaves the open gates of other runs alone.
         func isUpdated(by followUp: OutboxMessage) -> Bool {
             let isOwn = (self.run ?? followUp.run) == followUp.run
             return switch followUp.kind {
             case .approvalClosed: isOwn && self.gate == followUp.step
+            case .runEnded where isOwn && self.isEnding, .runHealed where isOwn && self.isEnding: false
             case .runEnded: isOwn || self.gate == nil
             case .message, .approvalRequest, .runHealed, .resolved: true
             }
@@ -56,7 +59,8 @@ struct SlackThreads: Hashable {
                 isRoot: post["root"]?.boolValue ?? false,
                 gate: post["gate"]?.stringValue,
                 run: post["run"]?.stringValue,
-                excerpt: post["text"]?.stringValue ?? ""
+                excerpt: post["text"]?.stringValue ?? "",
+                isEnding: post["ending"]?.boolValue ?? false
             )
         }
     }
@@ -67,6 +71,7 @@ struct SlackThreads: Hashable {
                 "to": .string(post.recipient), "channel": .string(post.channel), "ts": .string(post.timestamp),
                 "root": .bool(post.isRoot), "gate": post.gate.map { .string($0) } ?? .null,
                 "run": post.run.map { .string($0) } ?? .null, "text": .string(post.excerpt),
+                "ending": .bool(post.isEnding),
             ]
         }
         return JSON.array(posts).text

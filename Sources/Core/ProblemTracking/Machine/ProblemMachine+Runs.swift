@@ -180,7 +180,7 @@ extension ProblemMachine {
             let isQuery = key.runbook == Plan.adHocRunbook && !remarks.hasActed
             if !hasOwnProblem, !isQuery, remarks.needsOperator(outcome) {
                 var parts = remarks.briefing("it ended as \(outcome.rawValue)", of: run, outcome)
-                parts.error = remarks.lastPage ?? parts.error
+                parts.error = remarks.lastPage(after: outcome) ?? parts.error
                 parts.command = remarks.leftBehind == nil ? nil : parts.command
                 self.leave(.unfixed, parts.line, after: run, of: problem)
             } else if !hasOwnProblem {
@@ -199,7 +199,7 @@ extension ProblemMachine {
             self.obstruct(
                 key,
                 .unfixed,
-                remarks.lastPage.map { "\(ending): \($0)" } ?? problem.endedRuns.last?.text ?? ending
+                remarks.lastPage(after: outcome).map { "\(ending): \($0)" } ?? problem.endedRuns.last?.text ?? ending
             )
             self.open[key]?.work.checkAt = nil
             if outcome != .cancelled {

@@ -82,7 +82,7 @@ extension IncidentNotice {
             self.init(.info, notice.message.replacing("Failed at ", with: "Stopped at ", maxReplacements: 1))
             self.isQuiet = true
         case .reported(let run, let notice) where notice.severity == .critical:
-            self.init(failureOf: run, run.remarks.addingFirstError(to: notice.message))
+            self.init(failureOf: run, run.remarks.addingErrors(to: notice.message))
             self.isQuiet = run.remarks.concernsOnlyItsStarter
         case .reported(let run, let notice):
             self.init(notice.severity, notice.message)

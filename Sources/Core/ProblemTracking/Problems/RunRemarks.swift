@@ -47,7 +47,7 @@ package struct RunRemarks: Hashable, Sendable {
     private var hasUndone = false
     /// The reason of its ending, with the first error.
     private(set) var reason: String?
-    private var firstError = FirstError()
+    private var errors = RunErrors()
     /// The result on each node as sentences, and the states that occur in it.
     private var results: String?
     private var statuses: Set<EndingSummary.Status> = []
@@ -81,14 +81,14 @@ package struct RunRemarks: Hashable, Sendable {
         case .closeGate: self.hasClosedGate = true
         case .finish(let outcome, let reason):
             let text = String(reason.prefix(Self.textLimit))
-            self.reason = text.isEmpty ? nil : self.isFailure(outcome) ? self.addingFirstError(to: text) : text
+            self.reason = text.isEmpty ? nil : self.isFailure(outcome) ? self.addingErrors(to: text) : text
         case .note(let note): self.add(note)
         case .notify, .observe, .probe, .inquire, .stop: break
         }
     }
 
     private mutating func add(_ note: RunNote) {
-        self.firstError.add(note)
+        self.errors.add(note, afterChange: self.hasActed)
         switch note {
         case .summary(let summary):
             self.leftBehind = summary.leftovers.isEmpty ? self.leftBehind : summary.leftovers.text
@@ -111,9 +111,15 @@ package struct RunRemarks: Hashable, Sendable {
         }
     }
 
-    /// Adds the first error to the text about a failure, unless the text has it.
-    func addingFirstError(to text: String) -> String {
-        self.firstError.text(missingFrom: text).map { Briefing(text, error: $0).text } ?? text
+    /// Adds the errors to the text about a failure, unless the text has them.
+    func addingErrors(to text: String) -> String {
+        self.errors.text(missingFrom: text).map { Briefing(text, error: $0).text } ?? text
+    }
+
+    /// Returns ``lastPage``, which after a failure has the errors.
+    func lastPage(after outcome: RunOutcome) -> String? {
+        self.isFailure(outcome)
+            ? self.lastPage.map { self.addingErrors(to: $0).replacing("\n", with: " ") } : self.lastPage
     }
 
     /// Whether an approver has said no to a run in which nothing had failed.

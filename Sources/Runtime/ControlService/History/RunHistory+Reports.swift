@@ -67,7 +67,7 @@ extension RunHistory {
     /// Whether a run has failed or escalated only because an approver said no.
     private func isDenial(_ run: RunSummary, _ events: [RunEvent]) async throws -> Bool {
         let outcome = run.outcome.flatMap { RunOutcome(rawValue: $0) }
-        guard outcome == .failed || outcome == .escalated,
+        guard outcome?.isEarly == true,
             events.contains(where: { if case .voted(_, let vote, _) = $0 { vote.decision == .denied } else { false } })
         else {
             return false
@@ -76,7 +76,7 @@ extension RunHistory {
         for event in events {
             remarks.add(event, causing: try machine.handle(event))
         }
-        return remarks.isDismissed(outcome)
+        return remarks.isDenied && remarks.isDismissed(outcome)
     }
 
     func report(onPeriodOf text: String, isJSON: Bool) async throws -> Document {
