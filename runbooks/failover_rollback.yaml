@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 runbook: failover_rollback
-title: Give the clients their old cluster back
+title: Undo an unfinished move (only for calls)
 description: |
   Undoes the fence and the mirror's stop of a move that ended before the target was opened to clients. Only the
   source has all records then. Never run it later, because both clusters would accept writes.

@@ -153,7 +153,7 @@ steps:
         timeout: 5m
       - id: copy_back
         title: Start the mirror into the other cluster, unless it runs
-        when: "!found.first_move"
+        when: "!found.first_move && (!found.mirrored || !found.caught_up || found.mirror_silent)"
         call: { runbook: failover_mirror, with: { action: "'start'", datacenter: to } }
       - id: catch_up
         title: Wait until every group has a checkpoint, and less than 10 seconds of writes are left to copy

@@ -198,6 +198,10 @@ cases:
       - { row: releasing it hangs, commands: [{ step: release_lock, hangs: always }] }
     expect: { outcome: escalated, avoids: [unfence_primary, give_lock_back], reason: stopped halfway }
 
+  - case: a cluster cannot take over from itself
+    parameters: { secondary: east }
+    expect: { outcome: escalated, reason: the cluster that it would leave, commands: [] }
+
   - case: a retry after the handover goes only forward
     answers: [{ failover: east, from: 1s, source_serving: true, handed_over: true }]
     table:

@@ -114,6 +114,9 @@ if_failed:
 steps:
   - title: Check the clusters
     steps:
+      - title: The two clusters differ
+        ensure: primary != secondary
+        else: { severity: warning, escalate: "No failover: ${{ secondary }} is the cluster that it would leave." }
       - id: assess
         title: Compare the primary with its copy
         probe: { failover: &pair { source: "${{ primary }}", target: "${{ secondary }}" } }
@@ -324,7 +327,7 @@ steps:
           message: &larger_loss |-
             ${{ primary }} is fenced, but the loss exceeds the approved one. No cluster gets writes now.
             ${{ ([fenced.loss] + fenced.skips).join('\n') }}
-            Continue?
+            Fail over to ${{ secondary }}, and accept this loss? A denial removes the fence.
           from: [role:cto]
           timeout: 15m
           on_timeout: refused

@@ -115,6 +115,7 @@ extension Daemon {
                 watch.lockedAt = self.now
                 // A run that holds the lock stops and starts mirrors, and reports on its own.
                 let isOwn = (try? await self.engine.unfinished())?.contains { $0.id == lock } ?? false
+                self.report(found.risks, among: found.isHandedOver && !isOwn ? [.revivedMirror] : [], &watch)
                 return self.report(isOwn ? [] : found.obstacles, among: [.coordinator], &watch)
             }
             let others = Risk.Kind.allCases.filter { $0 != .passiveWrites }

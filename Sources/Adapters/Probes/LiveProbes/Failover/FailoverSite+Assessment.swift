@@ -175,7 +175,8 @@ extension FailoverSite {
         let source = found.direction.source
         if let lock = found.lock {
             let text =
-                "The failover lock is held by \(lock). If that run has ended, retry it or its last retry; if it cannot "
+                "The failover lock is held by \(lock). If that run waits for an approval, deny or cancel it. "
+                + "If it has ended, retry it or its last retry; if it cannot "
                 + "continue, run 'selfheal failover unlock --holder \(lock)'."
             return lock == self.context.holder ? nil : Risk(.coordinator, [lock], text)
         }
@@ -210,8 +211,12 @@ extension FailoverSite {
         found.sourceAddresses = self.clientAddresses(of: direction.source, ports: (live ?? stored)?.listeners)
         self.context.listeners.add((live ?? stored)?.listeners, of: direction.source)
         var readiness = Readiness(direction, state, live ?? stored, at: self.now)
-        readiness.expectsCopying = found.isMirrored || found.lock != nil
+        readiness.expectsCopying = (found.isMirrored || found.lock != nil) && !found.isHandedOver
         found.risks += readiness.risks
+        if found.isHandedOver {
+            // A move that stopped halfway may have opened the target, so the mirror into it must stay off.
+            found.risks += (try? await self.inspect(after: direction, findsUncopied: false).risks) ?? []
+        }
         if found.lock != nil, found.risks.contains(where: { $0.kind == .passiveWrites }),
             try await self.coordinator.handover(to: direction.target)?.at ?? start > start
         {

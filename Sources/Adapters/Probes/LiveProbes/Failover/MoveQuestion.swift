@@ -39,7 +39,9 @@ struct MoveQuestion {
         let skips = loss.skips.lines(withBounds: self.isPlanned ? isLocked : !self.found.isSourceServing)
         // A planned move waits for the copy, so only the faults of a mirror that should already run are news.
         let risks = self.isPlanned && (!self.found.isMirrored || isLocked) ? self.siteRisks : self.risks
-        let lines = (self.isPlanned ? [] : [loss.text]) + skips + risks.map { "Risk: \($0)" } + self.notes
+        let bound = loss.allowance.map { ["Risk: An approval accepts up to \($0) lost records."] } ?? []
+        let lost = [loss.text] + (self.found.isSourceServing || self.found.isHandedOver ? [] : bound)
+        let lines = (self.isPlanned ? [] : lost) + skips + risks.map { "Risk: \($0)" } + self.notes
         return lines.isEmpty ? "The checks found no problem." : lines.joined(separator: "\n")
     }
 
