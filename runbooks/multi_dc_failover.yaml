@@ -327,7 +327,7 @@ steps:
           message: &larger_loss |-
             ${{ primary }} is fenced, but the loss exceeds the approved one. No cluster gets writes now.
             ${{ ([fenced.loss] + fenced.skips).join('\n') }}
-            Fail over to ${{ secondary }}, and accept this loss? A denial removes the fence.
+            Fail over to ${{ secondary }}, and accept this loss?
           from: [role:cto]
           timeout: 15m
           on_timeout: refused

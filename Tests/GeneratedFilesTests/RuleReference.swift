@@ -29,8 +29,8 @@ enum RuleReference {
 
             ¹ Unless the runbook has `mass_failure: true`, and a person has approved the start.
 
-            ² Once `watch.concurrent_jobs` is written, `concurrent_runs`, `limit` and `cooldown` count as not written. \
-            So do keys of `brake` that have their default values.
+            ² Setting `watch.concurrent_jobs`, even to 10, separates the jobs' limits from those of repairs. \
+            Jobs then ignore `concurrent_runs`, `limit`, `cooldown`, and the keys of `brake` that have their default values.
 
             """
     }

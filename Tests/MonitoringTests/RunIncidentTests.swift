@@ -133,8 +133,8 @@ import WatchSettings
         )
         let text = try #require(drill.changes.added.last?.message.text)
 
-        #expect(text.contains("First error, at 'first': exit status 1"), "\(text)")
-        #expect(text.contains("Last error, at 'undo it': exit status 1") == (route != "continue"))
+        #expect(text.contains("First error, at 'first': the engine's machine: exit status 1"), "\(text)")
+        #expect(text.contains("Last error, at 'undo it': the engine's machine: exit status 1") == (route != "continue"))
     }
 
     @Test(arguments: [true, false]) func `denials suspend no repair and leave no problem`(isDenied: Bool) throws {

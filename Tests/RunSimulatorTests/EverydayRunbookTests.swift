@@ -53,6 +53,6 @@ import Testing
         )
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["zk1: restart zookeeper", "zk2: restart zookeeper"])
-        #expect(result.text.contains("critical to oncall: Stopped at"))
+        #expect(result.text.contains("critical to oncall: Stopped: "))
     }
 }

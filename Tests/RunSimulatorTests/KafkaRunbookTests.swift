@@ -71,7 +71,7 @@ import Testing
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: restart kafka", "kafka3: restart kafka"])
         #expect(
-            try result.entry(.act, "Address already in use").at <= result.entry(.notice, "Stopped at").at
+            try result.entry(.act, "Address already in use").at <= result.entry(.notice, "Stopped: ").at
         )
     }
 

@@ -13,7 +13,9 @@ VALUE = "§"
 # A command follows a quote, a colon, a prompt, "run" or the like, or begins a line.
 START = re.compile(r"(?:^[ \t#]*|(['`])|(?:[:|$]|\b(?:[Rr]un|[Uu]se|[Ss]ee|with|env)) +)(?=selfheal [-a-z§])", re.M)
 # Without quotes around it, it ends with its clause or at a shell operator.
-UNQUOTED = re.compile(r"""(?:"[^"\n]*"|'[^'\n]*'|\(or --[\w-]+\)|(?![.,;](?:\s|$)| [>|#(]\s| \((?!or --)|  )[^\n)])*""")
+UNQUOTED = re.compile(
+    r"""(?:"[^"\n]*"|'[^'\n]*'|\(or --[\w-]+\)|(?!(?<! )[.,;](?:\s|$)| [>|#(]\s| \((?!or --)|  )[^\n)])*"""
+)
 LITERAL = re.compile(r'//.*|(#*)("""|")|[()]')
 
 

@@ -229,6 +229,12 @@ package struct Timeline: Sendable {
         case .paused(let report):
             let head = report.occasion == .began ? "paused" : "still paused"
             return [Line(at: at, weight: .alarm, text: "\(head): \(report.text). \(report.remedy(for: self.run))")]
+        case .reused(let block, nil, let reason) where block.text.hasSuffix("]"):
+            // The reason names the iteration.
+            self.hasChanged = true
+            return [
+                Line(at: at, weight: .detail, text: "skipped: \(reason)")
+            ]
         case .reused(let step, let target, let reason):
             self.hasChanged = true
             return [
