@@ -93,12 +93,14 @@ import Testing
     }
 
     private static func run(_ path: String) throws -> (TestReport, [Diagnostic]) {
-        let (tests, mistakes) = TestFixture.read(SourceFile(path: path, text: try TestFixture.text(path)))
-        let file = try #require(tests, "\(mistakes)")
-        let directory = path.split(separator: "/").dropLast().joined(separator: "/")
-        let runbook = "\(directory)/\(file.runbook.value)"
+        let source = SourceFile(path: path, text: try TestFixture.text(path))
+        let name = try #require(TestFixture.read(source).file).runbook.value
+        let runbook = path.split(separator: "/").dropLast().joined(separator: "/") + "/\(name)"
+        let plan = try TestFixture.plan(text: TestFixture.text(runbook), path: runbook)
+        // Cases without a cluster get their nodes from the plan.
+        let (tests, mistakes) = TestFixture.read(source, for: plan)
         var report = TestReport()
-        let found = report.run(file, at: path, of: try TestFixture.plan(text: TestFixture.text(runbook), path: runbook))
+        let found = report.run(try #require(tests, "\(mistakes)"), at: path, of: plan)
         return (report, mistakes + found)
     }
 }
