@@ -7,7 +7,7 @@ given:
       east_mirror: { roles: mirror, service: mirror_maker, datacenter: east }
       west_mirror: { roles: mirror, service: mirror_maker, datacenter: west }
       router: { roles: fence }
-  parameters: { source: east, target: west }
+  parameters: { caller: rehearsal, source: east, target: west }
   answers: [{ ssh: [is-fenced, east], exit_status: 1 }]
   start: { at: 10s }
 
@@ -22,9 +22,13 @@ cases:
   - case: the mirror is started although the fence stays
     parameters: { unfence: true, start_mirror: true }
     commands: [{ on: router, fails: always }]
-    expect: { notices: [producers may be blocked], commands: [..., { west_mirror: start mirror_maker }] }
+    expect: { outcome: failed, notices: [producers may be blocked], commands: [..., { west_mirror: start mirror_maker }] }
 
   - case: a mirror that cannot be restored is reported
     commands: [{ on: west_mirror, fails: always }]
     parameters: { start_mirror: true }
-    expect: { notices: ["The rollback is incomplete: the mirror"] }
+    expect: { outcome: failed, notices: ["The rollback is incomplete: the mirror"] }
+
+  - case: a manual run changes nothing
+    parameters: { caller: "", unfence: true, start_mirror: true }
+    expect: { outcome: failed, commands: [] }

@@ -3,13 +3,14 @@ runbook: failover_rollback
 title: Undo an unfinished move (only for calls)
 description: |
   Undoes the fence and the mirror's stop of a move that ended before the target was opened to clients. Only the
-  source has all records then. Never run it later, because both clusters would accept writes.
+  source has all records then. It refuses a manual run, after which both clusters could accept writes.
 
   This is a building block. It pages for a step that fails, and goes on with the next one.
 severity: critical
 owner: kafka-platform
 
 parameters:
+  caller: { type: string, default: "", description: The id of the run that calls it }
   source: { type: string, description: The cluster that keeps the clients or its datacenter }
   target: { type: string, description: The cluster that was to take over or its datacenter }
   unfence: { type: bool, default: false, description: Whether the move may have fenced the source }
@@ -32,6 +33,12 @@ properties:
           - { runbook: failover_mirror, with: { datacenter: parameters.source } }
 
 steps:
+  - title: Was it started manually?
+    if: parameters.caller != run.id
+    then:
+      - finish:
+          outcome: failed
+          message: Only a move can roll itself back. To return to the other cluster, run builtin:multi_dc_failback.
   - id: unfence_source
     title: Unblock the clients
     when: parameters.unfence
@@ -61,3 +68,6 @@ steps:
       channels: [oncall]
       severity: warning
       message: "The move to ${{ parameters.target }} was rolled back: ${{ parameters.source }} is no longer fenced."
+  - title: Has a step failed?
+    if: steps.unfence_source.succeeded != parameters.unfence || steps.mirror_again.succeeded != parameters.start_mirror
+    then: [finish: { outcome: failed, message: the rollback is incomplete }]

@@ -36,7 +36,7 @@ steps:
           command: [selfheal, failover, switch, "${{ stage[0] }}", "${{ parameters.datacenter }}", "${{ stage[2] }}"]
           effect: changes
       - id: move_clients
-        title: Move the clients that do not read the key
+        title: Move the other clients
         call:
           runbook: failover_clients
           with:

@@ -144,8 +144,9 @@ steps:
         title: Stop the mirror into the active cluster, which a failover may not have reached
         when: "!found.mirrored"
         call: { runbook: failover_mirror, with: { action: "'stop'", datacenter: active } }
+      # It must copy only the records that the other cluster lacks.
       - id: position_mirror_back
-        title: Make the mirror copy only the records that the other cluster lacks
+        title: Position the mirror
         run:
           local: true
           command: [selfheal, failover, position-mirror, "${{ active }}", "${{ to }}"]
@@ -185,7 +186,8 @@ steps:
             ${{ to }} has caught up.${{ steps.ask_eng_vp.succeeded ? ' Consumers await their stage.' : '' }}
             ${{ copied.findings }}
             ${{ copied.client_risks }}
-            Block all clients of ${{ active }} for up to ${{ parameters.drain_time }}, then move them to ${{ to }}?
+            Block ${{ active }}'s clients for up to ${{ parameters.drain_time }}, then move them to ${{ to }}?
+            Further questions can add 7m.
           from: [role:on_call, role:eng_vp]
           needed: 2
           timeout: 12h
@@ -211,7 +213,7 @@ steps:
             No move to ${{ to }}: consumers would skip more than was accepted. Let them catch up, and start again.
             ${{ after_approval.skips.join('\n') }}
       - id: fence_secondary
-        title: Block the active cluster's clients
+        title: Fence the old cluster
         call: { runbook: failover_fence, with: { action: "'fence'", datacenter: active, site_folder: programs } }
       - id: drain
         title: Wait for the last record
@@ -278,7 +280,7 @@ steps:
         'selfheal retry ${{ run.id }}'.
     steps:
       - id: open_primary
-        title: Unblock the other cluster's clients
+        title: Open the new cluster
         call: { runbook: failover_fence, with: { action: "'unfence'", datacenter: to, site_folder: programs } }
       - id: switch_clients
         title: Switch the consumers and the producers
@@ -360,6 +362,7 @@ finally:
         call:
           runbook: failover_rollback
           with:
+            caller: run.id
             source: active
             target: to
             unfence: steps.fence_secondary.outcome != ''
@@ -376,8 +379,9 @@ finally:
         title: Release the lock
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
 
-# The rest is for 'selfheal verify', which proves these properties on every path.
 assume:
+  rollback: [unfence_secondary, stop_mirror, give_lock_back]
+  # The rest is for 'selfheal verify', which proves the properties on every path.
   cancels: 1
   nodes: { primary_brokers: 1, secondary_brokers: 1 }
   summarized: [failover_witnesses, failover_fence, failover_mirror, failover_clients]

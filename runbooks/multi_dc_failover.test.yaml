@@ -269,10 +269,6 @@ cases:
     expect: { outcome: escalated, avoids: [unfence_primary/mirror_again/start_service] }
 
 cannot_be_walked:
-  - { step: ask_cto, on: refused, because: &known the probe has either all results or an obstacle }
-  - { step: ask_eng_vp, on: refused, because: *known }
-  - { step: ask_on_call, on: refused, because: *known }
   - { step: ask_on_call_again, on: refused, because: the gate before it reads the same results }
-  - { step: check_site, on: failed, because: &handled it handles the failures of its steps }
-  - { step: unfence_primary, on: failed, because: *handled }
-  - { step: mirror_ran, on: refused, because: *known }
+  - { step: check_site, on: failed, because: it handles the failures of its steps }
+  - { step: mirror_ran, on: refused, because: the probe has either all results or an obstacle }

@@ -220,46 +220,53 @@ steps:
 
   - title: Ask for approval, and take the lock
     steps:
-      - id: ask_cto
-        title: Fail over to the secondary and lose the unmirrored records?
-        when: "!found.tolerated || is_overruled"
-        approve:
-          message: |-
-            ${{ primary }} ${{ found.situation }}.
-            ${{ findings }}
-            ${{ found.client_risks }}
-            Fail over to ${{ secondary }}, and accept this loss? ${{ primary }} stays fenced until a planned move.
-          from: [role:cto]
-          timeout: 15m
-          on_timeout: refused
-          channels: [oncall]
-      - id: ask_eng_vp
-        title: Fail over to the secondary and move its consumers in stages?
-        when: found.tolerated && !is_overruled && found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
-        approve:
-          message: |-
-            ${{ primary }} ${{ found.situation }}. Consumers are ${{ found.consumer_lag_seconds }} s behind.
-            ${{ findings }}
-            ${{ found.client_risks }}
-            Fail over to ${{ secondary }}?
-            Consumers move in three stages, ${{ parameters.share_pause }} apart, and cannot read until then.
-          from: [role:eng_vp]
-          timeout: 15m
-          on_timeout: refused
-          channels: [oncall]
-      - id: ask_on_call
-        title: Fail over to the secondary?
-        when: found.tolerated && !is_overruled && !steps.ask_eng_vp.succeeded
-        approve:
-          message: |-
-            ${{ primary }} ${{ found.situation }}.
-            ${{ findings }}
-            ${{ found.client_risks }}
-            Fail over to ${{ secondary }}? ${{ primary }} stays fenced until a planned move.
-          from: [role:on_call]
-          timeout: 15m
-          on_timeout: refused
-          channels: [oncall]
+      - id: choose_approver
+        title: Must the role cto decide?
+        if: "!found.tolerated || is_overruled"
+        then:
+          - id: ask_cto
+            title: Fail over to the secondary and lose the unmirrored records?
+            approve:
+              message: |-
+                ${{ primary }} ${{ found.situation }}.
+                ${{ findings }}
+                ${{ found.client_risks }}
+                ${{ is_retry ? 'Finish the failover' : 'Accept this loss, and fail over' }} to ${{ secondary }}?
+                ${{ primary }} stays fenced until a planned move.
+              from: [role:cto]
+              timeout: 15m
+              on_timeout: refused
+              channels: [oncall]
+        else:
+          - title: Are the consumers far behind?
+            if: found.consumer_lag_seconds > settings.tolerated_lag.getSeconds()
+            then:
+              - id: ask_eng_vp
+                title: Fail over to the secondary and move its consumers in stages?
+                approve:
+                  message: |-
+                    ${{ primary }} ${{ found.situation }}. Consumers are ${{ found.consumer_lag_seconds }} s behind.
+                    ${{ findings }}
+                    ${{ found.client_risks }}
+                    Fail over to ${{ secondary }}?
+                    Consumers move in three stages, ${{ parameters.share_pause }} apart, and cannot read until then.
+                  from: [role:eng_vp]
+                  timeout: 15m
+                  on_timeout: refused
+                  channels: [oncall]
+            else:
+              - id: ask_on_call
+                title: Fail over to the secondary?
+                approve:
+                  message: |-
+                    ${{ primary }} ${{ found.situation }}.
+                    ${{ findings }}
+                    ${{ found.client_risks }}
+                    Fail over to ${{ secondary }}? ${{ primary }} stays fenced until a planned move.
+                  from: [role:on_call]
+                  timeout: 15m
+                  on_timeout: refused
+                  channels: [oncall]
       - title: Note what the approval covers
         set: { approved_loss: found.allowance, approved_skips: found.skip_allowance }
       - id: mirror_ran
@@ -289,7 +296,7 @@ steps:
         if: is_overruled && steps.confirm_outage.results[0].source_serving
         then: *recovered
       - id: fence_primary
-        title: Block the primary's clients
+        title: Fence the old cluster
         call: { runbook: failover_fence, with: { action: "'fence'", datacenter: primary, site_folder: programs } }
       # A primary that returns would otherwise append old records after new ones.
       - id: stop_mirroring
@@ -326,7 +333,7 @@ steps:
         approve:
           message: &larger_loss |-
             ${{ primary }} is fenced, but the loss exceeds the approved one. No cluster gets writes now.
-            ${{ ([fenced.loss] + fenced.skips).join('\n') }}
+            Risk: ${{ ([fenced.loss.replace('\n', ' ')] + fenced.skips).join('\n') }}
             Fail over to ${{ secondary }}, and accept this loss?
           from: [role:cto]
           timeout: 15m
@@ -365,8 +372,9 @@ steps:
         ${{ primary }} was fenced, the mirror is stopped, and this run keeps the lock. Fix the cause, and continue with
         'selfheal retry ${{ run.id }}'.
     steps:
+      # A failback leaves it fenced.
       - id: open_secondary
-        title: Unblock the secondary's clients, which a failback leaves blocked
+        title: Open the new cluster
         call: { runbook: failover_fence, with: { action: "'unfence'", datacenter: secondary, site_folder: programs } }
       - id: switch_clients
         title: Switch the consumers and the producers
@@ -411,6 +419,7 @@ finally:
         call:
           runbook: failover_rollback
           with:
+            caller: run.id
             source: primary
             target: secondary
             unfence: steps.fence_primary.outcome != ''
@@ -423,8 +432,9 @@ finally:
         title: Release the lock
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
 
-# The rest is for 'selfheal verify', which proves these properties on every path.
 assume:
+  rollback: [unfence_primary, give_lock_back]
+  # The rest is for 'selfheal verify', which proves the properties on every path.
   cancels: 1
   nodes: { primary_brokers: 1, secondary_brokers: 1 }
   summarized: [failover_witnesses, failover_fence, failover_mirror, failover_clients]

@@ -102,6 +102,17 @@ import WatchSettings
         #expect(watching.notified.first?.contains("n1 is held by run paused") == true)
     }
 
+    @Test func `an idle mirror stays quiet, although it is the whole role`() throws {
+        var watching = MonitorFixture([], inventory: MonitorFixture.inventory(nodes: 1))
+        let end = Instant(milliseconds: watching.now.milliseconds - Milliseconds.minutes(48 * 60).count)
+        var hold = Hold(nodes: ["n1"], by: "ada", reason: "switchover", since: end, until: end)
+        (hold.run, hold.isIntended, hold.isStandby) = ("r1", true, true)
+        watching.answer(Self.down, from: "n1")
+        watching.send(.holdsChanged([hold], at: watching.now))
+        watching.wait(.minutes(30))
+        #expect(watching.notified == [] && watching.machine.openProblems.isEmpty)
+    }
+
     @Test func `an intended stop is quiet for a day, and then pages`() throws {
         var watching = MonitorFixture([], inventory: MonitorFixture.inventory(nodes: 3))
         let end = Instant(milliseconds: watching.now.milliseconds - Milliseconds.minutes(24 * 60 - 30).count)

@@ -106,6 +106,20 @@ import WatchSettings
         #expect(text.ranges(of: "exit status 1").count == 1, "\(text)")
     }
 
+    @Test func `a job that waits for a hold wakes no one`() throws {
+        let drill = try Drill(before: "run: { local: true, command: [rotate], effect: changes }, timeout: 1m")
+        var (binding, changes) = (drill.incident.binding, OutboxChanges())
+        (binding.isScheduled, binding.incident) = (true, "job")
+        var (machine, incident) = (RunMachine(binding: binding), RunIncident(binding))
+        let now = Instant(milliseconds: 0)
+        for case .act(let action) in try machine.handle(.started(at: now)) {
+            let event = RunEvent.ended(action.effect, CommandReport(deferredBy: .hold, reason: "n1 is held"), at: now)
+            drill.routes.add(event, causing: try machine.handle(event), of: &incident, daemon: .init(), to: &changes)
+        }
+
+        #expect(changes.added.map(\.message.isQuiet) == [true, true])
+    }
+
     @Test(arguments: [true, false]) func `a change that was never sent concerns only its starter`(isSent: Bool) throws {
         let drill = try Drill(before: "run: { local: true, command: [migrate], effect: changes }, timeout: 1m")
         var (machine, remarks) = (RunMachine(binding: drill.incident.binding), RunRemarks())
@@ -119,6 +133,8 @@ import WatchSettings
         }
 
         #expect(remarks.hasActed && remarks.concernsOnlyItsStarter != isSent)
+        remarks.isAdHoc = true
+        #expect(!remarks.needsOperator(.failed))
     }
 
     @Test(arguments: ["undo_it", "continue"])

@@ -23,7 +23,7 @@ import Testing
     }
 
     private static func asking(_ steps: String...) throws -> Transcript {
-        var run = try Transcript(runbook(steps.map { "  - \($0)\n" }.joined()))
+        var run = try Transcript(runbook(steps.map { "  - \($0)\n" }.joined()), calling: ["block.yaml": Self.block])
         try run.start()
         return run
     }
@@ -75,6 +75,35 @@ import Testing
             Self.change("w", "wipes")
         )
         #expect(try Self.forecast(of: run).text.contains("expects to ask again before any change.\n"))
+    }
+
+    private static let block = """
+        runbook: block
+        parameters: { action: { type: string } }
+        targets: { hosts: { role: kafka_broker } }
+        steps:
+          - { id: put, when: parameters.action == 'put', run: { targets: hosts, command: [put], effect: changes } }
+          - { id: halt, when: parameters.action == 'halt', run: { targets: hosts, service: kafka, do: stop } }
+        """
+
+    private static func call(_ action: String) -> String {
+        "{ title: Use the block, call: { runbook: block, with: { action: \"'\(action)'\" } } }"
+    }
+
+    @Test func `a call shows its title and its nodes, and permits only what its arguments select`() throws {
+        let run = try Self.asking(Self.gate(), Self.call("put"))
+        #expect(try Self.forecast(of: run).text.contains("expects to run 'Use the block' on b1 and b2.\n"))
+    }
+
+    @Test(arguments: [
+        ([call("halt")], "An approval lets it stop kafka on b1 and b2."),
+        ([call("check"), gate("again"), call("halt")], "Selfheal expects to ask again before any change."),
+    ])
+    func `without the dry run it says what is permitted`(steps: [String], text: String) throws {
+        let run = try Self.asking(Self.gate(), steps.joined(separator: "\n  - "))
+        let gate = try #require(run.machine.openGates.first?.gate)
+        let forecast = GateForecast(at: gate, of: run.machine, approved: nil)
+        #expect(forecast.text.hasPrefix("The forecast was not ready in time. \(text)\n"))
     }
 
     @Test func `it does not guess an input`() throws {

@@ -82,6 +82,24 @@ import Testing
         #expect(try retry.drain() == ["b on zk1", "b on zk2", "b on zk3"] && retry.question.contains("move"))
     }
 
+    @Test func `the preview follows a timeout that the earlier run expected`() throws {
+        let steps = """
+              - id: watch
+                wait: { targets: ensemble, zookeeper: { ask: [srvr] }, until: result.serving, every: 1m }
+                timeout: 10s
+                if_timed_out: decide
+              - { id: seen, pause: 0s }
+              - { id: decide, if: steps.watch.succeeded, then: [finish: { outcome: not_needed, message: back }] }
+              - { id: a, run: { targets: brokers, command: [a], effect: changes } }
+            """
+        var run = try Transcript(runbook(steps))
+        try run.start()
+        try run.clock(after: .minutes(1))
+        #expect(try run.drain(failing: "a on b1") == ["a on b1"])
+        let forecast = try RetryForecast(of: run.retry().binding, after: run.retryPlan())
+        #expect(!forecast.willAsk && forecast.lines.map(\.kind) == [.sent, .sent])
+    }
+
     @Test func `an answer in the preview applies only to the question that was shown`() throws {
         let failed = try Self.failed(Self.loop)
         let forecast = try RetryForecast(of: Self.retry(failed).binding, after: failed.retryPlan())

@@ -62,7 +62,7 @@ import Testing
             ("multi_dc_failover", "open_secondary", "fence_primary", writers),
             ("multi_dc_failover", "switch_clients", "fence_primary", writers),
             ("multi_dc_failover", "open_secondary", "mirror_is_off", "never at the same time: an unreachable mirror"),
-            ("multi_dc_failover", "take_lock", "ask_cto", approval),
+            ("multi_dc_failover", "take_lock", "choose_approver", approval),
             ("multi_dc_failover", "fence_primary", "take_lock", lock),
             ("multi_dc_failover", "release_lock", "record", lock),
             ("multi_dc_failover", "apply_offsets", "stop_mirroring", "'stop_mirroring' before 'apply_offsets'"),
@@ -85,7 +85,7 @@ import Testing
     @Test(
         arguments: sample([
             ("multi_dc_failover", " && steps.open_secondary.outcome == ''", " && steps.record.outcome == ''"),
-            ("multi_dc_failover", "        title: Block the primary's clients\n", "        if_failed: continue\n"),
+            ("multi_dc_failover", "        title: Fence the old cluster\n", "        if_failed: continue\n"),
             ("multi_dc_failback", " && steps.open_primary.outcome == ''", " && !steps.open_primary.succeeded"),
         ])
     )

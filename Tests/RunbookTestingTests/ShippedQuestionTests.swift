@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    @Test(arguments: try TestFixture.shipped().filter { $0.hasPrefix("runbooks/") && !$0.contains("superseded") })
+    @Test(arguments: try TestFixture.shipped().filter { $0.hasPrefix("runbooks/") })
     func `a notice has no ids, expressions or empty lists`(path: String) throws {
         let file = try #require(TestFixture.read(SourceFile(path: path, text: try TestFixture.text(path))).file)
         let runbook = path.replacing(".test.yaml", with: ".yaml")

@@ -440,7 +440,7 @@ steps:
       message: >-
         No failback: ${{ parameters.primary }} is not ready. A witness cannot reach it, a broker is unhealthy, clients
         are connected to it, or a check gave no clear result. ${{ run.reason }} ${{ steps.look_at_both.results.filter(r,
-        r.problem != '').map(r, r.target.name + ': ' + r.problem) }}
+        r.problem != '').map(r, r.target.name + ': ' + r.problem).join('; ') }}
   - id: stop_not_ready
     finish: { outcome: escalated, message: the primary is not ready }
 

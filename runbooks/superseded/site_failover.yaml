@@ -449,7 +449,7 @@ steps:
       message: >-
         ${{ parameters.primary }} is isolated, but ${{ parameters.secondary }} cannot take over, because it is unhealthy
         or unreachable. ${{ steps.assess_secondary.results.filter(r, r.problem != '').map(r, r.target.name + ': ' +
-        r.problem) }}
+        r.problem).join('; ') }}
   - id: stop_unfit
     finish: { outcome: escalated, message: the secondary is not healthy enough to take over }
 

@@ -35,7 +35,9 @@ struct NoticeSummary {
         let subject = self.notice.title.trimmingPrefix("\(self.notice.cluster ?? ""): ")
         let body = self.body.trimmingPrefix("[\(self.notice.cluster ?? "")] ").split(whereSeparator: \.isNewline)
             .joined(separator: " ")
-        return body.hasPrefix(subject) ? "\(self.headline.dropLast(subject.count))\(body)" : "\(self.headline). \(body)"
+        return body.hasPrefix(subject)
+            ? "\(self.headline.dropLast(subject.count))\(body)"
+            : "\(self.headline)\(body.first?.isLowercase == true ? ";" : ".") \(body)"
     }
 
     private static func lead(of notice: OutboxMessage) -> String {

@@ -59,9 +59,9 @@ package struct Loss: Hashable, Sendable {
         var lines = [known + (shares.isEmpty ? "." : " (\(shares.joined(separator: ", "))).")]
         lines.append(
             isLive
-                ? "Until \(direction.source) is fenced, an estimated \(rate) are added."
+                ? "The write rate of \(direction.source) is about \(rate)."
                 : "An estimated \(self.estimated ?? 0) more were written in the \(age.rounded) since \(direction.source) "
-                    + "was measured, if its clients kept writing \(rate). The estimate grows until it is fenced."
+                    + "was measured, if its clients kept writing \(rate)."
         )
         var unknown = unmeasured.isEmpty ? [] : ["the lag of \(unmeasured.shortList)"]
         unknown += isLive ? [] : ["the real number of writes since the measurement, and any topics created since"]

@@ -75,6 +75,16 @@ extension Diagnostic {
         )
     }
 
+    static func rollbackOutsideEnding(_ name: String, at span: SourceSpan, known: [String]) -> Self {
+        self.error(
+            650,
+            "'finally' and 'on_failure' have no step '\(name)'",
+            at: span,
+            help: "'rollback' lists the ids of steps in those lists, outside their loops and calls",
+            typo: DidYouMean.typo(for: name, among: known)
+        )
+    }
+
     static func builtInRoleIsNoQuorum(_ role: String, at span: SourceSpan) -> Self {
         self.error(650, "the built-in role '\(role)' is not a quorum", at: span, help: "remove it from 'quorums'")
     }

@@ -366,7 +366,8 @@ package final class Engine: Sendable {
             refusal = try await self.holdAgainstStart(of: binding, hasLocks: true)
                 .map {
                     binding.requestedBy == Self.daemonName
-                        ? $0 : "\($0); use --skip-held to leave out the held nodes, or --force to change them anyway"
+                        ? $0
+                        : "\($0); start it after the hold, or use --skip-held to leave out the held nodes, or --force to change them anyway"
                 }
         }
         return try await self.execute(

@@ -27,6 +27,8 @@ package struct Hold: Hashable, Sendable, Codable {
     var isFullStop: Bool?
     /// Whether its run has succeeded, and meant to leave its nodes stopped; `nil` means `false`.
     package internal(set) var isIntended: Bool?
+    /// Whether its nodes are the mirrors of the direction that is not in use; the failover's readiness check watches those.
+    package internal(set) var isStandby: Bool?
     /// The time at which an unfinished run has claimed each of its nodes, by name.
     var claimTimes: [String: Instant]?
     /// The `deadline` of its run's runbook, after which it no longer excuses a node.
@@ -75,7 +77,8 @@ package struct Hold: Hashable, Sendable, Codable {
         if let run = self.run {
             let verb = self.until == nil ? "\(present) held" : "\(past) left down"
             return "\(subject) \(verb) by run \(run) of '\(self.reason)'"
-                + (excuse == nil ? "" : " (on purpose, and excused until \(end))")
+                + (self.isStandby == true
+                    ? " (on purpose)" : excuse == nil ? "" : " (on purpose, and excused until \(end))")
         }
         let verb = "\(self.isActive(at: moment) ? present : past) \(self.runbook == nil ? "held" : "silenced")"
         return "\(subject) \(verb) by \(self.by) until \(end) (\(self.reason))"
@@ -98,6 +101,7 @@ package struct Hold: Hashable, Sendable, Codable {
         case identities = "identities"
         case isFullStop = "is_full_stop"
         case isIntended = "is_intended"
+        case isStandby = "is_standby"
         case claimTimes = "claim_times"
         case runDeadline = "run_deadline"
     }

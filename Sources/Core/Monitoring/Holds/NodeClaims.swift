@@ -339,6 +339,8 @@ package struct NodeClaims: Sendable {
         }
         (hold.until, hold.claimTimes, hold.runDeadline) = (moment, nil, nil)
         hold.isIntended = hold.nodes.isSubset(of: stopped) ? true : nil
+        let areMirrors = hold.nodes.allSatisfy { self.inventory?[$0]?.roles == ["mirror"] }
+        hold.isStandby = hold.isIntended == true && areMirrors ? true : nil
         self.stored = self.stored(without: hold.nodes) { $0.run != nil } + [self.identifying(hold)]
         while !Self.fits(self.stored), let oldest = self.stored.firstIndex(where: { !$0.isActive(at: moment) }) {
             self.stored.remove(at: oldest)

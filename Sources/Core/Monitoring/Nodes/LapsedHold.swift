@@ -9,14 +9,16 @@ struct LapsedHold: Hashable, Sendable {
     let run: RunID?
     /// The start of the hold, if its run meant to leave the node stopped and that still excuses it.
     private let intendedSince: Instant?
+    let isStandby: Bool
 
     init(_ hold: Hold, on node: NodeName, at moment: Instant) {
         (self.text, self.run) = (hold.text(for: node, at: moment), hold.run)
+        self.isStandby = hold.isStandby == true
         self.intendedSince = hold.endOfExcuse(after: moment) == nil ? nil : hold.since
     }
 
     /// Whether a failure is the stop that the run intended, and not an outage that the run found.
     func intends(failureSince start: Instant) -> Bool {
-        self.intendedSince.map { $0 <= start } ?? false
+        self.isStandby || self.intendedSince.map { $0 <= start } == true
     }
 }

@@ -36,6 +36,7 @@ extension NoticeRoutes {
         daemon: Driver?,
         to changes: inout OutboxChanges
     ) -> [IncidentNotice] {
+        run.remarks.isAdHoc = run.binding.plan.runbook == Plan.adHocRunbook
         run.remarks.wasSeen = daemon?.isFollowed != false && run.binding.incident == nil
         run.remarks.add(event)
         var logged: [IncidentNotice] = []
@@ -80,7 +81,7 @@ extension NoticeRoutes {
         case .paused(_, let report, _):
             message.id = "\(id)-paused-\(moment.milliseconds)"
             let rows = run.add(message, to: watching.isEmpty ? plan.failureChannels : watching, &changes)
-            if message.isQuiet == true, !report.isOnlyFrozen || !report.stopped.isEmpty {
+            if message.isQuiet == true, !report.isHarmlessWait {
                 changes.added += self.reminders(of: rows, after: self.escalation.patience, key: run.pauseKey)
             }
         case .cleanupFailed(_, let step, _, let own):

@@ -80,7 +80,7 @@ struct OutageSurvey {
         sighting.excuse =
             record.excuse(ofFailureSince: problem.since, losingQuorum: loss?.isQuorum == true, at: self.now)?.text
         sighting.leftBy = record.leftDownBy?.run
-        if let lapse = record.leftDownBy, lapse.intends(failureSince: problem.since), loss == nil {
+        if let lapse = record.leftDownBy, lapse.intends(failureSince: problem.since), loss == nil || lapse.isStandby {
             (sighting.excuse, sighting.isIntended) = (lapse.text, true)
         }
         if record.leftDownBy != nil || record.hold?.claim.map({ $0.until <= self.now }) == true {

@@ -128,7 +128,7 @@ extension IncidentNotice {
         )
         let isHarmless = report.stopped.isEmpty && !ProblemPhrase.dataRisk.occurs(in: report.text)
         self.init(isHarmless ? .warning : .critical, parts.text, isNew ? .failure : .requested)
-        self.isQuiet = isNew && (run.isManual || report.pauses.last?.cause == .freeze)
+        self.isQuiet = isNew && (run.isManual || report.isHarmlessWait || report.pauses.last?.cause == .freeze)
     }
 }
 

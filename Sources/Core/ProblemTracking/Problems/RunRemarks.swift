@@ -26,6 +26,8 @@ package struct RunRemarks: Hashable, Sendable {
     package var hasAsked = false
     /// Whether the operator who started it was following it when it ended.
     package var wasSeen = false
+    /// Whether it is one command from `selfheal exec`, which has no later steps to leave undone.
+    package var isAdHoc = false
     /// Whether a `notify` step has sent a warning or a critical notice.
     private var hasPaged = false
     /// Whether only the cleanup remains.
@@ -136,7 +138,7 @@ package struct RunRemarks: Hashable, Sendable {
         guard outcome == .cancelled, !self.isDenied else {
             return outcome?.isEarly == true && self.isDenied
         }
-        return self.hasUndone && !self.statuses.contains(.done)
+        return (self.hasUndone || self.statuses.contains(.undone)) && !self.statuses.contains(.done)
     }
 
     package func isFailure(_ outcome: RunOutcome?) -> Bool {
@@ -169,7 +171,9 @@ package struct RunRemarks: Hashable, Sendable {
     /// Whether its starter has seen the result, and it has changed nothing that concerns anyone else.
     package var concernsOnlyItsStarter: Bool {
         let isUnchanged = !self.hasActed || self.wereAllUnsent == true && self.openChanges.isEmpty
-        return self.wasSeen && isUnchanged && self.stoppedCleanup == nil
+        return self.wasSeen
+            && (isUnchanged || self.isAdHoc && self.leftBehind == nil && !self.statuses.contains(.halfDone))
+            && self.stoppedCleanup == nil
     }
 
     /// Whether the pages of a manual run must stay open after its end.

@@ -15,6 +15,8 @@ struct ChangeLog: Hashable, Sendable {
     /// The step whose undo is being handled.
     var undoing: StepKey?
     var hasRolledBack = false
+    /// The outcomes of the steps that the runbook declares as its `rollback`, by id.
+    fileprivate var rollback: [String: Outcome] = [:]
     var consent = UndoConsent()
     /// The undos and cleanups that have run on a node of their step, and so do not cover its other nodes.
     fileprivate var reversalsByNode: Set<StepKey> = []
@@ -126,6 +128,9 @@ extension RunContext {
             return
         }
         let (state, plan) = (step.planned.state, self.plan)
+        if plan.assumptions?.rollback?.contains(state.step.text) == true, self.frame == nil {
+            self.changes?.value.rollback[state.step.text] = done.outcome
+        }
         let hasFailed = done.outcome != .succeeded && done.outcome != .skipped
         let isIgnored = (done.next ?? state.routes.destination(of: done.outcome)) == state.routes.succeeded
         let isFirstStop = done.finish?.outcome.isEarly == true && self.changes?.value.isCutShort[step.key.list] == nil
@@ -153,6 +158,12 @@ extension RunContext {
         for node in self.owners(of: step, on: nil) {
             self.changes?.value[node].failures.append(step.key)
         }
+    }
+
+    /// Whether each step of the declared `rollback` has succeeded or was not needed, and at least one has run.
+    var isRolledBack: Bool {
+        let outcomes = (self.plan.assumptions?.rollback ?? []).map { self.changes?.value.rollback[$0] }
+        return outcomes.contains(.succeeded) && outcomes.allSatisfy { $0 == .succeeded || $0 == .skipped }
     }
 
     /// Records that a list has reached its end, whatever has failed on the way.

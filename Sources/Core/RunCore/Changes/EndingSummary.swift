@@ -32,7 +32,7 @@ package struct EndingSummary: Hashable, Sendable {
 
     package var results: [Result]
     package var leftovers: Leftovers
-    /// The nodes that a successful run means to leave stopped.
+    /// The nodes that a run means to leave stopped, after its success or its declared rollback.
     package var retired: [NodeName] = []
 
     /// Whether it says more than that nodes are done.
@@ -80,7 +80,15 @@ extension RunContext {
     }
 
     func summary(after outcome: RunOutcome) -> EndingSummary {
-        let (log, leftovers) = (self.changes?.value ?? ChangeLog(), self.leftovers(after: outcome))
+        var (log, leftovers) = (self.changes?.value ?? ChangeLog(), self.leftovers(after: outcome))
+        let isRolledBack = outcome.isEarly && self.isRolledBack
+        let retired = leftovers.stopped.filter { (!outcome.isEarly || isRolledBack) && self.isIntended($0, log) }
+        if isRolledBack {
+            for node in log.nodes.keys {
+                log[node].rollBack()
+            }
+            leftovers.stopped.removeAll(where: retired.contains)
+        }
         let out = Set<NodeName?>(leftovers.stopped.map(\.node) + leftovers.drained.map(\.node) + leftovers.down)
         var results = log.nodes.keys.compactMap { node in
             outcome.isEarly
@@ -90,13 +98,17 @@ extension RunContext {
             let unreached = self.plannedNodes.subtracting(results.compactMap(\.node))
             results += unreached.map { EndingSummary.Result(node: $0, status: .notTried) }
         }
+        let isOnlyLocalRollback = isRolledBack && !results.contains { $0.node != nil && $0.status == .undone }
         // The outcome and its reason already describe local work, and finished elements that are no nodes.
         results.removeAll { result in
-            guard let node = result.node else { return result.status != .tolerated }
+            guard let node = result.node else { return result.status != .tolerated && !isOnlyLocalRollback }
             return result.status == .done && self.inventory[node] == nil
         }
-        let retired = outcome.isEarly ? [] : leftovers.stopped.filter { self.isIntended($0, log) }.map(\.node)
-        return EndingSummary(results: results.sorted { $0.name < $1.name }, leftovers: leftovers, retired: retired)
+        return EndingSummary(
+            results: results.sorted { $0.name < $1.name },
+            leftovers: leftovers,
+            retired: retired.map(\.node)
+        )
     }
 
     /// Whether a stop's runbook declares that it may last, or no step can have been meant to end it.

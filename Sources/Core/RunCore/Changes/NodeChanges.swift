@@ -79,6 +79,14 @@ struct NodeChanges: Hashable, Sendable {
         return !own.isEmpty
     }
 
+    /// Marks all changes as undone, except for those that may still happen.
+    mutating func rollBack() {
+        for index in self.entries.indices where [.done, .interrupted].contains(self.entries[index].state) {
+            (self.entries[index].state, self.entries[index].loadedBy) = (.undone, [])
+        }
+        self.isChangedByOnFailure = false
+    }
+
     /// Records that a service has dropped everything that it had loaded.
     mutating func unload(_ service: String?) {
         for index in self.entries.indices {

@@ -36,6 +36,8 @@ struct ForecastWork: Sendable {
         self.link = hasTargets ? " on" : " for"
         if state.title == nil, role == .undo || role == .cleanup, let owner = plan.owner(of: id.region) {
             self.verb = "\(role == .undo ? "undo" : "clean up after") '\(owner.words)'"
+        } else if state.title == nil, effect == .changes, let title = plan.title(ofCallAround: id.region) {
+            self.verb = "run '\(title)'"
         } else {
             self.verb = state.title == nil && state.origin != nil ? state.words.lowercased() : "run '\(state.words)'"
         }
@@ -52,6 +54,11 @@ struct ForecastWork: Sendable {
         self.unknownNodes = self.unknownNodes ?? other.unknownNodes
     }
 
+    /// Its importance to an approver: the harm, and then whether it changes nodes.
+    var rank: Int {
+        self.effect.harm * 2 + (self.nodesText == nil ? 0 : 1)
+    }
+
     var text: String {
         self.nodesText.map { "\(self.verb)\(self.link) \($0)" } ?? self.verb
     }
@@ -61,6 +68,18 @@ struct ForecastWork: Sendable {
         let more = shown.count < self.nodes.count ? "\(self.nodes.count - shown.count) more" : nil
         let names = shown.map(\.text) + [more, self.unknownNodes].compactMap { $0 }
         return names.last.map { "\(names.dropLast().joined(separator: ", "))\(names.count > 1 ? " and " : "")\($0)" }
+    }
+}
+
+extension Plan {
+    /// Returns the title of the innermost call that has this list, which says why a building block is used.
+    fileprivate func title(ofCallAround region: RegionID) -> String? {
+        guard region != Plan.main,
+            let (id, state) = self.states.first(where: { $0.state.action.regions.contains(region) })
+        else {
+            return nil
+        }
+        return if case .call = state.action { state.title } else { self.title(ofCallAround: id.region) }
     }
 }
 

@@ -16,29 +16,33 @@ package struct GateForecast {
     private let gate: Gate
     private let machine: RunMachine
     private let approved: GateDryRun?
+    private let permitted: PermittedChanges
 
     /// Creates a forecast; `approved` is `nil` if the dry run did not end in time.
     package init(at gate: Gate, of machine: RunMachine, approved: GateDryRun?) {
         (self.gate, self.machine) = (gate, machine)
         self.approved = approved?.ending == nil ? nil : approved
+        self.permitted = PermittedChanges(at: gate, of: machine)
     }
 
     /// The expected changes and the worst other one, and on a second line the result of a denial and of no answer.
     package var text: String {
         let (deadline, changes) = (self.deadline, self.approved?.changes ?? [])
-        let room = Self.wordLimit - min(self.gate.question.wordCount, Self.messageLimit) - deadline.wordCount
-        var shown = changes.contains(where: \.isCertain) ? changes.filter(\.isCertain) : changes
-        let permitted = self.permitted
+        let words = self.gate.question.split(separator: "\n").filter { !$0.hasPrefix("Risk") }.joined(separator: " ")
+        let room = Self.wordLimit - min(words.wordCount, Self.messageLimit) - deadline.wordCount
+        // A certain local command, such as taking a lock, must not hide the changes on nodes that it prepares.
+        let isTelling = changes.contains { $0.isCertain && $0.work.rank > 0 }
+        var shown = isTelling ? changes.filter(\.isCertain) : changes
+        let permitted = self.unfinishedWork
         while true {
             let sentences = [
                 self.expectation(shown, omitting: changes.count - shown.count),
                 self.worst(of: permitted, besides: shown),
             ]
             let action = sentences.compactMap { $0 }.joined(separator: " ")
-            // Of equal steps the earlier ones are left out, because they usually prepare the last.
+            // Of equal steps the later ones are left out.
             guard action.wordCount > room, shown.count > 1,
-                let least = shown.indices.min(by: { shown[$0].work.effect.harm < shown[$1].work.effect.harm }
-                )
+                let least = shown.indices.reversed().min(by: { shown[$0].work.rank < shown[$1].work.rank })
             else {
                 return Briefing(action: action, deadline: deadline).text
             }
@@ -51,47 +55,44 @@ package struct GateForecast {
     private func expectation(_ shown: [GateDryRun.Change], omitting omitted: Int) -> String {
         guard let approved, let ending = approved.ending else {
             return "The forecast was not ready in time."
+                + (self.permitted.needsAnotherApproval ? " Selfheal expects to ask again before any change." : "")
         }
         let lead = "If you approve, \(self.machine.binding.retry == nil ? "Selfheal" : "this retry")"
-        guard let first = shown.first else {
+        guard !shown.isEmpty else {
             guard case .finishes(let isEarly) = ending, !approved.mayAsk else {
                 return "\(lead) expects to ask again before any change."
             }
             return "\(lead) expects to \(isEarly ? "stop early, without a change" : "change nothing")."
         }
-        let verbs = Set(shown.map(\.work.verb))
+        let (verbs, isCertain) = (Set(shown.map(\.work.verb)), shown.allSatisfy(\.isCertain))
         let stages = ForecastStage.all(
-            of: approved.commands.filter { $0.isCertain == first.isCertain && verbs.contains($0.work.verb) }.map(\.work)
+            of: approved.commands.filter { ($0.isCertain || !isCertain) && verbs.contains($0.work.verb) }.map(\.work)
         )
         // A loop that alternates between hosts has too many stages to list.
         let work =
             stages.count > shown.count + 1
             ? "repeat these steps in turn: \(shown.map(\.work.text).joined(separator: "; "))"
             : stages.map(\.text).joined(separator: ", then ")
-        let bound = first.isCertain && !approved.changes.allSatisfy(\.isCertain) ? "up to " : ""
+        let bound = !approved.changes.allSatisfy(\.isCertain) ? "up to " : ""
         let more = omitted == 0 ? "" : " (and \(bound)\(omitted.counted("other step")))"
         let next = if case .asks = ending { ", then ask again" } else { "" }
-        return "\(lead) \(first.isCertain ? "expects to" : "may") \(work)\(more)\(next)."
+        return "\(lead) \(isCertain ? "expects to" : "may") \(work)\(more)\(next)."
     }
 
-    /// The changes that can follow without another approval.
-    private var permitted: [ForecastWork] {
-        let (context, changes) = (self.machine.knowledge, self.approved?.changes ?? [])
-        // A retry asks before it repeats finished work.
-        let finished = Set((context.progress?.commands ?? []).filter(\.state.isCompleted).compactMap(\.target))
-            .subtracting(changes.flatMap(\.work.nodes))
-        return changes.map(\.work)
-            + self.gate.touches.flatMap { touch -> [ForecastWork] in
-                let nodes = touch.nodes?.filter { self.approved == nil || !finished.contains($0) }
-                return (nodes == [] ? [] : context.plan.changes(withoutApprovalIn: touch.state)).map { id in
-                    let action = context.plan[id].action
-                    let effect = touch.effect ?? action.acting?.effect ?? .changes
-                    var work = ForecastWork(effect, on: nodes ?? [], at: id, in: context.plan)
-                    if case .run(let command) = action, command.targets != nil, nodes == nil {
-                        work.unknownNodes = "any node"
-                    }
-                    return work
-                }
+    /// The expected and the permitted changes; a retry asks before it repeats finished work.
+    private var unfinishedWork: [ForecastWork] {
+        guard let expected = self.approved?.changes.map(\.work) else {
+            return self.permitted.work
+        }
+        let commands = self.machine.knowledge.progress?.commands ?? []
+        let finished = Set(commands.filter(\.state.isCompleted).compactMap(\.target)).subtracting(
+            expected.flatMap(\.nodes)
+        )
+        return expected
+            + self.permitted.work.compactMap { work in
+                var rest = work
+                rest.nodes.removeAll(where: finished.contains)
+                return rest.nodes.isEmpty && !work.nodes.isEmpty ? nil : rest
             }
     }
 
@@ -139,20 +140,6 @@ package struct GateForecast {
             return "the run leaves \(Set(stopped).sorted().abbreviatedList) out of service"
         }
         return "nothing \(self.machine.knowledge.hasChanged ? "more " : "")is changed"
-    }
-}
-
-extension Plan {
-    /// Returns a step if it is a change, or else the changes inside it that no gate precedes.
-    func changes(withoutApprovalIn id: StateID) -> [StateID] {
-        guard !self[id].isChange else {
-            return [id]
-        }
-        return self[id].action.regions.filter { !self[$0].states.isEmpty }.flatMap { region in
-            self[region].states.reachable(from: 0, by: \.nextWithoutApproval).sorted().flatMap {
-                self.changes(withoutApprovalIn: StateID(region: region, index: $0))
-            }
-        }
     }
 }
 

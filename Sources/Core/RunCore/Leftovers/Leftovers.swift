@@ -9,7 +9,7 @@ package struct Leftovers: Hashable, Sendable {
     /// The number of items of each kind that ``lines`` names.
     private static let listLimit = 12
 
-    package let stopped: [StoppedNode]
+    package internal(set) var stopped: [StoppedNode]
     /// The completed steps whose `undo` has not run; empty if the run succeeded.
     package let notUndone: [StepKey]
     /// The steps whose `cleanup` did not succeed.

@@ -116,6 +116,11 @@ package struct PauseReport: Hashable, Sendable {
         self.pauses.allSatisfy { $0.cause == .freeze }
     }
 
+    /// Whether it continues without an operator, and has no node out of service meanwhile.
+    package var isHarmlessWait: Bool {
+        self.stopped.isEmpty && self.pauses.allSatisfy { [.freeze, .hold, .lock, .limit].contains($0.cause) }
+    }
+
     /// Whether the run asks about commands that may all be skipped.
     package var offersSkip: Bool {
         let questions = self.pauses.filter(\.isAboutOneCommand)

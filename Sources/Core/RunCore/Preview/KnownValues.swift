@@ -89,7 +89,7 @@ struct KnownValues: Sendable {
 
 extension RunMachine {
     /// Returns the preview for the approvers of a gate, with the results and variables that the run has so far.
-    package func preview(at gate: Gate) -> PlanPreview {
+    package func preview(at gate: Gate, coversAllRuns: Bool = false) -> PlanPreview {
         var open: KnownValues.OpenGate?
         let plan = self.binding.plan
         self.eachStep { step in
@@ -97,6 +97,11 @@ extension RunMachine {
                 open = .init(region: step.state.region, scopes: asking.scopes, reach: step.planned.reach(in: plan))
             }
         }
-        return PlanPreview(of: self.binding, unsettled: [], known: KnownValues(in: plan, at: open))
+        return PlanPreview(
+            of: self.binding,
+            unsettled: [],
+            known: KnownValues(in: plan, at: open),
+            coversAllRuns: coversAllRuns
+        )
     }
 }

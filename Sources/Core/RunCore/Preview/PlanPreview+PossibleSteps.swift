@@ -12,8 +12,8 @@ extension PlanPreview {
         /// The step's index in ``PlanPreview/steps``.
         let position: Int
         let isSkipped: Bool
-        /// The indices of the states of its region that can follow it.
-        let next: [Int]
+        /// The step without the branches and the condition that are decided.
+        let state: PlanState
     }
 
     /// Returns the steps that some run can reach, in runbook order.
@@ -22,20 +22,25 @@ extension PlanPreview {
     package static func possibleSteps(of binding: RunBinding) -> [Step] {
         let plan = binding.plan
         let preview = PlanPreview(of: binding, unsettled: [], known: KnownValues(in: plan), coversAllRuns: true)
-        var pending = [Plan.main, plan.onFailure, plan.finally].compactMap { $0.map { StateID(region: $0, index: 0) } }
-        var unvisited = preview.decisions ?? [:]
-        var positions: [Int] = []
+        let starts = [Plan.main, plan.onFailure, plan.finally].compactMap { $0.map { StateID(region: $0, index: 0) } }
+        return preview.positions(from: starts, by: \.destinations).values.sorted().map { preview.steps[$0] }
+    }
+
+    /// Returns the index in ``steps`` of each step that can run from these on, and of the steps inside them.
+    func positions(from starts: [StateID], by next: (PlanState) -> [Int]) -> [StateID: Int] {
+        var (pending, unvisited) = (starts, self.decisions ?? [:])
+        var positions: [StateID: Int] = [:]
         while let id = pending.popLast() {
             guard let decision = unvisited.removeValue(forKey: id) else {
                 continue
             }
-            pending += decision.next.map { StateID(region: id.region, index: $0) }
+            pending += next(decision.state).map { StateID(region: id.region, index: $0) }
             if !decision.isSkipped {
-                positions.append(decision.position)
-                pending += preview.steps[decision.position].state.regions.map { StateID(region: $0, index: 0) }
+                positions[id] = decision.position
+                pending += decision.state.regions.map { StateID(region: $0, index: 0) }
             }
         }
-        return positions.sorted().map { preview.steps[$0] }
+        return positions
     }
 
     func widestExtent(of selection: Selection) -> ListBound.Extent {
@@ -59,8 +64,9 @@ extension PlanPreview {
             choice.ifUnknown = choice.branches.isEmpty ? nil : choice.ifUnknown
             narrowed.action = .choose(choice)
         }
-        let isSkipped = state.when.flatMap { self.truth(of: $0) } == false
-        let decision = Decision(position: self.steps.count, isSkipped: isSkipped, next: narrowed.destinations)
+        let runs = state.when.flatMap { self.truth(of: $0) }
+        narrowed.when = runs == true ? nil : state.when
+        let decision = Decision(position: self.steps.count, isSkipped: runs == false, state: narrowed)
         self.decisions?[id] = decision
     }
 

@@ -161,7 +161,7 @@ extension RunContext {
         self.work?.value.progress?.forecast?.nodes = reports.compactMap(\.target)
     }
 
-    /// Returns the earlier result of a reading or of an undecided branch, and the success of an `ensure`; `nil` in a real run.
+    /// Returns the earlier result of a reading, an expected timeout or an undecided branch, and the success of an `ensure`; `nil` in a real run.
     func predictedResult(of step: StepMachine) -> StepCompletion? {
         guard self.isForecast else {
             return nil
@@ -177,6 +177,16 @@ extension RunContext {
                 completion.next = step.planned.state.destinations(after: choice, of: .verb).first
                 return completion
             }
+        case .wait:
+            // The earlier run went on by the timeout's route, and never reached the step that follows a success.
+            let (routes, list) = (step.planned.state.routes, self.place(of: step).list)
+            let entered = [routes.timedOut, routes.succeeded].map { destination in
+                guard case .state(let index) = destination else { return false }
+                return self.progress?.entered.contains(list + self.plan[step.state.region].states[index].step.text)
+                    == true
+            }
+            return entered == [true, false] && self.continues(at: routes.timedOut, after: step)
+                ? StepCompletion(.timedOut) : nil
         case .probe, .run, .request:
             let reading = step.planned.isMutating ? nil : self.progress?.trace.readings[self.place(of: step).firstVisit]
             return reading.map { self.completion(of: step, with: $0.results) }

@@ -427,7 +427,8 @@ struct RunbookMachine: Hashable, Sendable {
             }
             self.verdict = .escalated
             context.failedStep = wasFine ? key.text : context.failedStep
-            context.reason = context.reason.isEmpty ? stop.reason : "\(context.reason); \(stop.reason)"
+            let first = context.reason.dropLast(context.hidesIDs && context.reason.hasSuffix(".") ? 1 : 0)
+            context.reason = first.isEmpty ? stop.reason : "\(first); \(stop.reason)"
             context.note(.cleanupStopped(key, reason: wasFine ? stop.reason : context.reason, channels: stop.channels))
         case .finished(let finish) where wasFine && (finish.outcome == .failed || finish.outcome == .escalated):
             (self.verdict, self.finish, context.reason) = (finish.outcome, finish, finish.reason)

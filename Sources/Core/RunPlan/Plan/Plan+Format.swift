@@ -7,7 +7,7 @@ extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
         if self.regions.contains(where: { $0.states.contains(where: \.action.runsScriptFile) })
-            || self.locks.contains(where: { $0.sharing != nil })
+            || self.locks.contains(where: { $0.sharing != nil }) || self.assumptions?.rollback != nil
         {
             return 4
         }

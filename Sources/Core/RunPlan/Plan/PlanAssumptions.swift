@@ -7,7 +7,7 @@ package import RunVocabulary
 ///
 /// The verifier chooses defaults for those that are absent.
 ///
-/// They do not affect a run. Like the properties, they are part of the plan, so an approval also covers what was
+/// They change no step of a run. Like the properties, they are part of the plan, so an approval also covers what was
 /// verified.
 package struct PlanAssumptions: Hashable, Sendable, Codable {
     package var faults: Int?
@@ -31,6 +31,8 @@ package struct PlanAssumptions: Hashable, Sendable, Codable {
     package var leftStopped: [String]?
     /// The selections whose nodes the runbook may wipe while they run.
     package var liveWipes: [String]?
+    /// The steps of `finally` or `on_failure` that together reverse all changes of a run.
+    package var rollback: [String]?
     /// `true` for a building block, whose caller reports its failures.
     package var callerNotifies: Bool?
 
@@ -50,6 +52,7 @@ package struct PlanAssumptions: Hashable, Sendable, Codable {
         case fullStop = "fullStop"
         case leftStopped = "leftStopped"
         case liveWipes = "liveWipes"
+        case rollback = "rollback"
         case callerNotifies = "callerNotifies"
     }
 }

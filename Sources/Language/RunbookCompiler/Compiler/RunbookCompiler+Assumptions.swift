@@ -8,7 +8,7 @@ import RunbookSource
 
 /// Compiles `assume:`, and checks that the assumptions refer to this runbook and are satisfiable.
 extension RunbookCompiler {
-    mutating func assumptions(_ syntax: AssumptionsSyntax) -> PlanAssumptions {
+    mutating func assumptions(_ syntax: AssumptionsSyntax, endings: [RegionID]) -> PlanAssumptions {
         var assumptions = PlanAssumptions()
         assumptions.faults = syntax.faults?.value
         assumptions.lies = syntax.lies?.value
@@ -28,8 +28,17 @@ extension RunbookCompiler {
         assumptions.fullStop = syntax.fullStop?.filter { self.isSelection($0) }.map(\.value)
         assumptions.leftStopped = syntax.leftStopped?.filter { self.isSelection($0) }.map(\.value)
         assumptions.liveWipes = syntax.liveWipes?.filter { self.isSelection($0) }.map(\.value)
+        assumptions.rollback = syntax.rollback.map { self.steps($0, in: endings) }
         assumptions.callerNotifies = syntax.callerNotifies ? true : nil
         return assumptions
+    }
+
+    private mutating func steps(_ names: [Spanned<String>], in endings: [RegionID]) -> [String] {
+        let known = endings.flatMap { self.regions[$0.index].states }.map(\.step.text)
+        for name in names where !known.contains(name.value) {
+            self.report(.rollbackOutsideEnding(name.value, at: name.span, known: known))
+        }
+        return names.map(\.value)
     }
 
     private mutating func calledRunbooks(_ names: [Spanned<String>]) -> [String] {

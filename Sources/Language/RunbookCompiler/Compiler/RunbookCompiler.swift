@@ -173,7 +173,8 @@ package struct RunbookCompiler {
         plan.triggers = syntax.triggers.compactMap { self.trigger($0, giving: plan.parameters) }
         plan.alerts = syntax.alerts.isEmpty ? nil : syntax.alerts.map { self.alert($0) }
         plan.properties = syntax.properties.flatMap { self.properties($0) }
-        plan.assumptions = syntax.assumptions.map { self.assumptions($0) }
+        let endings = [plan.onFailure, plan.finally].compactMap { $0 }
+        plan.assumptions = syntax.assumptions.map { self.assumptions($0, endings: endings) }
         plan.regions = self.regions
         self.addToolSettings(to: &plan)
         plan.clusters = self.clusterNames.isEmpty ? nil : self.clusterNames

@@ -59,6 +59,11 @@ extension KeyTable {
                 "The selections whose nodes may be wiped while they run, so that 'verify' does not warn."
             ),
             Key(
+                "rollback",
+                .texts,
+                "The steps of 'finally' or 'on_failure' that together reverse all changes, which are then reported as undone."
+            ),
+            Key(
                 "caller_notifies",
                 .bool,
                 default: false,

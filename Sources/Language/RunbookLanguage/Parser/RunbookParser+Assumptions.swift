@@ -47,6 +47,7 @@ extension RunbookParser {
         syntax.fullStop = reader.texts("full_stop")
         syntax.leftStopped = reader.texts("left_stopped")
         syntax.liveWipes = reader.texts("live_wipes")
+        syntax.rollback = reader.texts("rollback")
         syntax.callerNotifies = reader.flag("caller_notifies")
         reader.finish()
         return syntax

@@ -205,6 +205,7 @@ package struct AssumptionsSyntax: Sendable {
     package var fullStop: [Spanned<String>]?
     package var leftStopped: [Spanned<String>]?
     package var liveWipes: [Spanned<String>]?
+    package var rollback: [Spanned<String>]?
     package var callerNotifies = false
 }
 

@@ -53,9 +53,9 @@ extension ApprovalGate {
 }
 
 extension Gate {
-    /// The title, or else the key by which an approver selects the gate.
+    /// The title, or else the id as separate words.
     var shownName: String {
         let name = self.step.stepName
-        return self.title == name.text ? name.entryGateTitle ?? self.step.text : self.title
+        return self.title == name.text ? name.entryGateTitle ?? name.text.replacing("_", with: " ") : self.title
     }
 }

@@ -206,7 +206,8 @@ extension ControlService {
                 throw ControlFailure(
                     .conflict,
                     refusal,
-                    help: "use --skip-held to leave out the held nodes, or --force to change them anyway"
+                    help:
+                        "start it after the hold, or use --skip-held to leave out the held nodes, or --force to change them anyway"
                 )
             }
         } catch {

@@ -83,7 +83,7 @@ extension Plan {
     }
 
     private func item(of state: PlanState) -> OutlineItem {
-        var item = OutlineItem(title: state.displayName, verb: state.action.verb)
+        var item = OutlineItem(title: state.words, verb: state.action.verb)
         if let effect = state.action.acting?.effect, effect.isMutating {
             item.effect = effect.rawValue
             item.isIrreversible = effect.endangersData && state.undo == nil

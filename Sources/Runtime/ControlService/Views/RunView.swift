@@ -278,8 +278,8 @@ struct RunView: Sendable {
             .map { id in
                 let role = plan[id.region].role
                 return role == .undo || role == .cleanup
-                    ? "the \(role.rawValue) of \((plan.owner(of: id.region) ?? plan[id]).displayName)"
-                    : plan[id].displayName
+                    ? "the \(role.rawValue) of \((plan.owner(of: id.region) ?? plan[id]).words)"
+                    : plan[id].words
             }
             .filter { seen.insert($0).inserted }
     }

@@ -139,7 +139,7 @@ extension ClusterMonitor {
 
     private func ended(_ run: RunID, of runbook: String, _ outcome: RunOutcome, wasSeen: Bool = false) async {
         var remarks = await self.engine.remarks(of: run)
-        remarks.wasSeen = wasSeen
+        (remarks.wasSeen, remarks.isAdHoc) = (wasSeen, runbook == Plan.adHocRunbook)
         let hasLeftDoubt = await self.engine.hasLeftDoubt(run)
         self.metrics.ended(runbook, outcome, cluster: self.label)
         self.log(.warning, "run_ended", "run \(run) ended as \(outcome.rawValue)", self.about(run.text))

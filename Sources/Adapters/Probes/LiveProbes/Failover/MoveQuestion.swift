@@ -39,8 +39,11 @@ struct MoveQuestion {
         let skips = loss.skips.lines(withBounds: self.isPlanned ? isLocked : !self.found.isSourceServing)
         // A planned move waits for the copy, so only the faults of a mirror that should already run are news.
         let risks = self.isPlanned && (!self.found.isMirrored || isLocked) ? self.siteRisks : self.risks
-        let bound = loss.allowance.map { ["Risk: An approval accepts up to \($0) lost records."] } ?? []
-        let lost = [loss.text] + (self.found.isSourceServing || self.found.isHandedOver ? [] : bound)
+        let bound = loss.allowance.map { " An approval accepts up to \($0) lost records." } ?? ""
+        // The loss of a handover is past, and no answer changes it.
+        let lost =
+            self.found.isHandedOver
+            ? [] : [self.found.isSourceServing ? loss.text : "Risk: \(loss.text.replacing("\n", with: " "))\(bound)"]
         let lines = (self.isPlanned ? [] : lost) + skips + risks.map { "Risk: \($0)" } + self.notes
         return lines.isEmpty ? "The checks found no problem." : lines.joined(separator: "\n")
     }

@@ -38,7 +38,7 @@ extension StepLog {
         }
         for state in visit.label.state.action.regions.flatMap({ plan[$0].states })
         where state.origin != .implied && !["set", "finish"].contains(state.action.verb) {
-            addColumn(state.displayName, for: state, .loop)
+            addColumn(state.words, for: state, .loop)
         }
         for member in members where member.isReversal && columns[name(member.label.state, member.label.role)] == nil {
             addColumn(member.title, for: member.label.state, member.label.role)

@@ -39,9 +39,9 @@ struct StepLog: Sendable {
         /// The title without the iteration.
         var title: String {
             guard self.isReversal, let owner = self.label.owner else {
-                return self.label.state.displayName
+                return self.label.state.words
             }
-            return self.label.title ?? "\(self.label.role == .undo ? "Undo" : "Cleanup"): \(owner.displayName)"
+            return self.label.title ?? "\(self.label.role == .undo ? "Undo" : "Cleanup"): \(owner.words)"
         }
     }
 

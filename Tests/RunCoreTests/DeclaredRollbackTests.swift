@@ -1,0 +1,38 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunCore
+import RunPlan
+import RunVocabulary
+import Testing
+
+/// Tests the summary of a run whose `finally` reverses its changes.
+@Suite struct DeclaredRollbackTests {
+    @Test(arguments: [
+        ("rollback: [open]", "true", "nothing", "Undone: b1, b2"),
+        ("rollback: [open]", "true", "open on b1", "Left half done: b1"),
+        ("rollback: [open]", "false", "nothing", "Left half done: b1"),
+        ("faults: 1", "true", "nothing", "Left half done: b1"),
+    ])
+    func `only a declared rollback that succeeds undoes the changes`(
+        assumption: String,
+        condition: String,
+        failing: String,
+        summary: String
+    ) throws {
+        let steps = """
+              - { id: block, run: { targets: brokers, command: [block], effect: changes } }
+              - { id: ask, approve: { message: 'Go on?', from: [role:sre], timeout: 15m, on_timeout: refused } }
+            finally:
+              - { id: open, when: '\(condition)', run: { targets: brokers, command: [open], effect: changes } }
+            assume: { \(assumption) }
+            """
+        var run = try Transcript(runbook(steps))
+        try run.start()
+        try run.drain()
+        try run.vote("lin", .denied)
+        try run.drain(failing: failing)
+        #expect(try #require(run.machine.summary).text.hasPrefix(summary))
+    }
+}
