@@ -7,19 +7,14 @@ import RunPlan
 import RunVocabulary
 import RunbookCompiler
 
-/// Tracks the nodes that a path has taken down and has not seen to be back.
+/// Feeds a path's commands and checks to `TakedownRule`, and finds live wipes, weak waits and nodes that are left down.
 ///
 /// It judges by what the run does and observes. The model cannot know what a site's own health check means, so any
 /// check that passes after a node's start counts, unless the node did not answer it.
 struct OutageMonitor: Sendable {
-    /// The nodes on which a command that takes them down is running.
-    private var busy: UInt16 = 0
-    /// The nodes that the run has stopped and has not tried to start.
-    private var stopped: UInt16 = 0
-    /// Those nodes, and the ones that it has fenced or wiped, or has stopped although they were down already.
+    private var nodes = TakedownRule()
+    /// The nodes that the run has stopped, fenced or wiped, even if they were down already, and has not tried to start.
     private var halted: UInt16 = 0
-    /// The nodes that it has started, or whose command failed, and that it has not seen to be up since.
-    private(set) var away: UInt16 = 0
     /// The nodes that it has started without having stopped them, and has not seen to be up since.
     private var started: UInt16 = 0
     /// The nodes that did not answer a wait which passed, and have not been seen to be up since.
@@ -31,9 +26,9 @@ struct OutageMonitor: Sendable {
     private var lastWeakWait: StepKey?
 
     /// The nodes that are down, or have not been seen to be back.
-    var down: UInt16 {
-        self.busy | self.stopped | self.away
-    }
+    var down: UInt16 { self.nodes.down }
+    /// Those of them that a check can show to be back.
+    var away: UInt16 { self.nodes.away }
 
     /// Whether a node's return is still to be seen.
     var isWatching: Bool {
@@ -41,10 +36,10 @@ struct OutageMonitor: Sendable {
     }
 
     func mix(into fingerprint: inout StateFingerprint, _ live: PlanRelevance.Live, _ rules: OutageRules) {
-        let waits = self.busy != 0 || self.isWatching ? rules.waiting.contains(where: live.isAhead) : false
-        let isAhead = self.busy | self.away != 0 && (waits || rules.takingDown.contains(where: live.isAhead))
-        let open = isAhead ? UInt64(self.busy) << 16 | UInt64(self.away) : 0
-        fingerprint.mix(UInt64(self.halted) << 48 | UInt64(self.stopped) << 32 | open)
+        let waits = self.nodes.busy != 0 || self.isWatching ? rules.waiting.contains(where: live.isAhead) : false
+        let isAhead = self.nodes.busy | self.away != 0 && (waits || rules.takingDown.contains(where: live.isAhead))
+        let open = isAhead ? UInt64(self.nodes.busy) << 16 | UInt64(self.away) : 0
+        fingerprint.mix(UInt64(self.halted) << 48 | UInt64(self.nodes.stopped) << 32 | open)
         fingerprint.mix((self.isRefused ? 1 << 32 : 0) | UInt64(self.missed) << 16 | UInt64(waits ? self.started : 0))
     }
 
@@ -55,7 +50,8 @@ struct OutageMonitor: Sendable {
         let (node, effect) = (rules.bit(of: act.target), act.effectOnNode(in: rules.model.inventory))
         if act.effectClass == .promotes {
             // The old primary must stay down, or there would be two.
-            (self.stopped, self.halted) = (self.stopped & node, self.halted & node)
+            self.nodes.retire(~node)
+            self.halted &= node
         }
         guard let target = act.target else {
             // The model cannot tell which node a local command or a request starts.
@@ -69,9 +65,8 @@ struct OutageMonitor: Sendable {
         case .stops: self.lastStop = act.step
         default: return []
         }
-        if effect != .stops, self.stopped & node != 0 {
-            self.stopped &= ~node
-            self.away |= node
+        if effect != .stops, self.nodes.stopped & node != 0 {
+            self.nodes.start(node)
             return []
         }
         // A node that is down already is not taken down by the run.
@@ -84,9 +79,9 @@ struct OutageMonitor: Sendable {
         let findings = self.down & node == 0 ? self.weakWait(rules) + self.overlaps(of: act, in: steps, rules) : []
         if rules.waives(.backBeforeNext, in: steps) {
             // The earlier nodes count as back, so that a later step without a waiver is judged on its own.
-            self.away &= node
+            self.nodes.see(~node)
         }
-        self.busy |= node
+        self.nodes.beginTakedown(of: node)
         return findings
     }
 
@@ -118,25 +113,29 @@ struct OutageMonitor: Sendable {
         guard rules.mayOverlap & node == 0, !isFence else {
             return []
         }
-        return rules.groups.filter { $0.nodes & node != 0 && $0.nodes & self.down != 0 }.flatMap { group -> [Finding] in
-            let (others, width) = (group.nodes & self.down, rules.width(of: steps, in: group))
-            let rule: SharedRule = width > others.nonzeroBitCount ? .fewAtOnce : .backBeforeNext
-            guard !rules.waives(rule, in: steps) else {
+        return rules.groups.flatMap { group -> [Finding] in
+            let violation = self.nodes.violation(
+                takingDown: node,
+                of: group.nodes,
+                isWholeRole: group.isWhole,
+                width: rules.width(of: steps, in: group)
+            )
+            guard let violation, !rules.waives(violation.rule, in: steps) else {
                 return []
             }
             let wait =
-                rule == .fewAtOnce
+                violation.rule == .fewAtOnce
                 ? "take down fewer nodes at a time, with 'batch' or 'serial'"
                 : "start each node and wait for it before the next; a wait that does not mention the node needs 'means_up'"
             let help = "\(wait); \(rules.declaration("full_stop", for: group.nodes))"
             let takedown = "'\(act.step.stepName)' takes down \(rules.list(node))"
             var findings: [Finding] = []
-            if group.isWhole, others | node == group.nodes {
+            if violation.isTotal {
                 let text = "\(takedown), the last node of the role '\(group.role)'"
                 findings.append(rules.finding(.allNodesDown, at: act.step, text, help: help))
             }
-            if rule == .backBeforeNext {
-                let text = "\(takedown) before the run has seen \(rules.list(others)) to be back"
+            if violation.rule == .backBeforeNext {
+                let text = "\(takedown) before the run has seen \(rules.list(violation.others)) to be back"
                 findings.append(rules.finding(.nextNodeDown, at: act.step, text, help: help))
             }
             return findings
@@ -145,31 +144,31 @@ struct OutageMonitor: Sendable {
 
     /// Records the end of a command, or with no report that it was withdrawn.
     mutating func end(_ act: Action, _ report: CommandReport?, _ rules: OutageRules) {
-        if self.stopped | self.halted != 0, act.effectClass == .starts, let report,
+        if self.nodes.stopped | self.halted != 0, act.effectClass == .starts, let report,
             report.ending != .exited(status: act.successStatus)
         {
             // The run has tried, and a failed start may well be a reason not to start the other nodes.
-            (self.away, self.stopped, self.halted) = (self.away | self.stopped, 0, 0)
+            self.nodes.start(.max)
+            self.halted = 0
         }
         guard act.effectClass.takesDown, case let effect = act.effectOnNode(in: rules.model.inventory), effect.takesDown
         else {
             return
         }
         let target = rules.bit(of: act.target)
-        let (node, halts) = (target & (self.busy | self.away), effect == .stops || effect == .fences ? target : 0)
-        self.busy &= ~node
+        let halts = effect == .stops || effect == .fences ? target : 0
         switch report?.ending {
-        case nil, .notSent: break
-        case .exited(let status) where effect == .stops && act.isDone(with: status):
-            self.stopped |= node
+        case nil, .notSent: self.nodes.withdrawTakedown(of: target)
+        case .exited(let status) where act.isDone(with: status):
+            self.nodes.endTakedown(of: target, by: effect, isDone: true)
             self.halted |= halts
-            (self.away, self.started, self.missed) = (self.away & ~node, self.started & ~target, self.missed & ~target)
-        case .exited(let status):
-            self.away |= node & ~self.stopped
-            self.halted |= act.isDone(with: status) ? halts : 0
+            if effect == .stops {
+                (self.started, self.missed) = (self.started & ~target, self.missed & ~target)
+            }
+        case .exited: self.nodes.endTakedown(of: target, by: effect, isDone: false)
         default:
+            self.nodes.endTakedown(of: target, by: effect, isDone: false)
             // An operator or a `verify` may yet find that it took effect.
-            self.away |= node & ~self.stopped
             self.halted |= halts
         }
     }
@@ -177,7 +176,8 @@ struct OutageMonitor: Sendable {
     // MARK: Checks
 
     mutating func see(_ nodes: UInt16) {
-        (self.away, self.started, self.missed) = (self.away & ~nodes, self.started & ~nodes, self.missed & ~nodes)
+        self.nodes.see(nodes)
+        (self.started, self.missed) = (self.started & ~nodes, self.missed & ~nodes)
     }
 
     /// Takes a note of the run.
@@ -185,7 +185,7 @@ struct OutageMonitor: Sendable {
     /// `waits` has the subjects of the waits that were running before the event, and `silent` the nodes that did not
     /// answer its probe.
     mutating func take(_ note: RunNote, _ waits: [StepKey: WaitSubjects], silent: UInt16, _ rules: OutageRules) {
-        if case .left(let key, .refused, _) = note, self.stopped & rules.wiped != 0 {
+        if case .left(let key, .refused, _) = note, self.nodes.stopped & rules.wiped != 0 {
             self.isRefused = self.isRefused || rules.oversights.isGate(rules.places.step(key))
         }
         guard self.isWatching else {
@@ -237,7 +237,7 @@ struct OutageMonitor: Sendable {
         // old primary after a failover that has failed.
         let unsafe = rules.oversights.promotions.isEmpty ? rules.wiped : .max
         let rebuilt = outcome.isEarly && !self.isRefused ? unsafe : 0
-        if case let left = self.stopped & ~rules.mayStayStopped & ~rebuilt, left != 0 {
+        if case let left = self.nodes.stopped & ~rules.mayStayStopped & ~rebuilt, left != 0 {
             let text = "the run stops \(rules.list(left)), and ends as \(outcome.rawValue) \(start(left))"
             let help =
                 "give the step that stops a node a 'cleanup' that starts it; "

@@ -5,6 +5,7 @@ import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary
+import RunbookCompiler
 
 /// The history of a path that the properties need.
 struct PropertyMonitor: Hashable, Sendable {
@@ -49,14 +50,8 @@ struct PropertyMonitor: Hashable, Sendable {
     private var successes: [Success] = []
     private var channels: UInt64 = 0
     private var periods = PeriodRules.State()
-    /// Whether a notification was sent since the last step that probed or acted.
-    private var isNotifiedSinceWork = false
-    /// The iterations in which an approval was granted.
-    ///
-    /// It does not cover other iterations, and an empty text covers all.
-    private var grants: [String] = []
-    /// Whether the last gate closed without approval.
-    private var isRefused = false
+    private var reporting = ReportingRule()
+    private var approval = ApprovalRule()
     private var isCancelled = false
     /// The commands in doubt whose targets have not been probed since.
     private var doubts: [Doubt] = []
@@ -72,10 +67,10 @@ struct PropertyMonitor: Hashable, Sendable {
         for index in self.periods where live.canAct {
             fingerprint.mix(UInt64(index))
         }
-        let isGranted = !self.grants.isEmpty && rules.canEndangerData(live)
-        let flags: UInt64 = (self.isNotifiedSinceWork ? 1 : 0) | (isGranted ? 2 : 0) | (self.isCancelled ? 4 : 0)
-        fingerprint.mix(flags | (isGranted && self.isRefused ? 8 : 0))
-        for grant in self.grants where isGranted && !grant.isEmpty {
+        let isGranted = !self.approval.grants.isEmpty && rules.canEndangerData(live)
+        let flags: UInt64 = (self.reporting.isNotified ? 1 : 0) | (isGranted ? 2 : 0) | (self.isCancelled ? 4 : 0)
+        fingerprint.mix(flags | (isGranted && self.approval.isRefused ? 8 : 0))
+        for grant in self.approval.grants where isGranted && !grant.isEmpty {
             fingerprint.mix(grant)
         }
         for success in self.successes {
@@ -160,9 +155,8 @@ struct PropertyMonitor: Hashable, Sendable {
     }
 
     private mutating func notify(channels: [String], _ rules: PropertyRules) {
-        // A notice without channels notifies no one.
-        self.isNotifiedSinceWork = self.isNotifiedSinceWork || !channels.isEmpty
         for channel in channels {
+            self.reporting.notify()
             self.channels |= rules.bit(ofChannel: channel) ?? 0
         }
     }
@@ -170,10 +164,9 @@ struct PropertyMonitor: Hashable, Sendable {
     mutating func take(_ note: RunNote, _ rules: PropertyRules) -> [Finding] {
         switch note {
         case .entered(let key, _, _):
-            if self.isNotifiedSinceWork, rules.role(of: rules.places.step(key))?.isWork ?? false,
-                !rules.places.isFinal(key)
+            if self.reporting.isNotified, let role = rules.role(of: rules.places.step(key)), !rules.places.isFinal(key)
             {
-                self.isNotifiedSinceWork = false
+                self.reporting.enter(role.work)
             }
             return self.judge(key, maySkip: false, rules)
         case .left(let key, let outcome, _):
@@ -220,19 +213,16 @@ struct PropertyMonitor: Hashable, Sendable {
 
     private mutating func leave(_ key: StepKey, _ outcome: Outcome, _ rules: PropertyRules) {
         let step = rules.places.step(key)
-        if self.grants.contains(where: { !$0.isEmpty && $0.hasPrefix("\(key)[") }) {
-            // Steps after a loop may rely on an approval inside it.
-            self.grants.removeAll { $0.hasPrefix("\(key)[") }
-            self.grant(in: key.iteration)
-        }
-        guard outcome != .skipped, outcome != .cancelled, !key.isUndo, let role = rules.role(of: step) else {
+        self.approval.leave(loop: key.text, in: key.iteration)
+        guard !key.isUndo, let role = rules.role(of: step) else {
             return
         }
-        if role.mayFailSilently, outcome != .succeeded, !rules.places.isFinal(key) {
-            // A notification from another branch during this step was not about this step's failure.
-            self.isNotifiedSinceWork = false
+        if self.reporting.isNotified, !rules.places.isFinal(key) {
+            self.reporting.leave(role.work, as: outcome)
         }
-        self.isRefused = role.isGate ? outcome != .succeeded : self.isRefused
+        if role.isGate {
+            self.approval.closeGate(as: outcome, in: key.iteration)
+        }
         // A lost notification counts as sent, because no runbook can do more.
         guard outcome == .succeeded || outcome == .failed && role.isNotice else {
             return
@@ -242,16 +232,7 @@ struct PropertyMonitor: Hashable, Sendable {
         for order in rules.loops where order.first == step {
             self.successes.append(Success(step: order.first, iteration: key.iteration(of: order.loop)))
         }
-        if role.isGate {
-            self.grant(in: key.iteration)
-        }
         self.remediesDue.removeAll(where: role.remedied.contains)
-    }
-
-    private mutating func grant(in iteration: String) {
-        if !self.grants.contains(where: iteration.hasPrefix) {
-            self.grants = (self.grants.filter { !$0.hasPrefix(iteration) } + [iteration]).sorted()
-        }
     }
 
     // MARK: Property checks
@@ -303,17 +284,7 @@ struct PropertyMonitor: Hashable, Sendable {
         if act.effectClass.isMutating {
             findings += rules.periods.change(by: steps, in: &self.periods)
         }
-        let owner = rules.places.owner(ofCleanup: act.step)
-        let needsApproval =
-            act.effectClass.endangersData && rules.unapproved.isDisjoint(with: owner.map(rules.places.steps) ?? steps)
-        if needsApproval, !self.grants.contains(where: (owner ?? act.step).undone.hasPrefix) {
-            let what = self.grants.isEmpty ? "anything" : "this iteration"
-            let text = "no approver had approved \(what) before '\(act.summary)' (\(act.effectClass.rawValue))"
-            findings.append(Finding(property: .dataLossIsApproved, text: text))
-        } else if needsApproval, self.isRefused, !act.step.isUndo, owner == nil {
-            let text = "the last approval request before '\(act.summary)' (\(act.effectClass.rawValue)) was not granted"
-            findings.append(Finding(property: .dataLossIsApproved, text: text))
-        }
+        findings += self.approvalFindings(act, rules)
         if self.doubts.contains(where: { $0.isAbout(act, rules) }) {
             let text = "an earlier '\(act.summary)' was in doubt, and its result had not been checked"
             findings.append(Finding(property: .nothingIsRepeatedBlindly, text: text))
@@ -321,6 +292,24 @@ struct PropertyMonitor: Hashable, Sendable {
         findings += rules.quorumFindings(act, machine)
         self.inProgress.append(contentsOf: steps.filter { rules.isNamedTogether($0) })
         return findings
+    }
+
+    private func approvalFindings(_ act: Action, _ rules: PropertyRules) -> [Finding] {
+        let owner = rules.places.owner(ofCleanup: act.step)
+        let (key, isReversal) = (owner ?? act.step, owner != nil || act.step.isUndo)
+        guard let violation = self.approval.violation(by: act.effectClass, at: key.undone, isReversal: isReversal),
+            rules.unapproved.isDisjoint(with: rules.places.steps(key))
+        else {
+            return []
+        }
+        let command = "'\(act.summary)' (\(act.effectClass.rawValue))"
+        let text =
+            switch violation {
+            case .neverGranted: "no approver had approved anything before \(command)"
+            case .grantedForAnotherIteration: "no approver had approved this iteration before \(command)"
+            case .lastRequestRefused: "the last approval request before \(command) was not granted"
+            }
+        return [Finding(property: .dataLossIsApproved, text: text)]
     }
 
     func finish(_ outcome: RunOutcome, _ rules: PropertyRules) -> [Finding] {
@@ -342,13 +331,9 @@ struct PropertyMonitor: Hashable, Sendable {
                 break
             }
         }
-        switch outcome {
-        case .failed, .escalated:
-            if !self.isNotifiedSinceWork, !self.isCancelled {
-                let text = "the run ended as \(outcome.rawValue) without a notification"
-                findings.append(Finding(property: .operatorIsNotified, text: text))
-            }
-        case .succeeded, .notNeeded, .cancelled: break
+        if self.reporting.isViolated(byEnding: outcome), !self.isCancelled {
+            let text = "the run ended as \(outcome.rawValue) without a notification"
+            findings.append(Finding(property: .operatorIsNotified, text: text))
         }
         return findings
     }

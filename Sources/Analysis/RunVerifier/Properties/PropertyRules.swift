@@ -58,16 +58,13 @@ final class PropertyRules: Sendable {
 
     /// The attributes of a step that properties need when it starts or ends.
     struct Role: Sendable {
-        /// Whether it probes or acts, so that an earlier notification cannot cover its outcome.
-        var isWork = false
+        var work = ReportingRule.Work.idle
         var isNotice = false
         var isGate = false
         /// Whether its `retry` has a time budget, so that the duration of its actions matters.
         var isTimed = false
         /// The bit that records its success.
         var bit: UInt64 = 0
-        /// Whether it is work that sends no notification itself.
-        var mayFailSilently = false
         /// The steps for which it is the remedy after a doubt.
         var remedied: [StepName] = []
     }
@@ -120,9 +117,7 @@ final class PropertyRules: Sendable {
         var roles: [StepName: Role] = [:]
         for (_, state) in plan.states {
             var role = roles[state.step] ?? Role()
-            role.isWork = role.isWork || state.action.isWork
-            role.mayFailSilently =
-                role.mayFailSilently || state.action.isWork && !["call", "approve"].contains(state.action.verb)
+            role.work = max(role.work, ReportingRule.Work(state.action))
             role.isNotice = role.isNotice || state.action.verb == "notify"
             role.isGate = role.isGate || state.action.verb == "approve"
             role.isTimed = role.isTimed || state.retry?.within != nil
@@ -235,13 +230,6 @@ extension PlanAction {
             default: true
             }
         default: true
-        }
-    }
-
-    fileprivate var isWork: Bool {
-        switch self {
-        case .probe, .wait, .run, .request, .approve, .confirm, .call, .pause: true
-        case .notify, .choose, .parallel, .forEach, .set, .finish: false
         }
     }
 }

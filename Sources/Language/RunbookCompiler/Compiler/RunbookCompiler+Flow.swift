@@ -125,57 +125,12 @@ extension RunbookCompiler {
 
     /// Warns about an action that can lose data and has no gate before it.
     mutating func warnOfUngatedDataLoss(_ plan: Plan) {
-        guard self.mayEndangerData else {
+        guard plan.regions.contains(where: { $0.states.contains { $0.action.effect?.endangersData == true } }) else {
             return
         }
-        let regions = [Plan.main, plan.onFailure, plan.finally].compactMap { $0 }
-        let dangers = regions.flatMap { Self.ungatedDangers(in: $0, plan) }
-        guard !dangers.isEmpty else {
-            return
-        }
-        var places: [StepName: SourceSpan] = [:]
-        for name in self.syntax.stepNames {
-            places[StepName(name.value)] = name.span
-        }
-        for step in dangers {
-            if let place = places[step] {
-                self.report(.ungatedDataLoss(step.text, at: place))
-            }
-        }
-    }
-
-    /// Whether the action needs the data-loss check.
-    static func mayEndangerData(_ action: PlanAction) -> Bool {
-        switch action {
-        case .run, .request: action.effect?.endangersData ?? false
-        case .forEach, .parallel, .call: true
-        case .probe, .wait, .approve, .confirm, .notify, .choose, .set, .pause, .finish: false
-        }
-    }
-
-    private static func ungatedDangers(in region: RegionID, _ plan: Plan) -> [StepName] {
-        let states = plan[region].states
-        guard !states.isEmpty, states.contains(where: { Self.mayEndangerData($0.action) || $0.cleanup != nil }) else {
-            return []
-        }
-        var graph = StateGraph(capacity: states.count)
-        for state in states {
-            graph.append(state, withSuccess: !plan.isGate(state))
-        }
-        return graph.reachable(from: 0).states.flatMap { index -> [StepName] in
-            if plan.cleanup(of: states[index])?.action.effect?.endangersData ?? false {
-                return [states[index].step]
-            }
-            return switch states[index].action {
-            case .run, .request:
-                states[index].action.effect?.endangersData ?? false ? [states[index].step] : []
-            case .forEach, .parallel:
-                states[index].action.regions.flatMap { self.ungatedDangers(in: $0, plan) }
-            // The called runbook's own gates count. The caller must gate any remaining action.
-            case .call(let action):
-                self.ungatedDangers(in: action.regions.main, plan).isEmpty ? [] : [states[index].step]
-            case .probe, .wait, .approve, .confirm, .notify, .choose, .set, .pause, .finish: []
-            }
+        var steps = ApprovalWalk.violations(in: plan)
+        for name in self.syntax.stepNames where steps.remove(StepName(name.value)) != nil {
+            self.report(.ungatedDataLoss(name.value, at: name.span))
         }
     }
 }
@@ -232,44 +187,5 @@ extension StepSyntax {
             places += choose.branches.compactMap(\.next) + [choose.otherwise, choose.ifUnknown]
         }
         return places.compactMap { $0 }.first { $0.value == name }?.span
-    }
-}
-
-extension Plan {
-    /// Whether this step's success implies an approval.
-    ///
-    /// A gate that `when` can skip does not.
-    func isGate(_ state: PlanState) -> Bool {
-        guard state.when == nil else {
-            return false
-        }
-        switch state.action {
-        case .approve: return true
-        case .call(let action): return !self.canSucceedWithoutGate(action.regions.main)
-        default: return false
-        }
-    }
-
-    /// Whether a step list can succeed without passing a gate.
-    private func canSucceedWithoutGate(_ region: RegionID) -> Bool {
-        let states = self[region].states
-        guard !states.isEmpty else {
-            return true
-        }
-        var graph = StateGraph(capacity: states.count)
-        for state in states {
-            graph.append(state, withSuccess: !self.isGate(state))
-        }
-        return graph.reachable(from: 0).states.contains { index in
-            let state = states[index]
-            switch state.action {
-            case .finish(let outcome, _): return outcome == .succeeded || outcome == .notNeeded
-            case .choose(let action):
-                return (action.branches.map(\.next) + [action.otherwise, action.ifUnknown]).contains(.end)
-            default:
-                let routes = [state.routes.failed, state.routes.timedOut, state.routes.refused, state.routes.inDoubt]
-                return routes.contains(.end) || state.routes.succeeded == .end && !self.isGate(state)
-            }
-        }
     }
 }

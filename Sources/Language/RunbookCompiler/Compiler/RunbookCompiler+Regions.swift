@@ -114,7 +114,6 @@ extension RunbookCompiler {
         self.names?.record(step, scope.types)
         let when = step.when.flatMap { self.expression($0, expecting: .bool, in: scope.types) }
         let action = self.action(step, &scope)
-        self.mayEndangerData = self.mayEndangerData || action.map(Self.mayEndangerData) ?? false
         var state = PlanState(
             step: StepName(step.name.value),
             place: Place(step.name.span),

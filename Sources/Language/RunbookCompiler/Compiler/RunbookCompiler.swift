@@ -45,8 +45,6 @@ package struct RunbookCompiler {
     var isSending = false
     /// Whether the current step list has a jump to an unknown step, which has been reported.
     var hasUnknownJumpTarget = false
-    /// Whether any step may lose data, so that the gates must be checked.
-    var mayEndangerData = false
     /// The runbook's own step lists, for the lint rules.
     var lists: [RegionID: RuleRegion] = [:]
     var calledLocks: [PlanLock] = []

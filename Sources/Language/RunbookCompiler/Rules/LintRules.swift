@@ -158,11 +158,15 @@ struct LintRules {
     /// The lists of steps, loops included, outermost first.
     private func regions() -> [RuleRegion] {
         var regions = self.regions(Plan.main, self.syntax.steps, in: nil)
+        let handlers = regions.count
         if let steps = self.syntax.onFailure?.steps, let id = self.plan.onFailure {
             regions += self.regions(id, steps, in: nil)
         }
         if let steps = self.syntax.finally, let id = self.plan.finally {
             regions += self.regions(id, steps, in: nil)
+        }
+        for index in handlers..<regions.count {
+            regions[index].isInHandler = true
         }
         return regions
     }

@@ -11,6 +11,7 @@ import RunbookSource
 ///
 /// The ensemble size is in the configuration, so the rule assumes three members, which tolerate one loss. Users with
 /// larger ensembles can suppress the warning. A stop is exempt if its `require` demands more than a bare quorum.
+/// A start is assumed to bring its member back, which `verify` does not assume.
 enum MarginRules {
     /// The maximum number of stops to compare in one step list.
     private static let maxStops = 20
@@ -32,7 +33,9 @@ enum MarginRules {
         /// Fails unless the action stops members without a `require` that keeps a margin.
         init?(_ act: RuleRegion.Action, in region: RuleRegion, _ quorum: LintRules.Quorum, _ rules: LintRules) {
             let members = quorum.members
-            guard act.effect == .stops, !(act.step.require?.cel?.keepsMargin ?? false), !act.startsAgain,
+            let turn = NodeTurn(after: act.effect).then(starts: act.startsAgain, sees: act.startsAgain)
+            guard act.effect == .stops, !(act.step.require?.cel?.keepsMargin ?? false),
+                turn.nextViolates(.backBeforeNext),
                 act.isOver(members, in: region)
                     || quorum.service.flatMap(act.effect(onService:)) == .stops,
                 let nodes = act.syntax.targets?.nodes?.cel?.root,
@@ -117,8 +120,7 @@ enum MarginRules {
                         )
                     )
                 } else {
-                    let stillDown = region.reachable(after: stop.act.index) { region.mayStartAgain($0) }
-                    singles.append((stop.act.step.name, node, stillDown))
+                    singles.append((stop.act.step.name, node, region.stillDown(after: stop.act)))
                 }
             }
         }
@@ -155,6 +157,22 @@ extension RuleRegion.Action {
 }
 
 extension RuleRegion {
+    /// Returns the steps that must not take down another node after this stop.
+    fileprivate func stillDown(after stop: Action) -> StateSet {
+        var found = StateSet(count: self.states.count)
+        let next = self.states[stop.index].routes.succeeded
+        self.states.walk(from: next, with: NodeTurn(after: stop.effect)) { index, outcome, turn in
+            guard turn.nextViolates(.backBeforeNext) else {
+                return []
+            }
+            _ = found.insert(index)
+            let starts =
+                outcome == .succeeded && self.mayStartAgain(index) && !self.states[index].mayBeSkippedByOperator
+            return [turn.then(starts: starts, sees: starts)]
+        }
+        return found
+    }
+
     /// Whether any step in this list may restart a node.
     fileprivate var startsAgain: Bool {
         self.steps.indices.contains { self.mayStartAgain($0) || self.steps[$0].startingCleanup != nil }

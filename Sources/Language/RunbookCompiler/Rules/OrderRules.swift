@@ -53,10 +53,9 @@ struct OrderRules {
     func severalAtOnce(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard let batch = act.syntax.batch,
             let size = ([batch.size ?? self.defaultCount(batch.computedSize)].compactMap { $0 } + batch.ramp).first(
-                where: \.value.isMoreThanOne
+                where: { NodeTurn(during: act.effect).nextViolates(.fewAtOnce, batch: $0.value) }
             ),
-            act.effect.takesDown, act.step.require == nil,
-            act.isOver(self.members)
+            act.step.require == nil, act.isOver(self.members)
         else {
             return []
         }
@@ -90,7 +89,9 @@ struct OrderRules {
     private func goesOn(_ act: RuleRegion.Action) -> [Diagnostic] {
         let batch = act.syntax.batch
         let failures = batch?.maxFailures ?? self.defaultCount(batch?.computedMaxFailures)
-        guard let span = batch?.keepGoing ?? failures.flatMap({ $0.value.isMoreThanNone ? $0.span : nil }) else {
+        guard let span = batch?.keepGoing ?? failures.flatMap({ $0.value.isMoreThanNone ? $0.span : nil }),
+            NodeTurn(after: act.effect, isDone: false).nextViolates(.backBeforeNext)
+        else {
             return []
         }
         return [
@@ -106,11 +107,13 @@ struct OrderRules {
 
     /// Warns about restarting a whole selection without checking that each node is back.
     private func uncheckedRestart(_ act: RuleRegion.Action) -> [Diagnostic] {
-        guard act.effect == .restarts, act.step.verify == nil, let name = act.syntax.targets?.nodes?.cel?.text,
-            self.members.contains(name),
-            // A `require` on the same nodes checks before each restart that the previous node is back.
-            !(act.step.require?.cel?.freeNames.contains(name) ?? false)
+        guard act.effect == .restarts, let name = act.syntax.targets?.nodes?.cel?.text, self.members.contains(name)
         else {
+            return []
+        }
+        // A `require` on the same nodes checks before each restart that the previous node is back.
+        let sees = act.step.verify != nil || act.step.require?.cel?.freeNames.contains(name) == true
+        guard NodeTurn(after: act.effect).then(sees: sees).nextViolates(.backBeforeNext) else {
             return []
         }
         return [
@@ -127,15 +130,15 @@ struct OrderRules {
     struct Disruption {
         let index: Int
         let step: StepSyntax
-        let restarts: Bool
+        let effect: EffectClass
 
         static func first(of acts: [RuleRegion.Action], _ calls: [RuleRegion.Call]) -> Disruption? {
-            let own = acts.first.map { Disruption(index: $0.index, step: $0.step, restarts: $0.effect == .restarts) }
+            let own = acts.first.map { Disruption(index: $0.index, step: $0.step, effect: $0.effect) }
             let called = calls.first { !$0.effects.isDisjoint(with: [.stops, .restarts, .wipes]) }.map { call in
                 Disruption(
                     index: call.index,
                     step: call.step,
-                    restarts: call.effects.contains(.restarts) || call.effects.contains(.starts)
+                    effect: call.effects.isDisjoint(with: [.restarts, .starts]) ? .stops : .restarts
                 )
             }
             return [own, called].compactMap { $0 }.min { $0.index < $1.index }
@@ -147,7 +150,8 @@ struct OrderRules {
             return []
         }
         var found: [Diagnostic] = []
-        if let serial = loop.syntax.serial ?? self.defaultCount(loop.syntax.computedSerial), serial.value.isMoreThanOne
+        if let serial = loop.syntax.serial ?? self.defaultCount(loop.syntax.computedSerial),
+            NodeTurn(during: act.effect).nextViolates(.fewAtOnce, batch: serial.value)
         {
             found.append(
                 .advice(
@@ -159,7 +163,9 @@ struct OrderRules {
             )
         }
         let tolerated = loop.syntax.stopAfterFailures.flatMap { $0.value > 1 ? $0.span : nil }
-        if let span = loop.syntax.keepGoing ?? tolerated {
+        if let span = loop.syntax.keepGoing ?? tolerated,
+            NodeTurn(after: act.effect, isDone: false).nextViolates(.backBeforeNext)
+        {
             found.append(
                 .advice(
                     Code(412),
@@ -171,59 +177,61 @@ struct OrderRules {
         }
         // A node that is stopped and later started comes back at the start step.
         let start = region.acts.first { $0.index > act.index && $0.effect == .starts }
-        guard let back = act.restarts ? act : start.map({ Disruption(index: $0.index, step: $0.step, restarts: false) })
-        else {
+        let started = NodeTurn(after: act.effect).then(starts: true)
+        guard let back = act.effect == .restarts ? act.index : start?.index else {
             // Nothing follows a cleanup, so only its own `verify` can show that the node is back.
-            return found
-                + region.steps.filter { $0.startingCleanup.map { $0.verify == nil } ?? false }.prefix(1).map {
-                    .neverProbes(after: $0)
-                }
+            let unchecked = region.steps.first { step in
+                step.startingCleanup.map { started.then(sees: $0.verify != nil).nextViolates(.backBeforeNext) } == true
+            }
+            return found + (unchecked.map { [.neverProbes(after: $0)] } ?? [])
         }
-        return found + self.uncheckedIteration(region, after: back)
+        return found + self.uncheckedIteration(region, from: back, started)
+    }
+
+    private struct Path: Equatable {
+        var turn: NodeTurn
+        /// The failure route that a warning points to; it distinguishes no paths.
+        var failure: (step: StepSyntax, route: RouteSyntax)?
+
+        static func == (left: Self, right: Self) -> Bool { left.turn == right.turn }
     }
 
     /// Warns if any path from the step that restores the node ends the iteration without checking that it is back.
-    private func uncheckedIteration(_ region: RuleRegion, after back: Disruption) -> [Diagnostic] {
-        var seen = StateSet(count: region.states.count)
-        /// Each path carries the failure route that led to it, if any.
-        var alternatives: [(next: Destination, failure: (step: StepSyntax, route: RouteSyntax)?)] = [
-            (.state(back.index), nil)
-        ]
-        while let (next, failure) = alternatives.popLast() {
-            switch next {
-            case .fail: continue
-            case .end: return [failure.map { .goesOn(after: $0.step, by: $0.route) } ?? .neverProbes(after: back.step)]
-            case .state(let index):
-                guard seen.insert(index) else { continue }
-                let (step, state) = (region.steps[index], region.states[index])
-                let isGate = region.isGate(index, for: back)
-                // A refused node was not touched, and a failed probe is left to the step that reads its result.
-                for route in step.routes where route.outcome != .refused && !(isGate && state.action.verb == "probe") {
-                    let isBlamed = failure == nil && (isGate || index == back.index)
-                    alternatives.append(
-                        (state.routes.destination(of: route.outcome), isBlamed ? (step, route) : failure)
-                    )
-                }
-                alternatives += isGate ? [] : state.nextOnSuccess.map { ($0, failure) }
+    private func uncheckedIteration(_ region: RuleRegion, from back: Int, _ turn: NodeTurn) -> [Diagnostic] {
+        let endings = region.states.walk(from: .state(back), with: Path(turn: turn)) { index, outcome, path in
+            let (step, sees) = (region.steps[index], region.maySee(index, nodeOf: region.steps[back]))
+            if outcome == .succeeded {
+                return [Path(turn: path.turn.then(sees: sees), failure: path.failure)]
             }
+            // A refused node was not touched, and a failed probe is left to the step that reads its result.
+            guard let route = step.routes.first(where: { $0.outcome == outcome }), outcome != .refused,
+                !(sees && region.states[index].action.verb == "probe")
+            else {
+                return []
+            }
+            return [
+                path.failure == nil && (sees || index == back) ? Path(turn: path.turn, failure: (step, route)) : path
+            ]
         }
-        return []
+        return endings.filter { $0.ending == .end && $0.history.turn.nextViolates(.backBeforeNext) }.prefix(1).map {
+            $0.history.failure.map { .goesOn(after: $0.step, by: $0.route) } ?? .neverProbes(after: region.steps[back])
+        }
     }
 }
 
 extension RuleRegion {
-    /// Whether the step's success may show that this iteration's node is back, or that an operator let the run continue.
-    fileprivate func isGate(_ index: Int, for back: OrderRules.Disruption) -> Bool {
+    /// Whether the step's success may show that another step's node is back, or that an operator let the run continue.
+    fileprivate func maySee(_ index: Int, nodeOf other: StepSyntax) -> Bool {
         let step = self.steps[index]
         switch step.verb {
         case .wait(let wait):
-            return wait.until?.cel?.freeNames.isEmpty != true && !step.isAboutAnotherNode(than: back.step)
-        case .probe: return !step.isAboutAnotherNode(than: back.step)
+            return wait.until?.cel?.freeNames.isEmpty != true && !step.isAboutAnotherNode(than: other)
+        case .probe: return !step.isAboutAnotherNode(than: other)
         case .call: return self.calls.contains { $0.index == index && $0.probing }
         case .forEach, .parallel: return true
         case .run, .request, .approve, .confirm, .notify, .choose, .set, .pause, .finish, .invalid:
             return self.states[index].returnEvidence != nil
-                && (step.verify != nil || !step.isAboutAnotherNode(than: back.step))
+                && (step.verify != nil || !step.isAboutAnotherNode(than: other))
         }
     }
 }
@@ -278,14 +286,6 @@ extension Diagnostic {
 }
 
 extension CountSyntax {
-    fileprivate var isMoreThanOne: Bool {
-        switch self {
-        case .number(let number): number > 1
-        // With enough nodes, any percentage exceeds one.
-        case .percent: true
-        }
-    }
-
     fileprivate var isMoreThanNone: Bool {
         switch self {
         case .number(let number): number > 0

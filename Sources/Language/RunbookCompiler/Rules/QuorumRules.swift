@@ -34,7 +34,9 @@ enum QuorumRules {
         var reported: Set<String> = []
         for region in regions {
             guard let branch = region.branch,
-                let step = region.acts.first(where: { $0.effect.takesDown && $0.isOver(quorum.members) })?.step
+                let step = region.acts.first(where: {
+                    NodeTurn(during: $0.effect).nextViolates(.backBeforeNext) && $0.isOver(quorum.members)
+                })?.step
                     ?? region.calls.first(where: { !$0.rolesTakenDown.isDisjoint(with: quorum.roles) })?.step
             else {
                 continue

@@ -174,6 +174,8 @@ struct RuleRegion {
     var graph = StateGraph(capacity: 0)
     var loop: Loop?
     var branch: Branch?
+    /// Whether it is a part of `on_failure` or `finally`.
+    var isInHandler = false
 
     // Steps are indexed by kind during compilation, because most rules concern few of up to ten thousand steps.
 

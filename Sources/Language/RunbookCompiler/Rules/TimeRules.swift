@@ -30,7 +30,7 @@ enum TimeRules {
                 found += self.beyondDeadline(step, rules)
             }
             found += region.waits.flatMap { self.holdExceedsTimeout(region, $0) }
-            found += acts ? self.unhandledWaitFailure(region, rules) : []
+            found += acts ? ReportingWalk.check(region, rules) : []
         }
         return found + (acts ? self.triggers(rules) : []) + self.missingLock(regions, rules)
     }
@@ -147,40 +147,6 @@ enum TimeRules {
                 help: "lower the timeout, or raise the deadline"
             )
         ]
-    }
-
-    /// Warns about a wait that can fail without any notification or cleanup.
-    private static func unhandledWaitFailure(_ region: RuleRegion, _ rules: LintRules) -> [Diagnostic] {
-        guard rules.syntax.reportTo.isEmpty, rules.syntax.onFailure == nil, rules.syntax.finally == nil,
-            !region.isHandled, !rules.isExemptFromReporting
-        else {
-            return []
-        }
-        let firstAct = region.acts.first { $0.effect.isMutating }?.index ?? .max
-        return region.waits.compactMap { index in
-            let step = region.steps[index]
-            guard step.routes.isEmpty, step.asks.isEmpty, !self.isFinalCheck(index, in: region, rules) else {
-                return nil
-            }
-            let isHalfWay = firstAct < index
-            return .advice(
-                Code(442),
-                "if '\(step.name.value)' times out, the run ends \(isHalfWay ? "halfway and " : "")without a "
-                    + "notification",
-                at: step.name.span,
-                help: "add 'report_to: [CHANNEL]' or 'on_failure' to the runbook, or 'if_failed' to the step"
-            )
-        }
-    }
-
-    /// Whether a wait only confirms the result of a manual run, whose operator sees it fail.
-    ///
-    /// A broker or a quorum member that stays down endangers its cluster, so its wait needs a notification anyway.
-    private static func isFinalCheck(_ index: Int, in region: RuleRegion, _ rules: LintRules) -> Bool {
-        !rules.isTriggered && region.loop == nil && region.branch == nil
-            && !region.acts.contains { $0.index > index && $0.effect.isMutating }
-            && !region.calls.contains { $0.index > index }
-            && rules.clusterMembers.isEmpty
     }
 
     private static func triggers(_ rules: LintRules) -> [Diagnostic] {
