@@ -58,6 +58,41 @@ import Testing
         #expect(second.status == 0 && !second.output.contains("RB0592"), "\(first) \(second)")
     }
 
+    @Test(arguments: ["", "cluster: {}\n"], [false, true])
+    func `an alias of a part of 'base_config' hides no other hint`(head: String, namesEnvironment: Bool) async throws {
+        let text = """
+            \(head)base_config: &base
+              monitoring:
+                interval_seconds: 30
+                timeout_seconds: 15
+              recovery: { max_attempts: 3 }
+            production:
+              <<: *base
+              monitoring:
+                <<: *base.monitoring
+                interval_seconds: 15
+              security: { ssl: { enabled: true, verify_certificates: true } }
+              notifications: { escalation: { enabled: true, escalation_delay: 300 } }
+            """
+        let draft = try Project(["selfheal.yaml": text])
+        let first =
+            try await namesEnvironment
+            ? draft.run("config", "check", "--environment", "production") : draft.run("config", "check")
+        func line(withHelp help: String) throws -> Int {
+            let end = try #require(first.output.firstRange(of: "help: \(help)"), "\(first)").lowerBound
+            let number = first.output[..<end].matches(of: /:(\d+):\d+: error/).last.flatMap { Int($0.output.1) }
+            return try #require(number) - 1
+        }
+        var lines = text.split(separator: "\n")
+        lines[try line(withHelp: "make 'timeout' shorter")].replace("15", with: "10")
+        lines.remove(at: try line(withHelp: "delete this line"))
+        lines.append(first.output[try #require(first.output.firstRange(of: "# Add this to the end")).lowerBound...])
+        let edited = try Project(["selfheal.yaml": lines.joined(separator: "\n")])
+        let second = try await edited.run("config", "check", "--environment", "production")
+        #expect(first.status == 1 && second.status == 0, "\(first) \(second)")
+        #expect(try await edited.run("config", "check").status == 0)
+    }
+
     @Test func `a mail channel without its password is not replaced`() async throws {
         let text = """
             recovery: { actions: [restart_service] }

@@ -220,7 +220,7 @@ private struct Example {
         "quorum recovery": (false, [584]),
         "high throughput": (false, [584]),
         "several data centres": (false, [584]),
-        "base and production, parts of an anchor": (false, [18]),
+        "base and production, parts of an anchor": (false, [18, 534, 584]),
         "base and production": (false, [534, 584]),
         "base alone": (true, []),
         "plugins": (false, [584]),
@@ -246,6 +246,22 @@ private struct Example {
             #expect((loaded.configuration != nil) == row.isUsed, "\(example.name): \(loaded.found)")
             #expect(Set(loaded.diagnostics.map(\.code.number)).sorted() == row.codes, "\(example.name)")
         }
+    }
+
+    @Test(arguments: [
+        ("monitoring:\n    <<: *base.monitoring  # all\n    interval_seconds: 20", true),
+        ("monitoring:\n    interval_seconds: 20\n    <<: *base.monitoring", true),
+        ("monitoring:\n    <<: *base.monitoring", false),
+        ("monitoring:\n    <<: *other.monitoring\n    interval_seconds: 20", false),
+        ("monitoring:\n    <<: *.\n    interval_seconds: 20", false),
+        ("recovery:\n    <<: *base.monitoring\n    max_attempts: 2", false),
+    ])
+    func `an alias of a part is refused, and may be deleted only if it is inherited`(text: String, isInherited: Bool) {
+        let loaded = Loaded.withCluster(
+            "base_config: &base\n  monitoring: { timeout_seconds: 5 }\nstaging:\n  \(text)\n"
+        )
+        #expect(loaded.configuration == nil && loaded.result.partial == nil)
+        #expect(loaded.diagnostics.map { $0.help?.hasPrefix("delete this line") == true } == [isInherited])
     }
 
     @Test func `supported legacy keys keep their meaning`() throws {

@@ -126,6 +126,16 @@ package struct SelfhealConfiguration: Hashable, Settings {
         baseDirectory: String,
         leavingOutIncompleteChannels: Bool = false
     ) -> LoadedConfiguration {
+        if let aliases = InheritedAliases(document) {
+            var loaded = self.load(
+                aliases.repaired,
+                from: sources,
+                baseDirectory: baseDirectory,
+                leavingOutIncompleteChannels: leavingOutIncompleteChannels
+            )
+            aliases.reject(&loaded)
+            return loaded
+        }
         let directories = LocalDirectories(base: baseDirectory, home: sources.environment["HOME"])
         var layers = ConfigurationLayers(sources, directories: directories)
         let assembled = layers.assemble(document)
@@ -185,6 +195,10 @@ package struct SelfhealConfiguration: Hashable, Settings {
         let causes = layers.diagnostics + layers.consul.diagnostics + expansion.diagnostics
         loaded.diagnostics = Self.unique(causes + consequences).inSourceOrder()
         loaded.additions = reader.additions.all
+        if tree.pair("cluster") == nil, consequences.contains(where: { $0.code.number == 103 && $0.span == tree.span })
+        {
+            loaded.additions.insert(contentsOf: Addition.cluster, at: 0)
+        }
         loaded.origin = LoadedConfiguration.Origin(document: document, sources: sources, baseDirectory: baseDirectory)
         loaded.incomplete += reader.leftOutAlias(in: tree, of: configuration)
         loaded.windowNames = reader.windowNaming.names

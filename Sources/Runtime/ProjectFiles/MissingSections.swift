@@ -23,16 +23,19 @@ package struct MissingSections {
     /// Returns YAML to paste, with a comment that says so, or `nil` if no such entry is missing.
     ///
     /// One entry can need another, as a runbook needs approvers, so it tries the entries until no new one appears.
-    package static func text(for loaded: LoadedConfiguration) -> String? {
+    /// `others` has the same file in further environments.
+    package static func text(for loaded: LoadedConfiguration, others: [LoadedConfiguration] = []) -> String? {
         var missing = MissingSections()
         for _ in 0..<self.roundLimit {
             let before = missing.additions
-            missing.add(lackedBy: loaded.adding(before))
+            for environment in [loaded] + others {
+                missing.add(lackedBy: environment.adding(before))
+            }
             if missing.additions == before {
                 break
             }
         }
-        return missing.additions.isEmpty ? nil : loaded.block(of: missing.additions).printableLines
+        return missing.additions.isEmpty ? nil : loaded.block(of: missing.additions, others: others).printableLines
     }
 
     private mutating func add(lackedBy loaded: LoadedConfiguration) {

@@ -78,7 +78,7 @@ package struct RunbookFile {
         }
         // Most files are runbooks, so parse as a runbook first to read a large one only once.
         let asRunbook = YAMLDocument.parse(path: path, bytes: bytes)
-        guard let root = asRunbook.root, root["runbook"] == nil else {
+        guard let root = asRunbook.root ?? InheritedAliases(asRunbook)?.repaired.root, root["runbook"] == nil else {
             return self.compile(asRunbook)
         }
         let kind = DocumentKind(of: asRunbook.file)
@@ -113,10 +113,11 @@ package struct RunbookFile {
     }
 
     /// Adds the sections that a configuration lacks; `loaded` is its state before its runbooks were checked.
-    package func withMissingSections(of loaded: LoadedConfiguration) -> RunbookFile {
+    package func withMissingSections(of loaded: LoadedConfiguration, others: [LoadedConfiguration] = []) -> RunbookFile
+    {
         var file = self
         if self.diagnostics.hasErrors {
-            file.missingSections = MissingSections.text(for: loaded)
+            file.missingSections = MissingSections.text(for: loaded, others: others)
         }
         return file
     }

@@ -39,11 +39,11 @@ struct ConfigCheck: ParsableCommand {
     func run() throws {
         let read = try self.files.loadFiles(leavingOutIncompleteChannels: true)
         var loaded = WatchRules.withRunbooksChecked(WatchRules.withMaintenanceChecked(read))
-        loaded.diagnostics += try self.errorsOfOtherEnvironments(loaded)
+        let others = try self.addErrorsOfOtherEnvironments(to: &loaded)
         guard let file = loaded.files.first else {
             throw ExitCode.weFailed
         }
-        let checked = RunbookFile.of(loaded, file).withMissingSections(of: read)
+        let checked = RunbookFile.of(loaded, file).withMissingSections(of: read, others: others)
         let rules = LoadedRules(loaded.configuration?.diagnosis.rules ?? [])
         for message in rules.messages {
             Terminal.printMessage(message)
@@ -58,16 +58,19 @@ struct ConfigCheck: ParsableCommand {
 }
 
 extension ConfigCheck {
-    /// Returns the errors of the environments that were not requested, so that they are found before they are needed.
+    /// Adds the errors of the environments that were not requested, so that they are found before they are needed.
     ///
     /// Values that are missing here are ignored, because they may exist there.
-    private func errorsOfOtherEnvironments(_ loaded: LoadedConfiguration) throws -> [Diagnostic] {
+    ///
+    /// - Returns: The environments that have errors of their own.
+    private func addErrorsOfOtherEnvironments(to loaded: inout LoadedConfiguration) throws -> [LoadedConfiguration] {
         guard self.files.layers.sources.overlay == nil else {
             return []
         }
-        var found: [Diagnostic] = []
+        var failing: [LoadedConfiguration] = []
         for name in loaded.environments where name != loaded.environment {
             let other = try self.files.loadFiles(leavingOutIncompleteChannels: true, environment: name)
+            var found: [Diagnostic] = []
             for diagnostic in other.diagnostics where !other.isAboutMissingValue(diagnostic) {
                 let isKnown = (loaded.diagnostics + found).contains {
                     $0.code == diagnostic.code && $0.span == diagnostic.span
@@ -78,8 +81,10 @@ extension ConfigCheck {
                     found.append(diagnostic)
                 }
             }
+            loaded.diagnostics += found
+            failing += found.hasErrors ? [other] : []
         }
-        return found
+        return failing
     }
 }
 

@@ -18,6 +18,11 @@ package struct Addition: Hashable, Sendable {
         (self.value, self.isElement, self.comment) = (value, isElement, comment)
     }
 
+    /// A cluster that is valid in every environment.
+    static let cluster = (1...ConfigurationReader.brokersInProduction).map {
+        Addition("cluster.kafka_brokers", "{ name: kafka\($0), host: kafka\($0).example.com }", isElement: true)
+    }
+
     /// Returns a channel of a kind; any other word gives a mail channel.
     package static func channel(_ name: String, kind: String = "smtp") -> Addition {
         let keys =

@@ -30,12 +30,12 @@ extension LoadedConfiguration {
     }
 
     /// Returns the entries as YAML that can be appended to the main file, or else says that they must be merged.
-    package func block(of additions: [Addition]) -> String {
+    package func block(of additions: [Addition], others: [LoadedConfiguration]) -> String {
         let root = self.origin?.document.root
         let new = additions.filter { root?[$0.path[0]] == nil }
         let merged = additions.filter { !new.contains($0) }
         guard merged.isEmpty || root?["base_config"] == nil,
-            additions.allSatisfy({ $0.replaced(in: self.tree) == nil })
+            ([self] + others).allSatisfy({ loaded in additions.allSatisfy { $0.replaced(in: loaded.tree) == nil } })
         else {
             let heading =
                 "# Add this to the configuration, with your own values. Merge the sections that it already has."

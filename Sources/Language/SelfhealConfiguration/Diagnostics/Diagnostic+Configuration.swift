@@ -336,7 +336,7 @@ extension Diagnostic {
     ) -> Self {
         self.error(
             534,
-            "the probe timeout (\(timeout)) is longer than the interval (\(every))",
+            "the probe timeout (\(timeout)) is not shorter than the interval (\(every))",
             at: span,
             notes: interval.map { [Note(message: "the interval is here", span: $0)] } ?? [],
             help: "make 'timeout' shorter than 'interval'; otherwise an unresponsive node delays its next probe"

@@ -133,7 +133,7 @@ struct ConfigurationReader {
     }
 
     /// With fewer brokers, losing one leaves partitions with three replicas without a spare.
-    private static let brokersInProduction = 3
+    static let brokersInProduction = 3
 
     /// Checks the broker count of a production cluster, including brokers that could not be read.
     private func checkThatProductionHasBrokers(_ cluster: YAMLNode?, _ environment: Spanned<String>?) {
