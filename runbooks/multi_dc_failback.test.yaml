@@ -237,5 +237,4 @@ cannot_be_walked:
   - { step: stop_old_mirror, on: refused, because: *known }
   - { step: may_groups_skip, on: refused, because: *known }
   - { step: stop_mirror, on: refused, because: *known }
-  - { step: check_site, on: failed, because: &handled it handles the failures of its steps }
-  - { step: unfence_secondary, on: failed, because: *handled }
+  - { step: check_site, on: failed, because: it handles the failures of its steps }

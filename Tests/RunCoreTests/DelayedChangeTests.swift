@@ -147,6 +147,15 @@ import Testing
         #expect(run.finish?.outcome == (hasBegun ? .succeeded : .cancelled))
     }
 
+    @Test(arguments: [true, false])
+    func `a manual step is withdrawn with its trigger if only a change waits for it`(isConsent: Bool) throws {
+        let step = "  - { confirm: { message: Check it, timeout: 15m } }\n"
+        var run = try Transcript.onFleet(step + (isConsent ? Self.stop : step))
+        try run.start()
+        try run.send(.triggerCleared(what: "web1 has recovered", at: run.now + .minutes(5)))
+        #expect(run.machine.openGates.isEmpty == isConsent && (run.finish?.outcome == .cancelled) == isConsent)
+    }
+
     @Test(arguments: [true, false], [true, false])
     func `after an outage, silence does not confirm a condition`(isConfirmed: Bool, hasStarted: Bool) throws {
         var run = try Transcript.onFleet(Self.stop) { ($0.incident, $0.triggerFacts) = ("i1", [:]) }

@@ -178,11 +178,6 @@ package struct RunMachine: Hashable, Sendable {
         return try self.handle(event)
     }
 
-    /// Whether the main list is paused or waits for an approval.
-    private var isDelayed: Bool {
-        self.isInMain && (self.context.isPaused || self.openGates.contains { $0.gate.kind == .approval })
-    }
-
     /// Calls `body` with every running step, outer steps first.
     private func visit(_ body: (StepMachine) -> Void) {
         if case .running(let runbook) = self.stage {

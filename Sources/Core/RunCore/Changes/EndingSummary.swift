@@ -26,7 +26,7 @@ package struct EndingSummary: Hashable, Sendable {
         var detail = ""
 
         fileprivate var name: String {
-            self.node?.text ?? "the run"
+            self.node?.text ?? (self.status == .undone ? "its local changes" : "the run")
         }
     }
 

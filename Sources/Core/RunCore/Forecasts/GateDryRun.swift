@@ -16,7 +16,7 @@ package struct GateDryRun: Sendable {
         let isCertain: Bool
     }
 
-    enum Ending: Sendable {
+    enum Ending: Equatable, Sendable {
         case asks
         case finishes(isEarly: Bool)
     }
@@ -139,7 +139,9 @@ package struct GateDryRun: Sendable {
         let conditions = self.machine.conditions(of: act.step)
         var planned: PlannedStep?
         self.machine.eachStep { planned = $0.key == act.step ? $0.planned : planned }
-        guard let planned, !self.possibleGates.contains(where: { conditions.starts(with: $0) }),
+        // A conditional step of `finally` or `on_failure` usually reverses the expected ones.
+        guard let planned, conditions.isEmpty || !act.step.isFailureHandling || self.changes.isEmpty,
+            !self.possibleGates.contains(where: { conditions.starts(with: $0) }),
             !self.mayAsk || self.permitted?.contains(planned.id) != false
         else {
             return

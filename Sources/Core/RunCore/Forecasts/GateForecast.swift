@@ -22,7 +22,7 @@ package struct GateForecast {
     package init(at gate: Gate, of machine: RunMachine, approved: GateDryRun?) {
         (self.gate, self.machine) = (gate, machine)
         self.approved = approved?.ending == nil ? nil : approved
-        self.permitted = PermittedChanges(at: gate, of: machine)
+        self.permitted = PermittedChanges(at: gate, of: machine, asksAgain: approved?.ending == .asks)
     }
 
     /// The expected changes and the worst other one, and on a second line the result of a denial and of no answer.

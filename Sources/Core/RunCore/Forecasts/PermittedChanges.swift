@@ -13,7 +13,8 @@ struct PermittedChanges {
     /// Whether another approval precedes every change of the gate's list.
     private(set) var needsAnotherApproval = false
 
-    init(at gate: Gate, of machine: RunMachine) {
+    /// If the run `asksAgain`, that question describes `finally`, and only its risks to data count here.
+    init(at gate: Gate, of machine: RunMachine, asksAgain: Bool) {
         let (plan, preview) = (machine.binding.plan, machine.preview(at: gate, coversAllRuns: true))
         var starts: [StateID] = []
         if let id = machine.question(of: gate)?.state, case .state(let index) = plan[id].routes.succeeded {
@@ -35,7 +36,9 @@ struct PermittedChanges {
                     continue
                 }
                 let effect = touch.effect ?? step.state.action.acting?.effect ?? .changes
-                self.work.append(ForecastWork(effect, on: nodes ?? [], at: id, in: plan))
+                if !asksAgain || touch.ending != .finally || effect.endangersData {
+                    self.work.append(ForecastWork(effect, on: nodes ?? [], at: id, in: plan))
+                }
             }
         }
     }

@@ -34,3 +34,22 @@ extension Plan {
         }
     }
 }
+
+extension RunMachine {
+    /// Whether the main list is paused, or waits for a person's consent to a change.
+    ///
+    /// A manual step with other steps behind it may be the repair itself, and is no delay.
+    var isDelayed: Bool {
+        self.isInMain && (self.knowledge.isPaused || self.openGates.contains { self.asksForConsent($0.gate) })
+    }
+
+    private func asksForConsent(_ gate: Gate) -> Bool {
+        let plan = self.binding.plan
+        guard gate.kind == .manualStep, self.binding.followsFourthRules, let id = self.question(of: gate)?.state,
+            case .state(let next) = plan[id].routes.succeeded
+        else {
+            return gate.kind == .approval
+        }
+        return plan[id.region].states[next].isChange
+    }
+}

@@ -169,9 +169,12 @@ extension Rules {
                 start.now < start.runs[$0].last + cooldown && start.runs[$0].runbook == name
                     && start.cause.concerns(start.runs[$0])
             }
-            guard let last = recent.map(\.last).max() else { return .pass }
+            guard let run = recent.max(by: { $0.last < $1.last }) else { return .pass }
+            let last = run.last
+            let hasReturned = start.cause.isCondition && run.outcome == .succeeded && run.hasActed
             return .wait(
-                "its last run ended \(start.now.elapsed(since: last).rounded) ago, and its cooldown of "
+                (hasReturned ? "the problem is back after a repair: " : "")
+                    + "its last run ended \(start.now.elapsed(since: last).rounded) ago, and its cooldown of "
                     + "\(cooldown) ends in \((last + cooldown).elapsed(since: start.now).rounded)",
                 until: .at(last + cooldown),
                 isForSubject: true
