@@ -111,4 +111,16 @@ import Testing
         let report = try Prover().report(on: Self.runbook(property, Self.act("changes")))
         #expect(try Self.verdict("", in: report) == "vacuous")
     }
+
+    @Test(arguments: [("web", "notApplicable"), ("zookeeper", "open")])
+    func `an unfinished search leaves undecided only what can apply`(role: String, expected: String) throws {
+        let plan = try Prover.plan(Self.runbook(role: role, "", Self.act("changes")))
+        let report = try Prover(faults: 2, crashes: 1, nodes: ["nodes": 3]).verification(of: plan).report { search in
+            var exploration = search.explore(while: { $0 < 10 })
+            exploration.ending = .interrupted
+            return exploration
+        }
+        #expect(try [Self.data, Self.quorum].map { try Self.verdict($0, in: report) } == [expected, expected])
+        #expect(!report.isProved)
+    }
 }

@@ -33,4 +33,17 @@ import Testing
         #expect(report.isProved && report.nodes == 1 && text.contains("not proved with 3 nodes"), "\(text)")
         #expect(text.contains("· every path ends, except for a model of 3 nodes"), "\(text)")
     }
+
+    @Test(arguments: [
+        "{ run: { targets: web, command: [x], effect: changes, drains: target } }",
+        "{ for_each: { as: n, in: web }, steps: [DRAIN] }",
+        "{ set: { chosen: web } }, { for_each: { as: n, in: chosen }, steps: [DRAIN] }",
+        "{ id: p, probe: { targets: web, tcp: { port: 80 } } }, { for_each: { as: n, in: 'steps.p.results.map(r, r.target)' }, steps: [DRAIN] }",
+    ])
+    func `a drained role gets three nodes, and its balancer one`(steps: String) throws {
+        let all = steps.replacing("DRAIN", with: "{ run: { targets: lb, command: [x], effect: changes, drains: n } }")
+        let plan = try Prover.plan("runbook: it\ntargets: { web: { role: web }, lb: { role: lb } }\nsteps: [\(all)]")
+        let roles = SyntheticInventory.make(for: plan, parameters: [:], counts: [:]).nodes.flatMap(\.roles)
+        #expect(roles.sorted() == ["lb", "web", "web", "web"])
+    }
 }

@@ -47,10 +47,10 @@ jobs:
         run: |
           shopt -s globstar nullglob
           status=0
-          for runbook in runbooks/**/*.yaml; do
-            [[ $runbook != *.test.yaml ]] || continue
+          for runbook in runbooks/**/*.{yaml,yml}; do
+            [[ $runbook != *.test.yaml && $runbook != *.test.yml ]] || continue
             options=()
-            [ ! -e "${runbook%.yaml}.verify" ] || mapfile -t options <"${runbook%.yaml}.verify"
+            [ ! -e "${runbook%.*}.verify" ] || mapfile -t options <"${runbook%.*}.verify"
             selfheal verify --strict "$runbook" "${options[@]}" || status=1
           done
           exit "$status"

@@ -76,10 +76,11 @@ class FileTests(Case):
             run("bash", "-e", "-c", scripts[name], cwd=self.directory, env=environment)
         drain = {"run": {"targets": "web", "command": ["drain"], "effect": "changes", "drains": "target"}}
         roll = {"runbook": "roll", "targets": {"web": {"role": "web"}}, "report_to": ["oncall"], "steps": [drain]}
-        self.write("runbooks/roll.yaml", roll)
+        self.write("runbooks/roll.yml", roll)
         run("bash", "-e", "-c", scripts["Test"], cwd=self.directory, env=environment)
         output = run("bash", "-e", "-c", scripts["Verify"], cwd=self.directory, env=environment, status=1)
         self.assertIn("with a node drained", output)
+        self.assertIn("all nodes of a role", output)
 
     def test_the_users_workflow_checks_runbooks_against_discovered_brokers(self) -> None:
         environment = self.with_program()

@@ -6,7 +6,7 @@ import RunVocabulary
 
 /// Verifies a runbook without a configuration, on as many generated nodes as it needs.
 ///
-/// A role starts with three nodes if the runbook takes them down, and otherwise with one. There are more if that leaves
+/// A role starts with three nodes if the runbook stops or drains them, and otherwise with one. There are more if that leaves
 /// a step unexercised, and fewer if three are too many for the model or for a proof.
 package struct GeneratedNodes {
     private let plan: Plan

@@ -21,7 +21,7 @@ package enum SyntheticInventory {
     ///
     /// A selection's size comes from `counts`, then from `expect_targets`, then from the role's default. Unless
     /// `counts` gives it, it grows until the properties that count nodes can be violated. A role without a default has
-    /// `plainSize` nodes, and at least `outageSize` if the runbook takes them down, so that their order matters.
+    /// `plainSize` nodes, and at least `outageSize` if the runbook stops or drains them, so that their order matters.
     package static func make(
         for plan: Plan,
         parameters: [String: Fact],
@@ -321,11 +321,41 @@ package enum SyntheticInventory {
         return exceeding.reduce(ranges.map(\.lowerBound).max() ?? usual, max)
     }
 
-    /// Whether a step stops or restarts nodes that come from the selection.
+    /// Whether a step stops, restarts or drains nodes that come from the selection.
     private static func takesDown(_ selection: String, in plan: Plan) -> Bool {
         plan.states.contains { _, state in
             state.action.acting?.effect.takesDown == true && self.acts(state.step, on: selection, in: plan)
+                || self.sources(ofDrain: state, in: plan).contains { $0.mentions(selection) }
         }
+    }
+
+    /// The expressions from which a step's drained nodes come, through loops, variables, results and calls.
+    private static func sources(ofDrain drain: PlanState, in plan: Plan) -> Set<Expression> {
+        var (found, waiting) = (Set<Expression>(), drain.drains.map { [$0] } ?? [])
+        while let expression = waiting.popLast() {
+            guard found.insert(expression).inserted else {
+                continue
+            }
+            let names = expression.cel.freeNames
+            let paths = expression.cel.referencedPaths.map { Array($0.path.prefix(2)) }
+            if names.contains("target"), let targets = drain.action.targets {
+                waiting.append(targets.nodes)
+            }
+            for (_, state) in plan.states {
+                switch state.action {
+                case .forEach(let loop) where names.contains(loop.name):
+                    waiting += plan.holds(in: state) { $0.step == drain.step } ? [loop.elements] : []
+                case .set(let values): waiting += values.filter { names.contains($0.name) }.map(\.value)
+                case .call(let call):
+                    waiting += call.arguments.filter { paths.contains(["parameters", $0.name]) }.map(\.value)
+                default:
+                    if paths.contains(["steps", state.step.text]), let targets = state.action.targets {
+                        waiting.append(targets.nodes)
+                    }
+                }
+            }
+        }
+        return found
     }
 
     /// Whether the step's targets come from the selection, directly or through a loop.

@@ -62,6 +62,22 @@ struct Applicability {
         }
     }
 
+    /// Returns the verdict after an incomplete search, which only the plan and the nodes can settle.
+    func verdict(onUndecided property: Property) -> Verdict {
+        let endangersData = self.plan.states.contains { $0.state.action.acting?.effect.endangersData == true }
+        let mayApply =
+            switch property {
+            case .quorumIsNotBrokenByUs: self.rules.kinds.indices.contains { self.isVoter($0) }
+            case .dataLossIsApproved: endangersData
+            case .noDataIsLostByUs: endangersData || !self.rules.members.isEmpty
+            default: true
+            }
+        guard !mayApply, case .notApplicable(let reason) = self.verdict(on: property) else {
+            return .open
+        }
+        return .notApplicable(reason: reason)
+    }
+
     // MARK: Quorums and data
 
     private func isVoter(_ node: Int?) -> Bool {

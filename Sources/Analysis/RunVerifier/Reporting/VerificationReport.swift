@@ -152,7 +152,8 @@ package struct VerificationReport: Sendable {
                         ? .notChecked(reason: "see 'untried' below")
                         : verdict.limited(by: applicability.verdict(on: item.property))
                 }
-            case .violated, .open, .notChecked, .notApplicable: break
+            case .open: self.items[index].verdict = applicability.verdict(onUndecided: item.property)
+            case .violated, .notChecked, .notApplicable: break
             }
         }
     }
