@@ -25,6 +25,8 @@ import Testing
         "mkdir, -p, releases/$VERSION", "mkdir, 'r/${version}'", "touch, 'dump-$(date +%F)'", "mkdir, -p, ~/dumps",
         "ls, ~deploy/x", "dump, 'db>out.sql'", "awk, '{ print }', $FILE",
         "dump, --to=~/dumps", "jq, ., in, '>', out", "awk, '{ print $1 }', $HOME/in", "sh, up.sh, $VERSION",
+        "sed, -i, s/old/$VERSION/, f", "sed, -i, s/a/b/, $FILE", "grep, $PATTERN, f", "grep, -m, '1', '^${name}', f",
+        "jq, --arg, v, $VERSION, '.v=$v', f", "awk, -v, x=$HOME, '{print x}', f",
     ])
     func `shell syntax is found anywhere in an argument`(words: String) throws {
         let found = Self.check("run: { local: true, command: [\(words)], effect: changes }")
@@ -37,6 +39,8 @@ import Testing
         "sed, -e, s/$FOO/x/", "sh, -ec, 'ls $HOME > /tmp/x'", "ssh, web, ls, ~/x", "grep, '>', in",
         "java, a.Outer$Inner", "psql, -c, 'select $1 where a > 2'", "usermod, -p, $6$SALT$HASH", "ls, file~",
         "curl, 'http://a/?$top=1'", "echo, '${{ run.id }}'", "echo, 'a -> /b'",
+        "sed, -n, $p, f", "sed, '$!N;$D', f", "sed, s/a$/$host/, f", #"sed, 's/a/\$HOME/', f"#, "grep, -qF, $HOME, f",
+        "grep, -E, 'a$|B$', f", "mount, -o, 'remount,rw', /", "tar,-f,a,b", "ls, -l,/tmp",
     ])
     func `another program's syntax is not reported`(words: String) {
         let found = Self.check("run: { local: true, command: [\(words)], effect: changes }")
@@ -59,5 +63,36 @@ import Testing
     @Test(arguments: ["name: My job", "on: [push]", "schedule: daily", "triggers: [{ schedule: '0 2 * * *' }]"])
     func `another tool's header gets a valid header`(head: String) throws {
         #expect(try Self.check(Self.date, head: Self.example(in: Self.check(Self.date, head: head))) == [])
+    }
+
+    @Test(arguments: [
+        ("run: { local: true, command: [date], effect: reads, env: { PATH: 'VALUE:/opt/bin' } }", "$PATH", "/bin"),
+        ("run: { local: true, command: [date], effect: reads, env: { A: 'VALUE' } }", "$(date)", "{ print $NF }"),
+        ("run: { local: true, command: [date], effect: reads, directory: /srv/VALUE }", "$APP", "app"),
+        ("run: { local: true, command: [mount, -o, VALUE, /], effect: changes }", "remount,rw", "'remount,rw'"),
+        ("file: { targets: web, path: /srv/VALUE/x, content: $HOME }", "$APP", "app"),
+        ("request: { url: 'http://127.0.0.1/VALUE' }", "$ID", "$metadata"),
+        ("request: { url: 'http://127.0.0.1/', headers: { X-A: 'Bearer VALUE' } }", "${TOKEN}", "${{ run.id }}"),
+    ])
+    func `other values are not read by a shell either`(step: String, wrong: String, right: String) {
+        #expect(Self.check(step.replacing("VALUE", with: wrong)).map(\.code.number) == [407])
+        #expect(Self.check(step.replacing("VALUE", with: right)) == [])
+    }
+
+    @Test func `a bare tilde gets advice about paths`() {
+        let found = Self.check("run: { local: true, command: [cp, a, ~], effect: changes }")
+        #expect(found.map { $0.help?.hasSuffix("write an absolute path") } == [true], "\(found)")
+    }
+
+    @Test(arguments: [
+        "command: [socat, stdio, /run/lb.sock], stdin: disable server a/b", "command: [sudo, nodetool, drain]",
+        "script: 'echo set server a/b state maint | nc -U /run/lb.sock'", "command: [kubectl, drain, n1]",
+    ])
+    func `a well-known drain needs its declaration`(command: String) {
+        func hints(_ keys: String) -> Int {
+            Self.check("run: { targets: web, effect: changes, \(keys) }").count { $0.message.contains("no 'drains'") }
+        }
+        #expect(hints(command) == 1 && hints("\(command), drains: target") == 0)
+        #expect(hints("command: [logger, disable server and drain]") == 0)
     }
 }

@@ -47,7 +47,7 @@ import Testing
     }
 
     @Test func `an unused suppression is reported`() {
-        let wrong = "    # selfheal: allow ❶RB0410❶ because of it\n"
+        let wrong = "    # selfheal: allow ❶RB0403❶ because of it\n"
         let source = MarkedSource(Self.stop(wrong, ""))
         let found = compile(source).diagnostics
         #expect(found.map(\.code.number) == [459, 440], "\(found)")
@@ -81,5 +81,11 @@ import Testing
     @Test func `an error cannot be suppressed`() {
         let text = "  - id: act\n    pause: 5s\n    # selfheal: allow ❶RB0201❶ because of it\n    next: ❷nowhere❷"
         expectProblems([458, 201], in: runbook(text))
+    }
+
+    @Test(arguments: [401, 410, 411, 412, 413, 415, 416])
+    func `a waiver that only verify may need is not reported as unused`(code: Int) {
+        let found = compile(MarkedSource(Self.stop("", "  # selfheal: allow RB0\(code) because of it"))).diagnostics
+        #expect(found.map(\.code.number) == [440], "\(found)")
     }
 }

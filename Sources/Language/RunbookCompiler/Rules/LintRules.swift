@@ -109,6 +109,7 @@ struct LintRules {
         let more = QuorumRules.check(regions, rest) + CommonMistakeRules.check(regions, rest)
         found += more + TrustRules.check(regions, rest.after(more))
         found += HandlerRules(self).check(regions) + regions.flatMap { CleanupRules.check($0, in: self.plan) }
+        found += regions.flatMap { DrainRules.check($0, in: self.plan) }
         return found + UndoRules.check(self, lists: self.lists) + RollbackRules.check(self.plan, lists: self.lists)
     }
 

@@ -18,6 +18,8 @@ enum ShellHabit {
         "awk", "gawk", "mawk", "nawk", "jq", "yq", "sed", "grep", "egrep", "zgrep", "rg", "perl", "python", "python3",
         "ruby", "php", "node", "pwsh", "envsubst", "mongo", "mongosh", "dpkg-query",
     ]
+    /// The options of jq that take a name and then a value.
+    private static let jqBindings: Set<String> = ["--arg", "--argjson", "--rawfile", "--slurpfile"]
     /// Programs whose operands can be operators.
     private static let calculators: Set<String> = ["expr", "test", "[", "tr"]
 
@@ -39,6 +41,16 @@ enum ShellHabit {
             return nil
         }
         let interpreter = programs.firstIndex(where: self.interpreters.contains)
+        if let interpreter {
+            if programs[interpreter].hasSuffix("awk") && option == "-v"
+                || self.jqBindings.contains(earlier.dropLast().last ?? "")
+            {
+                return self.expansion(in: word)
+            }
+            if self.hasEnvironmentVariable(self.judgedPart(in: word, of: programs[interpreter], after: earlier)) {
+                return .variable
+            }
+        }
         if let interpreter, option == "-e" || earlier[(interpreter + 1)...].allSatisfy({ $0.hasPrefix("-") }) {
             return word.hasPrefix("~/") ? .home : nil
         }
@@ -48,21 +60,51 @@ enum ShellHabit {
                 word == "|" && ["-d", "-F", "-t", "-s", "--delimiter", "--separator"].contains(option ?? "")
             return isSeparator || programs.contains(where: self.calculators.contains) ? nil : .controlOperator
         }
-        // Options with values may precede an interpreter's program, so only its paths are judged.
-        let isPath = word.contains("/") && word.allSatisfy { $0.isLetter || $0.isNumber || "/$~._-".contains($0) }
         // Without options, every word after the program names a file.
         let isFile = interpreter.map { !earlier[$0...].contains { $0.hasPrefix("-") } } ?? true
-        guard isFile || isPath && !word.contains("$NF") else {
+        // Options with values may precede an interpreter's program, so only its paths are judged.
+        guard isFile || self.isPath(word) && !word.contains("$NF") else {
             return nil
         }
-        if word == "~" || word.hasPrefix("~/") || word.hasPrefix("~") && isPath || word.contains("=~/") {
+        return self.expansion(in: word) ?? (self.hasRedirection(word) ? .controlOperator : nil)
+    }
+
+    /// Finds what a shell would expand in a plain value.
+    static func expansion(in word: String) -> ShellHabit? {
+        if word == "~" || word.hasPrefix("~/") || word.hasPrefix("~") && self.isPath(word) || word.contains("=~/") {
             return .home
         }
         // SQL quotes its names with backticks.
         if word.contains("$(") || word.contains("`date") || word.contains("`hostname") {
             return .substitution
         }
-        return self.hasVariable(word) ? .variable : self.hasRedirection(word) ? .controlOperator : nil
+        return self.hasVariable(word) ? .variable : nil
+    }
+
+    /// Whether the text has `${name}` or an upper-case `$NAME`; other forms occur in patterns and URLs.
+    static func hasEnvironmentVariable(_ text: String) -> Bool {
+        let parts = text.split(separator: "$", omittingEmptySubsequences: false)
+        return zip(parts, parts.dropFirst()).contains { before, after in
+            let isName = after.hasPrefix("{") || after.prefix { $0.isUppercase || $0.isNumber || $0 == "_" }.count > 1
+            return isName && before.last != "\\" && after.first?.isNumber == false && self.hasVariable("$\(after)")
+        }
+    }
+
+    /// Returns the part of an argument of `sed` or `grep` in which a variable is hardly meant literally.
+    private static func judgedPart(in word: String, of program: String, after earlier: [String]) -> String {
+        guard program == "sed" else {
+            let isLiteral = earlier.contains { $0 == "--fixed-strings" || $0.hasPrefix("-") && $0.contains("F") }
+            return program.hasSuffix("grep") && !isLiteral ? word : ""
+        }
+        // A substitution may search for a placeholder, and text with spaces may be a line to add to a script.
+        if word.hasPrefix("s"), let delimiter = word.dropFirst().first, "/|#,:@".contains(delimiter) {
+            return String(word.split(separator: delimiter, omittingEmptySubsequences: false).dropLast().last ?? "")
+        }
+        return word.contains(" ") ? "" : word
+    }
+
+    private static func isPath(_ word: String) -> Bool {
+        word.contains("/") && word.allSatisfy { $0.isLetter || $0.isNumber || "/$~._-".contains($0) }
     }
 
     private static func isScriptOption(_ word: String) -> Bool {

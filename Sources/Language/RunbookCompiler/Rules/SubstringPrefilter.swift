@@ -22,7 +22,7 @@ struct SubstringPrefilter: Sendable {
     /// The filter for all arguments of ``RuleRegion/Action/holds(_:)``.
     ///
     /// The first four bytes of each must lie within one word.
-    static let rules = SubstringPrefilter(CommandRules.marks + CommonMistakeRules.marks)
+    static let rules = SubstringPrefilter(CommandRules.marks + CommonMistakeRules.marks + DrainRules.marks)
 
     private static let hashBits = 14
 

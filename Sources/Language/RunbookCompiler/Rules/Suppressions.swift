@@ -26,11 +26,10 @@ package enum Suppressions {
         }
         let (left, used) = self.apply(found.silences, to: diagnostics)
         // Do not report unused suppressions if errors prevented some checks, or for warnings that need another file.
-        let hasFullStop = root?["assume"]?["full_stop"] != nil
         let unused = found.silences.filter { silence in
             !diagnostics.hasErrors && !used.contains(silence.span) && !self.mismatches.contains(silence.code)
                 && !self.relaxed.contains(silence.code.number)
-                && !(hasFullStop && (410...413).contains(silence.code.number))
+                && !silence.mayApplyToVerification
         }
         return (left + found.mistakes + unused.map { .idleSilence($0.code, at: $0.span) }).inSourceOrder()
     }
@@ -77,8 +76,13 @@ package enum Suppressions {
         let code: Diagnostic.Code
         /// The position of the code in the comment.
         let span: SourceSpan
-        /// The line whose warnings it suppresses.
+        /// The line whose warnings it suppresses, or 0 if no line follows it.
         let line: Int
+
+        /// Whether it waives a shared rule, of which `verify` finds more violations than `check`.
+        var mayApplyToVerification: Bool {
+            self.line > 0 && SharedRule.allCases.contains { $0.codes.contains(self.code.number) }
+        }
     }
 
     private static func find(in file: SourceFile, _ root: YAMLNode?) -> (silences: [Silence], mistakes: [Diagnostic]) {

@@ -138,7 +138,9 @@ extension MappingReader {
 
     func template(_ node: YAMLNode, _ key: String) -> TemplateSyntax? {
         guard let scalar = node.scalar, !scalar.isNull else {
-            self.sink.report(.wrongShape(key, needed: "text", found: node, help: nil))
+            let isHome = node.scalar?.text == "~" && ["command", "args", "directory", "path"].contains(key)
+            let help = "YAML reads '~' as an empty value, and no shell would expand it; write an absolute path"
+            self.sink.report(.wrongShape(key, needed: "text", found: node, help: isHome ? help : nil))
             return nil
         }
         let (cel, problems) = self.sink.parseTemplate(scalar.text)
