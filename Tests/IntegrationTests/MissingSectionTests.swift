@@ -125,4 +125,41 @@ import Testing
         let second = try await Project(["selfheal.yaml": text + hint]).run("config", "check")
         #expect(second.output.contains("# Add this") && !second.output.contains("cannot be read"), "\(second)")
     }
+
+    @Test(arguments: ["", ", access_key: a, secret_key: b"])
+    func `the block has the credentials that a bucket lacks`(keys: String) async throws {
+        let text = "disaster_recovery: { backup: { enabled: true, storage: { type: s3, bucket: b\(keys) } } }"
+        let output = try await Project(["selfheal.yaml": Self.cluster + text]).run("config", "check").output
+        let block = output[try #require(output.firstRange(of: "# Add this"), "\(output)").lowerBound...]
+        #expect(["access_key:", "secret_key:"].allSatisfy { block.contains($0) == keys.isEmpty }, "\(output)")
+    }
+
+    @Test func `a missing port is reported once for all nodes and monitors`() async throws {
+        let text = """
+            cluster: { kafka_brokers: [{ name: k1, host: 127.0.0.1 }, { name: k2, host: 127.0.0.2 }] }
+            plugins:
+              monitoring_plugins:
+                custom_jmx_monitoring: { enabled: true, config: { jmx_metrics: ["a:name=One", "a:name=Two"] } }
+            """
+        let first = try await Project(["selfheal.yaml": text]).run("config", "check").output
+        #expect(first.ranges(of: "no port").count == 1 && first.contains("k1, k2 have no port"), "\(first)")
+        let hint = try #require(first.firstMatch(of: /jmx_port: \d+/)).output
+        let second = try await Project(["selfheal.yaml": text.replacing("host:", with: "\(hint), host:")]).run(
+            "config",
+            "check"
+        )
+        #expect(second.status == 0, "\(second)")
+    }
+
+    @Test func `a new runbook in a project without nodes gets hints about its place and its role`() async throws {
+        let project = try Project(["selfheal.yaml": "cluster: {}\n"])
+        try FileManager.default.createDirectory(
+            atPath: "\(project.directory)/runbooks",
+            withIntermediateDirectories: true
+        )
+        let made = try await Selfheal.run("new", "x", "--folder", project.directory)
+        #expect(made.complaint.contains("move both files there"), "\(made)")
+        let check = try await project.run("check", project.directory)
+        #expect(check.output.contains("add a node under 'cluster.nodes'"), "\(check)")
+    }
 }

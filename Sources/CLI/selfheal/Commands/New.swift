@@ -48,6 +48,11 @@ struct New: ParsableCommand {
         } catch {
             Terminal.printMessage("\(test) was not written: \(error.reason)")
         }
+        if NewFile.exists("\(self.directory)/runbooks") {
+            Terminal.printMessage(
+                "the shipped CI workflow tests and verifies only runbooks/; move both files there, or use '--folder runbooks'"
+            )
+        }
         Terminal.printMessage(
             "next: add your roles and services to it, then run 'selfheal check \(path)', 'selfheal test \(path)' "
                 + "and 'selfheal run --dry-run \(path)'"

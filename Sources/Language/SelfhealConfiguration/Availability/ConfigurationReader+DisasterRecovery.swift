@@ -40,6 +40,9 @@ extension ConfigurationReader {
         }
         backup.section("storage") { storage, key in
             settings.storage = self.storage(&storage)
+            if isEnabled, case .bucket(let bucket)? = settings.storage {
+                self.suggestCredentials(for: bucket)
+            }
             let file = storage.text("key_file")
             if storage.flag("encryption") {
                 settings.keyFile = file.map { self.directories.resolve($0) }
@@ -63,6 +66,22 @@ extension ConfigurationReader {
             self.sink.report(.lacking("'storage'", for: key, help: help))
         }
         return settings
+    }
+
+    /// Missing credentials are no error here, because the daemon may have another environment.
+    private func suggestCredentials(for bucket: BackupSettings.Bucket) {
+        func isSet(_ variable: String) -> Bool { self.sources.environment[variable]?.isEmpty == false }
+        let keys = [
+            ("access_key", "AWS_ACCESS_KEY_ID", bucket.accessKey != nil),
+            ("secret_key", "AWS_SECRET_ACCESS_KEY", bucket.secretKey != nil),
+        ]
+        for (key, variable, isGiven) in keys where !isGiven && !isSet(variable) && !isSet("AWS_ROLE_ARN") {
+            self.additions.add(
+                "disaster_recovery.backup.storage.\(key)",
+                "\"${\(variable)}\"",
+                comment: "omit it if the daemon has a web identity"
+            )
+        }
     }
 
     private func storage(_ storage: inout MappingReader) -> BackupSettings.Storage? {

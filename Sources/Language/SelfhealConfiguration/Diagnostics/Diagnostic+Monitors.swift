@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
 package import RunbookSource
 
 /// Diagnostics for `monitors:` and for the names in maintenance windows.
@@ -15,21 +16,27 @@ extension Diagnostic {
         )
     }
 
-    package static func monitorOfNoPort(
+    static func monitorOfNoPort(
         _ port: String,
-        _ node: String,
+        _ nodes: [NodeName],
         known: [String],
         at span: SourceSpan
     ) -> Self {
         let ports = known.isEmpty ? "none" : known.joined(separator: ", ")
+        let subject = nodes.count == 1 ? "'\(nodes[0])' has" : "\(nodes.abbreviatedList) have"
+        let remedy =
+            switch port {
+            case "jmx": "add 'jmx_port: 9999' to each node"
+            case "jolokia":
+                "add 'ports: { jolokia: 8778 }' to each node; 'jmx_metrics' also works with 'jmx_port: 9999'"
+            default: "add the port under 'ports:', give its number, or limit the monitor with 'roles'"
+            }
         return Self(
             code: Code(571),
             severity: .error,
-            message: "'\(node)' has no port '\(port)'",
+            message: "\(subject) no port '\(port)'",
             span: span,
-            help:
-                "its ports are: \(ports); add the port under 'ports:', give its number, or limit the monitor "
-                + "with 'roles'"
+            help: "\(nodes.count == 1 ? "its" : "their") ports are: \(ports); \(remedy)"
         )
     }
 

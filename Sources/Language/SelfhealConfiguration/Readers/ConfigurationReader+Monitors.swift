@@ -36,6 +36,8 @@ final class OwnMonitors {
     var entries: [NodeName: [MonitorEntry]] = [:]
     /// The positions of the Kubernetes monitors.
     var podMonitorSpans: [SourceSpan] = []
+    /// The nodes that lack a port, by its name, with the first monitor that needs it.
+    var missingPorts: [String: (span: SourceSpan, nodes: [Node])] = [:]
 }
 
 /// Reads `monitors:`, both per node and global.
@@ -182,6 +184,7 @@ extension ConfigurationReader {
                 self.sink.report(.noKubernetes(at: span))
             }
         }
+        defer { self.reportMissingPorts() }
         var isUsed = [Bool](repeating: false, count: general?.count ?? 0)
         // Each assignment to the inventory's nodes sorts them.
         var nodes = inventory.nodes
@@ -323,12 +326,17 @@ extension ConfigurationReader {
             )
             monitor.symptoms = checked.symptoms
             if let port = checked.probe.port(of: node), node.port(named: port) == nil {
-                self.sink.reportOnce(
-                    .monitorOfNoPort(port, node.name.text, known: node.ports.keys.sorted(), at: entry.name.span)
-                )
+                self.ownMonitors.missingPorts[port, default: (entry.name.span, [])].nodes.append(node)
             }
         }
         return entry.applied(to: monitor, settings)
+    }
+
+    private func reportMissingPorts() {
+        for (port, missing) in exchange(&self.ownMonitors.missingPorts, with: [:]).sorted(by: { $0.key < $1.key }) {
+            let (names, known) = (Set(missing.nodes.map(\.name)), Set(missing.nodes.flatMap(\.ports.keys)))
+            self.sink.reportOnce(.monitorOfNoPort(port, names.sorted(), known: known.sorted(), at: missing.span))
+        }
     }
 
     private func checkTimes(of entry: MonitorEntry, _ settings: MonitorSettings) {

@@ -128,7 +128,9 @@ package struct Preflight {
             var mismatch = self.mismatch(
                 of: selection,
                 message + lacking,
-                "available roles: \(known)",
+                known.isEmpty
+                    ? "add a node under 'cluster.nodes', as in: { name: NAME, host: HOST, roles: [\(role)] }"
+                    : "available roles: \(known)",
                 word: role
             )
             mismatch.isWarning = steps.isEmpty
@@ -208,7 +210,9 @@ package struct Preflight {
     }
 
     private var knownNodes: String {
-        "available nodes: \(self.binding.inventory.nodes.map(\.name.text).joined(separator: ", "))"
+        self.binding.inventory.nodes.isEmpty
+            ? "the configuration has no nodes"
+            : "available nodes: \(self.binding.inventory.nodes.map(\.name.text).joined(separator: ", "))"
     }
 
     private func mismatches(of step: PlanPreview.Step) -> [PreflightProblem] {
