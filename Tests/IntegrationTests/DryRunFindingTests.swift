@@ -66,4 +66,77 @@ import Testing
         )
         #expect(output.contains("at once:   repair on a, b"), "\(output)")
     }
+
+    @Test(
+        arguments: [
+            "- set: { a: STATUS }\n- set: { b: a }\n- set: { a: \"''\" }\n- ensure: b + a == 'COLOUR'",
+            "- set: { a: STATUS }\n- { for_each: { as: i, in: '[1]' }, steps: [{ ensure: a == 'COLOUR' }] }",
+            "- set: { a: STATUS }\n- { if: a != 'COLOUR', then: [{ finish: { outcome: failed } }] }",
+            "- set: { a: STATUS }\n- { if: a == 'COLOUR', then: [{ pause: 1s }], else: [{ finish: { outcome: failed } }] }",
+        ],
+        ["red", "green"]
+    )
+    func `a guard is seen through variables and branches`(steps: String, colour: String) async throws {
+        let output = try await self.dryRun(
+            Self.change,
+            "- { id: health, probe: { http: { url: URL } } }",
+            steps.replacing("STATUS", with: "'string(steps.health.results[0].json.status)'").replacing(
+                "COLOUR",
+                with: colour
+            )
+        )
+        let ending = colour == "red" ? "would end as succeeded" : "1 guard is false now; no outcome is predicted\n"
+        #expect(output.contains(ending), "\(output)")
+    }
+
+    @Test func `a variable that only one side sets refutes nothing`() async throws {
+        let output = try await self.dryRun(
+            Self.change,
+            "- set: { a: '1' }",
+            "- { if: 'box[0].serving', then: [{ set: { a: '2' } }] }",
+            "- ensure: a == 1"
+        )
+        #expect(output.contains("would end as succeeded") && !output.contains("false now"), "\(output)")
+    }
+
+    @Test func `an unknown condition is not called false`() async throws {
+        let output = try await self.dryRun(
+            "- { id: up, wait: { http: { url: 'http://127.0.0.1:9/' }, until: result.status == 200 }, timeout: 5s }"
+        )
+        #expect(output.contains("1 guard is unknown now") && output.contains("unknown:   up: 'status' is"), "\(output)")
+    }
+
+    @Test(arguments: ["command: [./deploy.sh]", "script: date, directory: /no/such"])
+    func `a path must exist unless an earlier change may create it`(keys: String) async throws {
+        let step = "- run: { local: true, \(keys), effect: changes }"
+        #expect(try await self.dryRun(step).contains("1 step cannot start now; no outcome is predicted"))
+        #expect(try await self.dryRun(Self.change, step).contains("would end as succeeded"))
+    }
+
+    @Test(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+    func `a host is asked about the directory, the program and sudo`() async throws {
+        let host = try await ServiceHost()
+        defer { host.stop() }
+        try await host.add("web1", role: "web", port: 1, command: ["true"])
+        try host.configure()
+        let listing = "[ $# = 2 ] && echo may run the following && exit"
+        for (keys, sudo, expected) in [
+            ("command: [./deploy.sh]", "", "the program './deploy.sh' is missing"),
+            ("command: [ls], directory: /no/such", "", "the directory '/no/such' is missing"),
+            ("command: [./sh], directory: /bin", "", "would end as succeeded"),
+            ("command: [SUDO, ls]", "echo a password is required >&2; exit 1", "sudo needs a password"),
+            ("command: [SUDO, -n, x]", "\(listing); echo command not found; exit 1", "cannot find the program 'x'"),
+            ("command: [SUDO, ls]", "\(listing); exit 1", "sudo does not allow"),
+            ("command: [SUDO, -u, a, ls]", "\(listing); [ \"$*\" = '-n -l -u a ls' ]", "would end as succeeded"),
+        ] {
+            let program = "\(host.directory)/sudo"
+            _ = try Selfheal.write("#!/bin/sh\n\(sudo)\n", "sudo", in: host.directory)
+            try #require(chmod(program, 0o755) == 0)
+            let step = "run: { targets: web, effect: changes, \(keys.replacing("SUDO", with: program)) }"
+            let text = "runbook: it\ntargets: { web: { role: web } }\nsteps:\n- \(step)\n"
+            _ = try Selfheal.write(text, "it.yaml", in: host.directory)
+            let run = try await host.project.run("run", "--dry-run", "it.yaml")
+            #expect(run.output.contains(expected), "\(run)")
+        }
+    }
 }

@@ -112,7 +112,8 @@ import Testing
             let report = await dryRun.run()
             let context: Comment =
                 "seed \(seed):\n\(runbook.text)\n\(report.entries.map(\.text).joined(separator: "\n"))"
-            #expect(report.ending?.contains("the run would end as") == true, context)
+            let endings = ["the run would end as", "no outcome is predicted"]
+            #expect(endings.contains { report.ending?.contains($0) == true }, context)
 
             let ports = RunDriver.Dependencies(
                 log: MemoryJournal([], fault: nil),

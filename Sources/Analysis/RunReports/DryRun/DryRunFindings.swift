@@ -7,7 +7,7 @@ import RunVocabulary
 struct DryRunFindings: Sendable {
     struct Finding: Sendable {
         enum Kind: Sendable {
-            /// An `ensure`, a `require`, or a wait that no change precedes.
+            /// An `ensure`, a `require`, a branch that only fails, or a wait that no change precedes.
             case falseGuard
             /// A condition that the run's own commands are meant to make true.
             case falseResult
@@ -17,6 +17,10 @@ struct DryRunFindings: Sendable {
         let kind: Kind
         let step: String
         let reason: String
+        /// Whether the condition is unknown rather than false.
+        let isUnknown: Bool
+
+        var text: String { "\(self.step): \(self.reason)" }
     }
 
     private var findings: [Finding] = []
@@ -24,9 +28,9 @@ struct DryRunFindings: Sendable {
     private var overlaps: [(steps: String, hosts: [NodeName])] = []
 
     /// Keeps the first finding of each kind at each step, because a loop repeats them.
-    mutating func add(_ kind: Finding.Kind, at step: String, _ reason: String) {
+    mutating func add(_ kind: Finding.Kind, at step: String, _ reason: String, isUnknown: Bool = false) {
         if !self.findings.contains(where: { $0.kind == kind && $0.step == step }) {
-            self.findings.append(Finding(kind: kind, step: step, reason: reason))
+            self.findings.append(Finding(kind: kind, step: step, reason: reason, isUnknown: isUnknown))
         }
     }
 
@@ -41,7 +45,7 @@ struct DryRunFindings: Sendable {
     }
 
     private func texts(_ kinds: Finding.Kind...) -> [String] {
-        self.findings.filter { kinds.contains($0.kind) }.map { "\($0.step): \($0.reason)" }
+        self.findings.filter { kinds.contains($0.kind) }.map(\.text)
     }
 
     private var overlapTexts: [String] {
@@ -51,15 +55,19 @@ struct DryRunFindings: Sendable {
     /// The reason that no success can be predicted, or `nil`.
     var objection: String? {
         let (guards, steps) = (self.texts(.falseGuard).count, self.texts(.cannotStart).count)
+        let unknown = self.findings.count { $0.kind == .falseGuard && $0.isUnknown }
+        let value = unknown == 0 ? "false" : unknown == guards ? "unknown" : "false or unknown"
         let parts =
-            (guards == 0 ? [] : ["\(guards.counted("guard")) \(guards == 1 ? "is" : "are") false now"])
+            (guards == 0 ? [] : ["\(guards.counted("guard")) \(guards == 1 ? "is" : "are") \(value) now"])
             + (steps == 0 ? [] : ["\(steps.counted("step")) cannot start now"])
         return parts.isEmpty ? nil : parts.joined(separator: ", and ")
     }
 
     var lines: [String] {
         [
-            self.texts(.falseGuard, .falseResult).map { "  false now: \($0)" },
+            self.findings.filter { $0.kind != .cannotStart }.map {
+                "  \($0.isUnknown ? "unknown:  " : "false now:") \($0.text)"
+            },
             self.texts(.cannotStart).map { "  blocked:   \($0)" }, self.overlapTexts.map { "  at once:   \($0)" },
         ].flatMap { $0 }
     }

@@ -255,8 +255,15 @@ package struct DryRunReport: Sendable {
                 let isExpected =
                     kind == .wait && self.state(of: step).map { $0.routes.timedOut != $0.routes.failed } == true
                 let isGuard = present != nil && conditions.isEmpty && !isExpected
-                let reason = String(now.trimmingPrefix("false: ")).replacing("\n", with: " ").shortened(to: self.room)
-                self.findings.add(isGuard ? .falseGuard : .falseResult, at: self.distinctName(of: step), reason)
+                let reason = String(now.drop { $0 != " " }.dropFirst()).replacing("\n", with: " ").shortened(
+                    to: self.room
+                )
+                self.findings.add(
+                    isGuard ? .falseGuard : .falseResult,
+                    at: self.distinctName(of: step),
+                    reason,
+                    isUnknown: now.hasPrefix("unknown: ")
+                )
             }
         }
         switch assumption.kind {
@@ -266,6 +273,12 @@ package struct DryRunReport: Sendable {
             add(.wait, "would wait \(order.text(in: self.binding.inventory)), until \(until)", present: present)
         case .verification(let order): add(.probe, "would verify \(order.text(in: self.binding.inventory))")
         case .check(let condition):
+            // The sides of a branch are shown anyway, so it needs a line only if it would fail now.
+            if case .choose(let action)? = self.state(of: step)?.action, action.form != .ensure,
+                verdict ?? "true" == "true"
+            {
+                return
+            }
             // A `require` is checked for each target.
             if !self.described.contains(step) {
                 add(.check, "would check: \(condition)", present: verdict)
@@ -283,7 +296,7 @@ package struct DryRunReport: Sendable {
         self.described.insert(step)
     }
 
-    /// Records that a command could not start now, because of its login or its program.
+    /// Records that a command could not start now, because of its login, directory, program or sudo.
     package mutating func add(obstacle: String, to act: Action) {
         let reason = "on \(act.target?.text ?? "this machine"), \(obstacle)".shortened(to: self.room)
         self.findings.add(.cannotStart, at: self.distinctName(of: act.step), reason)
@@ -393,7 +406,7 @@ package struct DryRunReport: Sendable {
         let others = self.otherOutcomes.filter { $0 != outcome }.map(\.rawValue).joined(separator: " or ")
         self.outcome = outcome
         if !outcome.isEarly, let objection = self.findings.objection {
-            self.ending = "\(objection); only if that changes, the run would end as \(outcome.rawValue)"
+            self.ending = "\(objection); no outcome is predicted"
             return
         }
         self.ending =

@@ -66,7 +66,9 @@ package struct Lookup: Hashable, Sendable {
         switch verdict {
         case .holds: "true"
         case .fails: "false: \(explanation())"
-        case .unknown(let reason): reason.contains(CommandReport.assumedReason) ? nil : "unknown: \(reason)"
+        case .unknown(let reason) where reason.contains(CommandReport.assumedReason): nil
+        // The reason names the engine as the target of a probe that has none.
+        case .unknown(let reason): "unknown: \(reason.replacing("the engine: ", with: ""))"
         }
     }
 }

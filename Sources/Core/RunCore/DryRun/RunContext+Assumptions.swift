@@ -78,6 +78,7 @@ extension RunContext {
             self.assume(.check(words[0]), at: step.key)
             return completion
         }
+        self.assumeGuard(in: action, of: step)
         let others =
             zip(open, words).dropFirst().map { ($0.next, "otherwise, if \($1)") }
             + [(last, words.count == 1 ? "unless \(words[0])" : "otherwise")]

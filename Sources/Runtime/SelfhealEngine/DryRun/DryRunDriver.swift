@@ -26,6 +26,10 @@ struct DryRunDriver {
     /// The targets of the changes that were not sent.
     private var changed: Set<NodeName?> = []
     private var lastEntered: StepKey?
+    /// The last step whose commands no other step's change precedes.
+    private var lastUnaffected: StepKey?
+    /// The `set` steps that have run, by the key of the iteration, branch or call around them.
+    private var sets: [[Substring]: [(values: [NamedExpression], conditions: [String])]] = [:]
     /// The assumed commands whose end the machine has not handled yet, and whether one was added since the last end.
     private var running: (acts: [Action], hasGrown: Bool) = ([], false)
 
@@ -140,6 +144,11 @@ struct DryRunDriver {
             if case .entered(let step, _, _) = note {
                 self.lastEntered = step
             }
+            if case .left(let step, .succeeded, _) = note, case .set(let values)? = self.report.state(of: step)?.action
+            {
+                let (list, conditions) = (Array(step.text.split(separator: "/").dropLast()), self.conditions(of: step))
+                self.sets[list, default: []].append((values, conditions))
+            }
             self.report.add(note)
         case .effect(.inquire), .effect(.stop), .effect(.closeGate): break
         }
@@ -168,8 +177,11 @@ struct DryRunDriver {
                 isResult: state?.action.verb == "probe"
             )
         }
-        if let lookup = assumption.guardLookup, let state {
-            let sources = GuardLookup.steps(readBy: state).compactMap { self.key(of: $0, seenFrom: assumption.step) }
+        if var lookup = assumption.guardLookup, let state {
+            let parts = assumption.step.text.split(separator: "/")
+            let sets = parts.indices.flatMap { self.sets[Array(parts[..<$0])] ?? [] }
+            lookup.trace(state, through: sets.map { ($0.values, conditions.starts(with: $0.conditions)) })
+            let sources = lookup.steps(readBy: state).compactMap { self.key(of: $0, seenFrom: assumption.step) }
             verdict = await self.lookups?.verdict(on: lookup, of: state, reading: sources)
         }
         self.report.hasSkippedLookups = self.lookups?.hasSkipped == true
@@ -225,7 +237,11 @@ struct DryRunDriver {
                 content.hasSuffix("\n") ? 1 : 0
             ).map { "  | \($0)" }
         }
-        if let obstacle = await self.lookups?.obstacle(to: act) {
+        if !self.machine.hasAssumedChange {
+            self.lastUnaffected = act.step
+        }
+        let needs = StartConditions(of: act, followsChange: self.lastUnaffected != act.step)
+        if let obstacle = await self.lookups?.obstacle(to: act, needing: needs) {
             details.append("  now: \(obstacle.text)")
             self.report.add(obstacle: obstacle.text, to: act)
             if obstacle.isLogin, let target = act.target, !self.report.failedLogins.contains(target) {

@@ -13,8 +13,6 @@ struct DryRunLookups {
     /// The time after which no further lookup begins, so that hosts that are down cannot stall a dry run.
     private static let budget = Milliseconds.minutes(1)
     private static let loginTimeout = Milliseconds.seconds(10)
-    /// Prints nothing if the program is there; for a path, `command -v` does not check the permissions.
-    private static let search = #"case $1 in /*) test -x "$1" ;; *) command -v "$1" >/dev/null ;; esac || echo missing"#
 
     private let probes: any ProbeRunner
     private let clock: any WallClock
@@ -77,11 +75,10 @@ struct DryRunLookups {
         )
     }
 
-    /// Logs in as the command's user and looks for its program; a failed login is returned only once.
-    mutating func obstacle(to act: Action) async -> (text: String, isLogin: Bool)? {
-        let missing = (text: "the program '\(act.plainProgram ?? "")' is missing or not executable", isLogin: false)
+    /// Logs in as the command's user and checks what it needs; a failed login is returned only once.
+    mutating func obstacle(to act: Action, needing needs: StartConditions) async -> (text: String, isLogin: Bool)? {
         guard let node = act.node(in: self.inventory), node.pod == nil else {
-            return act.lacksLocalProgram ? missing : nil
+            return act.isLocal && act.setting.become == nil ? needs.localObstacle.map { ($0, false) } : nil
         }
         func request(_ words: [String]) -> ProbeRequest {
             var order = ProbeRequest(question: .ssh(words), targets: [node.name], timeout: Self.loginTimeout)
@@ -98,10 +95,9 @@ struct DryRunLookups {
             let user = act.setting.become.map { " as \($0.user)" } ?? ""
             return ("the login\(user) fails: \(problem ?? "it runs no commands")", true)
         }
-        guard let program = act.plainProgram else {
+        guard let query = needs.query, let output = await self.answer(to: request(query))?.first?.facts["stdout"] else {
             return nil
         }
-        let found = await self.answer(to: request(["sh", "-c", Self.search, "selfheal-which", program]))
-        return found?.first?.facts["stdout"] == .string("missing\n") ? missing : nil
+        return needs.obstacle(in: output.text).map { ($0, false) }
     }
 }

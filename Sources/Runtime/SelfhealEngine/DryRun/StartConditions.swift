@@ -1,0 +1,140 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Glibc
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// The directory, the program and the sudo rule that a command needs in order to start.
+struct StartConditions {
+    private enum Obstacle: String {
+        case directory
+        case program
+        case password
+        case denied
+        case elevatedProgram
+    }
+
+    /// Prints the name of an ``Obstacle``, or nothing.
+    ///
+    /// For a path, `command -v` does not check the permissions. Only a sudo that lists its rules is asked about a
+    /// command, because a stand-in that ignores options would run it.
+    private static let script = #"""
+        [ -z "$1" ] || CDPATH= cd -- "$1" >/dev/null || { echo directory; exit; }
+        case $2 in '') ;; */*) test -f "$2" && test -x "$2" ;; *) command -v "$2" >/dev/null ;; esac || { echo program; exit; }
+        sudo=$2 mode=$3
+        shift 3
+        [ "$mode" ] || exit 0
+        export LC_ALL=C
+        case $("$sudo" -n -l 2>&1) in
+        *'may run the following'*) ;;
+        *'password is required'*) echo password; exit ;;
+        *'not allowed to run sudo'* | *'may not run sudo'*) echo denied; exit ;;
+        *) exit ;;
+        esac
+        [ $# = 0 ] || answer=$("$sudo" -n -l "$@" 2>&1) || case $answer in
+        *'command not found'*) echo elevatedProgram ;;
+        *) [ "$mode" = part ] || echo denied ;;
+        esac
+        """#
+
+    private var directory: String?
+    private var program: String?
+    /// The arguments of sudo, up to the first whose value a dry run lacks.
+    private var sudo: (options: [String], command: [String], isWhole: Bool)?
+
+    /// After a change, the directory and relative paths are left out, because runbooks commonly create them.
+    init(of act: Action, followsChange: Bool) {
+        guard act.setting.toolSite == nil else {
+            return
+        }
+        let knowsDirectory = !followsChange && act.setting.directory.map(Self.isPlain) != false
+        let knowsPath = !act.setting.environment.contains { $0.name == "PATH" }
+        func canFind(_ program: String) -> Bool {
+            Self.isPlain(program) && (program.hasPrefix("/") || (program.contains("/") ? knowsDirectory : knowsPath))
+        }
+        self.directory = knowsDirectory ? act.setting.directory : nil
+        // The engine performs its own commands.
+        guard case .arguments(let words) = act.command, let first = words.first, first != "selfheal", canFind(first)
+        else {
+            return
+        }
+        self.program = first
+        if first == "sudo" || first.hasSuffix("/sudo"), let (options, command) = Self.parse(sudo: words.dropFirst()) {
+            let known =
+                canFind(command[0]) && !command[0].contains("=") ? Array(command.prefix(while: Self.isPlain)) : []
+            self.sudo = (options, known, known == command)
+        }
+    }
+
+    /// Whether a text has neither a placeholder nor a reference to a secret.
+    private static func isPlain(_ text: String) -> Bool {
+        !text.isEmpty && text.allSatisfy { $0.isLetter || $0.isNumber || "/._+-=@, ".contains($0) }
+    }
+
+    /// Returns `nil` for other options, which may supply a password or start a shell.
+    private static func parse(sudo arguments: ArraySlice<String>) -> (options: [String], command: [String])? {
+        var (options, rest) = ([String](), arguments)
+        while let word = rest.popFirst() {
+            switch word {
+            case "-n", "-E", "-H", "--": continue
+            case "-u", "-g": options += [word, rest.popFirst() ?? ""]
+            default: return word.hasPrefix("-") || !options.allSatisfy(self.isPlain) ? nil : (options, [word] + rest)
+            }
+        }
+        return nil
+    }
+
+    /// The command that checks them on a host, or `nil` if there is nothing to check.
+    var query: [String]? {
+        guard self.directory != nil || self.program != nil else {
+            return nil
+        }
+        let words = ["sh", "-c", Self.script, "selfheal-which", self.directory ?? "", self.program ?? ""]
+        guard let (options, command, isWhole) = self.sudo else {
+            return words + [""]
+        }
+        return words + [isWhole ? "whole" : "part"] + (command.isEmpty ? [] : options + command)
+    }
+
+    /// Reads the output of ``query``.
+    func obstacle(in output: String) -> String? {
+        Obstacle(rawValue: String(output.dropLast())).map(self.text)
+    }
+
+    /// The obstacle for the engine's user on this machine, whose sudo rules are not read.
+    var localObstacle: String? {
+        if let directory = self.directory, access("\(directory)/.", X_OK) != 0 {
+            return self.text(of: .directory)
+        }
+        guard let program = self.program, let path = getenv("PATH").map({ String(cString: $0) }) else {
+            return nil
+        }
+        guard self.files(named: program, in: path).contains(where: { access($0, X_OK) == 0 }) else {
+            return self.text(of: .program)
+        }
+        let elevated = self.sudo?.command.first.map {
+            self.files(named: $0, in: "\(path):/usr/local/sbin:/usr/sbin:/sbin")
+        }
+        return elevated?.allSatisfy { access($0, F_OK) != 0 && errno == ENOENT } == true
+            ? self.text(of: .elevatedProgram) : nil
+    }
+
+    private func files(named program: String, in path: String) -> [String] {
+        guard program.contains("/") else {
+            return path.split(separator: ":").map { "\($0)/\(program)" }
+        }
+        return [program.hasPrefix("/") ? program : "\(self.directory ?? ".")/\(program)"]
+    }
+
+    private func text(of obstacle: Obstacle) -> String {
+        switch obstacle {
+        case .directory: "the directory '\(self.directory ?? "")' is missing or cannot be entered"
+        case .program: "the program '\(self.program ?? "")' is missing or not executable"
+        case .password: "sudo needs a password"
+        case .denied: "sudo does not allow this command"
+        case .elevatedProgram: "sudo cannot find the program '\(self.sudo?.command.first ?? "")'"
+        }
+    }
+}
