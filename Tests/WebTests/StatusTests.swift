@@ -77,6 +77,16 @@ import Testing
         #expect(calm.status == 0 && (try? JSON(parsing: calm.output))?["needs_operator"] == false, "\(calm)")
     }
 
+    @Test func `without a problem, the headline names the run that needs an operator`() async throws {
+        let site = try Site()
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        _ = try await site.runAtGate()
+        let headline = try await site.project.run("status").output.prefix { $0 != "\n" }
+        #expect(headline.contains("An operator is needed for a run of "), "\(headline)")
+        #expect(headline.hasSuffix("(waiting for approval)."), "\(headline)")
+    }
+
     @Test func `the page of a run that asks for more work stays open until an operator closes it`() async throws {
         let (node, pager) = (try ClosedPort(), try VendorMock.pagerDuty())
         defer { pager.stop() }

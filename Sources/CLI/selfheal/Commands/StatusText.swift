@@ -22,7 +22,19 @@ struct StatusText {
 
     private var headline: String {
         let problems = self.problemCount == 0 ? "No open problems" : self.problemCount.counted("open problem")
-        return "\(problems). \(self.report.needsOperator ? "An operator is needed." : "No operator is needed.")"
+        let verdict = self.report.needsOperator ? "An operator is needed\(self.need)" : "No operator is needed"
+        return "\(problems). \(verdict)."
+    }
+
+    /// Names the runs or the freeze that need an operator; empty if a problem does.
+    private var need: String {
+        guard !self.report.problems.contains(where: { $0.state == "needs_operator" }) else { return "" }
+        let waiting = self.report.runs.filter { $0.commands != nil && $0.state != "stopped" }
+        guard let run = waiting.first else {
+            return self.report.freezes.isEmpty ? "" : " to lift a freeze"
+        }
+        let more = waiting.count > 1 ? " and \((waiting.count - 1).counted("other run"))" : ""
+        return " for a run of \(run.runbook) (\(run.state.replacing("_", with: " ")))\(more)"
     }
 
     /// The outages come first, and none of them is left out.
