@@ -60,4 +60,10 @@ import Testing
         #expect(LogExcerpt.causeOfKill(in: "java.io.IOException: Connection to 2 failed") == nil)
         #expect(LogExcerpt.causeOfKill(in: "java.lang.OutOfMemoryError\nINFO") == "java.lang.OutOfMemoryError")
     }
+
+    @Test func `systemd's lines are not a service's own output`() {
+        let end = "app.service: Failed with result 'exit-code'.\nFailed to start app.service.\n"
+        #expect(!LogExcerpt.hasOwnOutput(in: "Starting app.service...\n" + end))
+        #expect(LogExcerpt.hasOwnOutput(in: "Starting app.service...\nnginx: [emerg] unknown directive\n" + end))
+    }
 }

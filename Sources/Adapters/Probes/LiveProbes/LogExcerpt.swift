@@ -41,6 +41,11 @@ enum LogExcerpt {
         return (lines.last(where: self.isError) ?? lines.last).map(self.shortened)
     }
 
+    /// Returns whether the log has a line of the last process, and not only systemd's.
+    static func hasOwnOutput(in log: String) -> Bool {
+        self.lines(of: log).contains { !self.isOfSystemd($0) }
+    }
+
     /// Returns the lines of the last process, without stack frames, and without systemd's own unless there are no others.
     private static func lines(of log: String) -> [Substring] {
         let all = log.split(whereSeparator: \.isNewline).filter { line in

@@ -86,7 +86,7 @@ package struct ServiceReader: Sendable {
                 // The journal hides the lines that a user may not read.
                 return "\(text); its log is empty" + (isJournal ? ", or needs sudo or the group 'systemd-journal'" : "")
             }
-            let lacksOutput = isJournal && reading.unit?.logsElsewhere == true
+            let lacksOutput = isJournal && reading.unit?.logsElsewhere == true && !LogExcerpt.hasOwnOutput(in: log)
             let advice = lacksOutput ? "; give it a 'logs' command to see its own output" : ""
             return "\(text)\(advice); its log ends: \(excerpt)"
         } catch {
