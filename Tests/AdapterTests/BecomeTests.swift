@@ -167,6 +167,55 @@ struct BecomeTests {
         #expect(self.host.processes(of: self.host.service, like: "4321") == [])
     }
 
+    @Test(arguments: [RepeatPolicy.guarded, .never], ["", "trap \"\" TERM;"])
+    func `a timeout ends what a command runs through its own sudo, and nothing else of that user`(
+        repeating: RepeatPolicy,
+        trap: String
+    ) async throws {
+        let sudo = "sudo -u \(self.host.service)"
+        _ = try await self.run(self.act("\(sudo) setsid -f sleep 7000 >/dev/null 2>&1", Action.Setting(), number: 2))
+        let script = "\(sudo) sh -c '\(trap) echo begun >&2; sleep 7001 | cat' | cat"
+        let report = try await self.run(self.act(script, Action.Setting(), repeating: repeating, timeout: .seconds(4)))
+        #expect(report.ending == .timedOut && report.standardError.contains("begun"), "\(report)")
+        #expect(self.host.processes(of: self.host.service, like: "sleep") == ["sleep 7000 "])
+    }
+
+    @Test(arguments: [RepeatPolicy.guarded, .never])
+    func `a process that sudoers does not let the login signal is named`(repeating: RepeatPolicy) async throws {
+        try self.host.allowOnly("/usr/bin/env", as: self.host.service)
+        let script = "sudo -u \(self.host.service) env sh -c 'sleep 7002 >/dev/null 2>&1 & printf $!; wait'"
+        let report = try await self.run(self.act(script, Action.Setting(), repeating: repeating, timeout: .seconds(4)))
+        let survivor = "'sleep' (pid \(report.standardOutput), user \(self.host.service))"
+        let reason = "the command exceeded its timeout and was signalled to stop, but \(survivor) kept running"
+        #expect(report.ending == .inDoubt(reason: reason, mayStillRun: true))
+        let log = try self.host.text("sudo.log")
+        #expect(!log.contains("not allowed") && !log.contains("password"), "\(log)")
+    }
+
+    @Test(arguments: [RepeatPolicy.guarded, .never], [("-aG", true), ("-aG", false), ("-g", true)])
+    func `only a change of the login's groups makes the next command log in again`(
+        repeating: RepeatPolicy,
+        change: (option: String, usesBecome: Bool)
+    ) async throws {
+        try self.host.allowOnly("ALL", as: "root")
+        let (engine, inventory) = (try self.engine(), try self.inventory())
+        let setting = Action.Setting(become: Become(user: "root", receipts: self.host.file("receipts")))
+        for (index, user) in [self.host.service, self.host.login].enumerated() {
+            let script = "\(change.usesBecome ? "" : "sudo ")/usr/sbin/usermod \(change.option) games \(user)"
+            let join = self.act(
+                script,
+                change.usesBecome ? setting : Action.Setting(),
+                repeating: repeating,
+                number: index + 1
+            )
+            #expect(await engine.run(join, on: join.node(in: inventory)) { _ in }.ending == .exited(status: 0))
+            let list = self.act("id -Gn", Action.Setting(), number: index + 3)
+            let report = await engine.run(list, on: list.node(in: inventory)) { _ in }
+            #expect(report.standardOutput.contains("games") == (user == self.host.login), "\(report)")
+            #expect(try self.host.text("log").ranges(of: "Accepted publickey").count == index + 1)
+        }
+    }
+
     @Test func `a command's own exit status 1 is not mistaken for a sudo refusal`() async throws {
         let setting = Action.Setting(become: Become(user: self.host.service))
         let act = self.act("echo 'sudo: a password is required' >&2; exit 1", setting, repeating: .never)

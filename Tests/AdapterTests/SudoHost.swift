@@ -80,6 +80,16 @@ final class SudoHost: @unchecked Sendable {
         chmod(self.ruleFile, 0o440)
     }
 
+    /// Replaces the login user's rule in sudoers, and logs to `sudo.log`.
+    func allowOnly(_ command: String, as user: String) throws {
+        let rules = [
+            "Defaults:\(self.login) logfile=\(self.file("sudo.log")), loglinelen=0",
+            "\(self.login) ALL=(\(user)) NOPASSWD: \(command)\n",
+        ]
+        try rules.joined(separator: "\n").write(toFile: self.ruleFile, atomically: true, encoding: .utf8)
+        chmod(self.ruleFile, 0o440)
+    }
+
     func changeLogin(_ options: String...) async throws {
         try await Self.run(["/usr/sbin/usermod"] + options + [self.login])
     }

@@ -59,7 +59,7 @@ import Testing
     func `a timeout kills the whole session, even what ignores TERM`(shell: HostShell) async throws {
         var program = self.program("trap '' TERM; sleep 600 & sleep 600", timeout: .milliseconds(300))
         program.grace = .milliseconds(100)
-        #expect(try await self.run(program, on: TargetHost(shell)).answer == .timedOut(isGone: true))
+        #expect(try await self.run(program, on: TargetHost(shell)).answer == .timedOut)
     }
 
     @Test(arguments: HostShell.installed)

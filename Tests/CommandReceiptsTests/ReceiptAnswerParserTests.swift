@@ -96,7 +96,8 @@ import Testing
         ("answer doubt rebooted 3", .doubt(.restarted(recordedStatus: 3))),
         ("answer doubt store missing", .doubt(.anotherStore(found: nil))),
         ("answer doubt receipt", .doubt(.receiptVanished)), ("answer doubt lost", .doubt(.endNotRecorded)),
-        ("answer doubt stuck", .doubt(.notConfirmedGone)), ("answer doubt alive", .doubt(.notConfirmedGone)),
+        ("answer doubt stuck", .doubt(.notConfirmedGone(UnconfirmedStop()))),
+        ("answer doubt alive", .doubt(.notConfirmedGone(UnconfirmedStop()))),
         ("answer doubt torn", .doubt(.damaged)), ("answer doubt swept", .doubt(.maybeSwept)),
         ("answer swept 2 5", .swept(removed: 2, kept: 5)), ("answer stored", .stored(runs: [])),
     ])

@@ -16,6 +16,10 @@ import Testing
         return !(line.split(separator: ")").last ?? "").hasPrefix(" Z")
     }
 
+    private static func unconfirmedStop(in report: ReceiptReport) -> String? {
+        if case .doubt(.notConfirmedGone(let stop)) = report.answer { stop.description } else { nil }
+    }
+
     /// Returns a command that reports its process IDs and then keeps running.
     static func staying(_ host: TargetHost, _ id: String, _ script: String) throws -> (ReceiptCommand, Fifo) {
         let ready = try host.fifo("ready-\(id)")
@@ -93,7 +97,8 @@ import Testing
         let daemon = try await Self.processes(ready)[0]
         defer { kill(pid_t(daemon) ?? .max, SIGKILL) }
         let report = try await host.send(wrapper.stop(command.id, begunAgo: .zero, grace: .seconds(20)), wrapper)
-        #expect(report.answer == .doubt(.notConfirmedGone))
+        let reason = try #require(Self.unconfirmedStop(in: report))
+        #expect(reason.hasPrefix("the command was signalled to stop") && reason.contains("(pid \(daemon), user "))
         #expect(Self.lives(daemon))
         #expect(try await front.report(wrapper).answer == report.answer)
     }
@@ -219,6 +224,19 @@ import Testing
         #expect(try await host.ask(command.id, wrapper).answer == .doubt(.endNotRecorded))
         let stop = wrapper.stop(command.id, begunAgo: .zero, grace: .zero)
         #expect(try await host.send(stop, wrapper).answer == .doubt(.endNotRecorded))
+    }
+
+    @Test(arguments: [("", "may still be running"), (" 7 8 9 10\n", "pid 7, pid 8, pid 9 and others kept running")])
+    func `a receipt that does not name its survivors is still read`(stuck: String, ending: String) async throws {
+        let host = try await TargetHost()
+        let wrapper = try await host.opened()
+        let command = try ReceiptOnceTests.ledger(host, "old")
+        _ = try await host.start(command, wrapper)
+        for (name, text) in [("stuck", stuck), ("stop", "v1 timeout 1 500 .\n")] {
+            try text.write(toFile: host.file(host.receipt(command.id, name)), atomically: true, encoding: .utf8)
+        }
+        let reason = try #require(Self.unconfirmedStop(in: try await host.ask(command.id, wrapper)))
+        #expect(reason.hasPrefix("the command exceeded its timeout") && reason.hasSuffix(ending))
     }
 
     @Test func `a torn line is treated as corruption`() async throws {

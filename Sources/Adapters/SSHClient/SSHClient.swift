@@ -181,6 +181,11 @@ package final class SSHClient: Sendable {
         }
     }
 
+    /// Makes later commands for this host and user log in again; running commands keep their connections.
+    package func retireConnections(to host: SSHHost) {
+        self.mailbox.post(.retire(host))
+    }
+
     /// Ends all connections and commands, and returns once the thread has released them.
     package func shutDown() async {
         self.mailbox.close()

@@ -79,11 +79,15 @@ struct AnswerLine {
         case "store": .doubt(.anotherStore(found: self.incarnation))
         case "receipt": .doubt(.receiptVanished)
         case "lost": .doubt(.endNotRecorded)
-        case "stuck", "alive": .doubt(.notConfirmedGone)
+        case "stuck", "alive": .doubt(.notConfirmedGone(self.stop))
         case "torn", "abandoned": .doubt(.damaged)
         case "swept": .doubt(.maybeSwept)
         default: self.unreadable
         }
+    }
+
+    private var stop: UnconfirmedStop {
+        UnconfirmedStop(isTimeout: self.word(3) == "timeout", survivors: Array(self.words.dropFirst(4)))
     }
 
     private var stored: ReceiptAnswer {

@@ -5,8 +5,9 @@
 package struct PlainAnswerParser: Sendable {
     package enum Answer: Hashable, Sendable {
         case exited(status: Int32)
-        /// The timeout passed; `isGone` tells whether the host confirmed that the session has ended.
-        case timedOut(isGone: Bool)
+        /// The timeout passed, and the host confirmed that the session has ended.
+        case timedOut
+        case survived(UnconfirmedStop)
         /// The command did not start: its working directory cannot be entered.
         case noWorkingDirectory(String)
         /// The command did not start: ``PlainProgram/previous`` is still alive.
@@ -51,13 +52,16 @@ package struct PlainAnswerParser: Sendable {
         let words = self.output.lastMarker
         switch words.first {
         case "exited" where self.hasStarted: return words.last.flatMap { Int32($0) }.map { .exited(status: $0) }
-        case "killed": return .timedOut(isGone: true)
-        case "survived": return .timedOut(isGone: false)
+        case "killed": return .timedOut
+        case "survived": return .survived(UnconfirmedStop(isTimeout: true, survivors: Array(words.dropFirst())))
         case "directory": return .noWorkingDirectory(words.dropFirst().joined(separator: " "))
         case "busy": return .previousIsAlive
         default: return nil
         }
     }
+
+    /// Whether the login user's groups changed while the command ran.
+    package var haveGroupsChanged: Bool { self.errors.lastMarker == ["end", "groups"] }
 
     package var standardOutput: ReceiptOutput { self.output.content }
     package var standardError: ReceiptOutput { self.errors.content }

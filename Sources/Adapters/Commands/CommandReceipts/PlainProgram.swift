@@ -53,7 +53,7 @@ package struct PlainProgram: Hashable, Sendable {
         return program.script(running: "h_plain", become: become)
     }
 
-    private static let text = ShellText([.processes, .ending, .plain])
+    private static let text = ShellText([.processes, .ending, .groups, .plain])
 
     /// The timeout in seconds with a fraction, and rounded up to whole seconds.
     private static func sleepArguments(_ timeout: Duration) -> String {

@@ -89,7 +89,7 @@ package enum ReceiptDoubt: Hashable, Sendable {
     /// The command began and has no live process, but its end was not recorded, so its supervisor was killed.
     case endNotRecorded
     /// It outlived KILL, or could not be signalled.
-    case notConfirmedGone
+    case notConfirmedGone(UnconfirmedStop)
     /// The receipt is incomplete because of a torn write.
     case damaged
     /// There is no receipt, but it may have been swept.
@@ -127,8 +127,7 @@ extension ReceiptDoubt: CustomStringConvertible {
         case .anotherStore(nil): "the host's receipts are gone"
         case .receiptVanished: "the receipt was removed while the command ran"
         case .endNotRecorded: "the command started, but its result was not recorded"
-        case .notConfirmedGone:
-            "the command was signalled to stop, but its exit could not be confirmed; a process that it started may still be running"
+        case .notConfirmedGone(let stop): stop.description
         case .damaged: "the receipt is damaged"
         case .maybeSwept: "there is no receipt, but it may have been removed by the cleanup of old receipts"
         case .unreadable(let text): "the host's response is unreadable: \(text)"

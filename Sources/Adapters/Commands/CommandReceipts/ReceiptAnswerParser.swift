@@ -36,6 +36,8 @@ package struct ReceiptAnswerParser: Sendable {
     private var store: ReceiptReport.StoreReading?
     private var output = ReceiptOutput()
     private var errors = ReceiptOutput()
+    /// Whether the login user's groups changed while the command ran.
+    package private(set) var haveGroupsChanged = false
 
     /// Creates a parser for one program's output.
     ///
@@ -154,6 +156,7 @@ package struct ReceiptAnswerParser: Sendable {
         let words = line.split(separator: " ", omittingEmptySubsequences: true).map(String.init)
         switch words.first {
         case "hello" where words == ["hello", "1"]: self.sawHello = true
+        case "groups": self.haveGroupsChanged = true
         case "store": self.readStore(words)
         case "out": self.current = .standardOutput
         case "err": self.current = .standardError

@@ -221,7 +221,7 @@ package struct ReceiptWrapper: Hashable, Sendable {
     }
 
     private static let prelude = ShellText([.framing, .processes, .host, .store])
-    private static let starting = ShellText([.taking, .receipt, .output, .start])
+    private static let starting = ShellText([.taking, .receipt, .output, .groups, .start])
 }
 
 /// How many bytes of each stream the caller has already received.

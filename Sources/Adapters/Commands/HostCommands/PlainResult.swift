@@ -51,6 +51,9 @@ extension ReceiptCommandRunner.Place {
         }
         var parser = shared.withLock { $0 }
         parser.finish()
+        if parser.haveGroupsChanged {
+            self.transport.renewLogin()
+        }
         return PlainResult(
             ending: parser.answer.map(self.ending) ?? self.ending(result, parser),
             standardOutput: parser.standardOutput,
@@ -62,8 +65,8 @@ extension ReceiptCommandRunner.Place {
     private func ending(_ answer: PlainAnswerParser.Answer) -> PlainResult.Ending {
         switch answer {
         case .exited(let status): .exited(status: status)
-        case .timedOut(isGone: true): .timedOut
-        case .timedOut(isGone: false): .unknown(reason: "\(ReceiptDoubt.notConfirmedGone)")
+        case .timedOut: .timedOut
+        case .survived(let stop): .unknown(reason: stop.description)
         case .noWorkingDirectory(let text): .notStarted(reason: "\(ReceiptRefusal.noWorkingDirectory(text))")
         case .previousIsAlive:
             .notStarted(reason: "the previous probe on \(self.name) timed out and could not be killed yet")

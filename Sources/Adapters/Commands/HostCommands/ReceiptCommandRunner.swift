@@ -438,6 +438,9 @@ package final class ReceiptCommandRunner: CommandRunner {
                 onEvent(event)
             }
         }
+        if parser.haveGroupsChanged {
+            place.transport.renewLogin()
+        }
         switch result {
         case .notSent(let reason): return .notSent(reason)
         case .exited(let status, let errors):

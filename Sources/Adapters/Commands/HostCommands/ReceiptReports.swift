@@ -13,6 +13,8 @@ final class ParserBox: Sendable {
         self.parser = Mutex(ReceiptAnswerParser(nonce: nonce, outputLimit: outputLimit))
     }
 
+    var haveGroupsChanged: Bool { self.parser.withLock { $0.haveGroupsChanged } }
+
     func consume(_ bytes: [UInt8]) -> [ReceiptAnswerParser.Event] {
         self.parser.withLock { $0.consume(bytes) }
     }

@@ -24,11 +24,16 @@ protocol ShellTransport: Sendable {
     var killsOnTimeout: Bool { get }
     /// Returns a transport that checks `objection` after connecting, and sends nothing if there is one.
     func checking(_ objection: @escaping @Sendable () -> String?) -> Self
+    /// Makes later programs log in again.
+    func renewLogin()
 }
 
 extension ShellTransport {
     /// A transport without a connection phase needs no second check.
     func checking(_ objection: @escaping @Sendable () -> String?) -> Self { self }
+
+    /// A transport without a connection has no login.
+    func renewLogin() {}
 }
 
 enum ShellResult: Hashable, Sendable {
@@ -57,6 +62,10 @@ struct SSHTransport: ShellTransport {
 
     func checking(_ objection: @escaping @Sendable () -> String?) -> Self {
         Self(client: self.client, host: self.host, sudoPassword: self.sudoPassword, objection: objection)
+    }
+
+    func renewLogin() {
+        self.client.retireConnections(to: self.host)
     }
 
     var killsOnTimeout: Bool { false }

@@ -95,6 +95,7 @@ final class Driver {
             case .cancel(let ticket): self.cancel(ticket)
             case .signed(let session, let answer): self.sessions[session]?.agentAnswered(answer)
             case .prepared(let host, let result): self.pools[host]?.prepared(result)
+            case .retire(let host): self.retireSessions(to: host)
             case .shutDown: self.shutDown()
             }
         }
@@ -133,6 +134,14 @@ final class Driver {
         )
         session?.release(command)
         self.assignLater(command.pool)
+    }
+
+    private func retireSessions(to host: SSHHost) {
+        for session in self.sessions.values
+        where (session.host.address, session.host.port, session.host.user) == (host.address, host.port, host.user) {
+            session.isRetired = true
+            self.settleLater(session)
+        }
     }
 
     private static let shutDownError = SSHError(.shutDown, "Selfheal is shutting down")

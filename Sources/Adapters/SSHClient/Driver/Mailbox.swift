@@ -13,6 +13,7 @@ enum DriverMessage: Sendable {
     case prepared(SSHHost, Result<PreparedHost, SSHError>)
     /// An agent's reply for the connection with this id.
     case signed(UInt64, Result<[UInt8], SSHAgent.Failure>)
+    case retire(SSHHost)
     case shutDown
 }
 

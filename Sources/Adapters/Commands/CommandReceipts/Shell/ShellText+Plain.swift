@@ -9,7 +9,11 @@ extension ShellText {
     static let plain = ShellText(
         #"""
         h_say() { printf '\n%s %s\n' "$h_nonce" "$*"; }
-        h_answer() { h_say "$@"; h_say end >&4; h_answered=1; }
+        h_answer() {
+            h_say "$@"
+            if h_groups_changed; then h_say end groups; else h_say end; fi >&4
+            h_answered=1
+        }
         h_plain() {
             h_setsid=
             [ -z "$h_directory" ] || CDPATH= cd "$h_directory" >/dev/null || {
@@ -19,7 +23,9 @@ extension ShellText {
             [ "$h_sleeps" ] || { h_feed >/dev/null; return; }
             command -v setsid >/dev/null && h_setsid=setsid
             [ -z "$h_previous" ] || h_await $h_previous || { h_say busy; return; }
+            h_hold_groups
             {
+                exec 7<&- 8<&-
                 h_time 3>&- 4>&- &
                 (h_feed)
                 echo "exit $?"
@@ -49,7 +55,7 @@ extension ShellText {
         h_supervise() {
             # The command must be killed even if the connection is gone.
             trap '' PIPE
-            h_timer= h_lead= h_late= h_answered=
+            h_timer= h_lead= h_late= h_answered= h_left=
             while read -r h_event h_first h_second; do
                 case $h_event in
                 timer) h_timer=$h_first ;;
@@ -64,7 +70,7 @@ extension ShellText {
                     [ "$h_timer" ] && kill -s KILL "$h_timer"
                     h_timer=
                 elif [ "$h_late" ] && [ "$h_lead" ]; then
-                    if h_kill; then h_answer killed; else h_answer survived; fi
+                    if h_kill; then h_answer killed; else h_answer survived "$(h_survivors)"; fi
                 fi
             done
             return 0

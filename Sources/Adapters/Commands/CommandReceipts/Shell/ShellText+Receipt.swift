@@ -11,7 +11,7 @@
 //     out, err    the command's output; `.head` and `.tail` are added once it has been truncated
 //     room        empty; it was filled once to check for free space
 //     stop        v1 timeout|stopped UPTIME GRACE .              a stop was requested
-//     stuck       a descendant survived KILL, or has detached itself
+//     stuck       PID:USER:PROGRAM ...                           descendants that survived KILL or detached; may be empty
 //     .swept/RUN  next to the receipts: the run has ended, and some of its receipts were removed
 //     status      v1 CODE exited|timeout|stopped UPTIME .        the command has ended
 //     status.new  space that is reserved for `status`, in case the disk fills up
@@ -126,6 +126,12 @@ extension ShellText {
             running) h_clock; h_answer running $((h_now - h_claimed)) ;;
             done) h_answer done "$h_code" "$h_how" ;;
             rebooted) h_answer doubt rebooted "$h_code" ;;
+            stuck)
+                h_how= h_names=
+                read -r h_v h_how h_rest <"$h_e/stop"
+                read -r h_names <"$h_e/stuck"
+                h_answer doubt stuck "${h_how:-stopped}" "$h_names"
+                ;;
             *) h_answer doubt "$h_state" ;;
             esac
         }

@@ -89,7 +89,9 @@ extension ShellText {
                 esac
                 return
             }
+            h_hold_groups
             h_watched
+            h_groups_changed && h_say groups
             # The state cannot be "never" or "running" here: the command started and its supervisor has exited.
             h_seal launch
             h_settle
@@ -102,6 +104,7 @@ extension ShellText {
         # Runs the supervisor in the foreground, because a shell's background jobs ignore INT and QUIT.
         h_watched() {
             {
+                exec 7<&- 8<&-
                 h_environment
                 h_command exec setsid sh -c 'eval "$SELFHEAL_SUPERVISE"' "selfheal-$h_effect" \
                     "$h_e" "$h_keep" "$h_end" "$h_grace"
@@ -180,7 +183,7 @@ extension ShellText {
             wait "$h_watcher"
             h_ended=$?
             h_read_stop
-            [ "$h_ended" = 0 ] || h_end_session "$h_lead" "$h_leadbirth" "$h_grace" || printf '' >"$h_e/stuck"
+            [ "$h_ended" = 0 ] || h_end_session "$h_lead" "$h_leadbirth" "$h_grace" || h_give_up
         else
             # Use KILL, because the parent may have left TERM blocked. The last sleep exits on its own.
             kill -s KILL "$h_watcher"
@@ -243,10 +246,14 @@ extension ShellText {
             [ "$h_boss" = sealed ] && exit 0
             h_read_stop
             h_end_session "$h_lead" "$h_leadbirth" "$h_grace" && exit 0
-            printf '%s\n' "$h_left" >"$h_e/stuck"
+            h_give_up
             # The supervisor is waiting for an unkillable process, so do not wait for the supervisor.
             h_alive "$h_lead" "$h_leadbirth" && kill -s KILL "$$"
             exit 0
+        }
+        h_give_up() {
+            h_names=$(h_survivors)
+            printf '%s\n' "$h_names" >"$h_e/stuck"
         }
         # Asks h_relay, once, to poll the output, and leaves the pipe to the supervisor.
         h_lasting() {

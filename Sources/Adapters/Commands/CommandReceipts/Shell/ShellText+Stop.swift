@@ -7,7 +7,9 @@ extension ShellText {
     /// It follows sessions and not process groups, because a shell with job control puts its children in separate
     /// groups. A child in a session of its own, as under `su`, adds that session. A process that has detached from both
     /// its session and its parent may be a service, so it is left running, and the end is not confirmed.
-    static let ending = ShellText(
+    static let ending = ShellText([.survivors, .sessions])
+
+    private static let sessions = ShellText(
         #"""
         # Sets h_left to the live processes of session $1, whose leader started at tick $2, and of the sessions in h_below.
         h_members() {
@@ -43,7 +45,7 @@ extension ShellText {
             done
             [ "$h_known" = "$h_below" ] || h_scan "$1"
         }
-        # Succeeds if a process that is younger than the command has its marker variable, or writes to its output.
+        # Succeeds if a process that is younger than the command has its marker variable, or writes to its output; h_p is that process.
         h_detached() {
             for h_p in /proc/[0-9]*; do
                 h_stat "${h_p#/proc/}" && [ "$h_birth" -ge "$2" ] || continue
@@ -56,27 +58,36 @@ extension ShellText {
         }
         # $1 is the session, $2 its leader's start time, $3 the grace period in centiseconds. Succeeds once no descendant is left.
         h_end_session() {
-            h_below=
+            h_below= h_sudo=
             h_members "$1" "$2"
+            h_uses_sudo && h_sudo=1
             [ -z "$h_left" ] || [ "$h_main" = none ] || kill -s TERM -- "-$1"
             for h_p in $h_strays; do kill -s TERM "$h_p"; done
             # A stopped process handles TERM only after it is continued.
             for h_p in $h_left; do kill -s CONT "$h_p"; done
+            [ -z "$h_sudo" ] || { h_signal_others TERM & }
             h_clock
             h_until=$((h_now + $3))
             while h_members "$1" "$2"; [ "$h_left" ] && [ "$h_now" -lt "$h_until" ]; do
                 h_nap
                 h_clock
             done
-            h_until=$((h_now + 500))
+            h_until=$((h_now + 500)) h_again=0
             while [ "$h_left" ] && [ "$h_now" -lt "$h_until" ]; do
                 [ "$h_main" = none ] || kill -s KILL -- "-$1"
                 kill -s KILL $h_left
+                if [ "$h_sudo" ] && [ "$h_now" -ge "$h_again" ]; then
+                    h_again=$((h_now + 200))
+                    h_signal_others KILL &
+                fi
                 h_nap
                 h_members "$1" "$2"
                 h_clock
             done
-            [ -z "$h_left" ] && ! h_detached "$1" "$2"
+            [ -z "$h_left" ] || return 1
+            h_detached "$1" "$2" || return 0
+            h_left=${h_p#/proc/}
+            return 1
         }
         """#
     )
@@ -119,7 +130,7 @@ extension ShellText {
             if h_end_session "$h_lead" "$h_leadbirth" "$h_grace"; then
                 h_answer doubt lost
             else
-                h_answer doubt alive
+                h_answer doubt alive stopped "$(h_survivors)"
             fi
         }
         """#

@@ -84,6 +84,10 @@ struct LocalReceipt: Sendable {
         access("\(self.directory)/pid", F_OK) == 0
     }
 
+    var hasTimedOut: Bool {
+        Self.read("\(self.directory)/stop", atMost: 64)?.starts(with: "v1 timeout ".utf8) == true
+    }
+
     var hasEnded: Bool {
         access("\(self.directory)/status", F_OK) == 0
     }

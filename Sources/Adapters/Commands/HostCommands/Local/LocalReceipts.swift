@@ -155,7 +155,7 @@ extension ReceiptReport {
         let answer: ReceiptAnswer
         switch update {
         case .ended(let ending): answer = .done(ending)
-        case .stuck: answer = .doubt(.notConfirmedGone)
+        case .stuck: answer = .doubt(.notConfirmedGone(UnconfirmedStop(isTimeout: receipt.hasTimedOut)))
         case .sealed: answer = .refused(.sealed(because: "stopped"))
         case .notStarted(let reason):
             receipt.seal(because: "launch")
