@@ -94,7 +94,10 @@ import Testing
             """
         var run = try Transcript(runbook(steps))
         try run.start()
-        try run.clock(after: .minutes(1))
+        while run.open.contains(where: { if case .probe = $0 { true } else { false } }) {
+            try run.probed(serving(down: ["zk1", "zk2", "zk3"]))
+            try run.clock(after: .seconds(10))
+        }
         #expect(try run.drain(failing: "a on b1") == ["a on b1"])
         let forecast = try RetryForecast(of: run.retry().binding, after: run.retryPlan())
         #expect(!forecast.willAsk && forecast.lines.map(\.kind) == [.sent, .sent])

@@ -37,7 +37,8 @@ struct StartQuestion {
         guard let cause, self.objection?.contains(cause.trimmingPrefix("Cause: ")) != true else { return nil }
         let words = cause.split(separator: " ")
         guard words.count > room else { return cause }
-        return room < Self.shortestCause
-            ? nil : (words.prefix(3) + ["…"] + words.suffix(room - 4)).joined(separator: " ")
+        guard room >= Self.shortestCause else { return nil }
+        let log = cause.firstRange(of: "its log ends: ").map { cause[$0.lowerBound...].split(separator: " ") } ?? words
+        return (words.prefix(3) + (log.count <= room - 3 ? log : ["…"] + words.suffix(room - 4))).joined(separator: " ")
     }
 }
