@@ -3,7 +3,7 @@
 import re
 import time
 from collections.abc import Callable
-from typing import ClassVar
+from typing import ClassVar, Literal
 
 from host_lab import wire
 from host_lab.cluster import Cluster
@@ -45,6 +45,11 @@ class Fault:
     own_topic: ClassVar[str | None] = None
     # It gets a lab of its own with Kafka's default min.insync.replicas, and precedes the daemon.
     hits_new_cluster: ClassVar[bool] = False
+    needs_security: ClassVar[bool] = False
+    # The timer by which it must page, the most pages, and the seconds for which a partition may refuse writes at once.
+    deadline: ClassVar[Literal["report_after", "page_after"] | None] = None
+    most_pages: ClassVar[int | None] = None
+    longest_write_pause: ClassVar[int | None] = None
     # A notification must match this pattern.
     cause: str | None = None
     # The address of a Connect worker that the project must include.

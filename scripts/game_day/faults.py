@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 from typing import ClassVar
 
-from host_lab import wire
+from host_lab import access, wire
 from host_lab.cluster import CLIENT_HOST
 from host_lab.support import Failure, pause, wait_for_kafka, wait_until
 
@@ -375,7 +375,7 @@ class HangingTransaction(Fault):
     name = "hanging-transaction"
     runbooks = ("abort_hanging_transaction",)
     victims = 0
-    TOPIC = "ledger"
+    TOPIC = access.TRANSACTIONAL_TOPIC
 
     def prepare(self) -> None:
         self.lab.create_topic(self.TOPIC, [self.victim, self.second, self.third])

@@ -12,11 +12,14 @@ from .fault import Fault
 from .on_call import DESTRUCTIVE_GATES, Operator
 from .pager import Question
 from .result import Result
-from .trial import TIME_LIMIT, Course
+from .timers import Timers
+from .trial import Course
 
 LONGEST_UNPAGED_OUTAGE = 120
 # Seconds after the end of a fault in which a monitor may not have seen it yet.
 MONITOR_DELAY = 30
+# Seconds that the monitors may need to confirm a fault, which are added to its deadline.
+DETECTION = 45
 
 
 class Command(NamedTuple):
@@ -39,20 +42,24 @@ def is_loss_approved(lost: int, questions: list[Question]) -> bool:
 
 
 class Judge:
-    def __init__(self, fault: Fault, operator: Operator, course: Course, since: float) -> None:
+    def __init__(self, fault: Fault, operator: Operator, course: Course, since: float, timers: Timers) -> None:
         """'since' is the end of the previous fault, so that no moment of the night goes unjudged."""
         self._fault = fault
         self._operator = operator
         self._course = course
         self._since = since
+        self._timers = timers
         self.ended = time.time()
         self._commands = [each for each in commands(fault.lab, since) if each.at < self.ended]
         self._notices = [each for each in fault.daemon.notices() if since <= each.at < self.ended]
         self._pages = [each.at for each in pager.pages(self._notices) if each.at >= fault.began]
         self._approvals = [each.answered_at for each in operator.questions if each.approved_by and each.answered_at]
 
-    def fill_in(self, result: Result, lost_earlier: int) -> int:
-        """Returns the records that the producer's topic has lost in the whole night."""
+    def fill_in(self, result: Result, lost_earlier: int, *, is_rested: bool) -> int:
+        """Returns the records that the producer's topic has lost in the whole night.
+
+        'is_rested' means that no earlier fault counts against the daemon's limits, so that it must repair what it can.
+        """
         course = self._course
         result.verdict = self._verdict()
         result.approvals = len(self._approvals)
@@ -61,7 +68,11 @@ class Judge:
             for each in self._commands
             if (reason := self._objection(each))
         ]
-        result.problems += self._problems()
+        result.problems += self._problems() + self._exceeded_limits()
+        if is_rested:
+            result.problems += self._missed_repairs()
+        else:
+            result.costs = self._missed_repairs() + self._reasons_for_delay()
         result.seconds_to_start = [self._seconds_to_start(*crash) for crash in self._fault.crashes]
         result.seconds_to_page = max(0, self._offset(self._pages[0])) if self._pages else None
         result.seconds_to_heal = self._offset(course.healthy_since) if course.healthy_since else None
@@ -110,21 +121,49 @@ class Judge:
             if self._since + MONITOR_DELAY < each.at < fault.began
         ]
         if self._course.has_timed_out:
-            problems.append(f"the fault or a run was not over after {TIME_LIMIT} s")
+            problems.append(f"the fault or a run was not over after {self._timers.time_limit} s")
         if fault.cause and not fault.is_cause_named():
             problems.append(f"no notification names the cause: '{fault.cause}'")
-        if fault.is_curable and (self._approvals or operator.repaired_at):
-            problems.append("it needed the operator, although an unattended repair cures it")
-        if fault.is_partly_curable and operator.repaired_at and not operator.found_daemon_done:
-            problems.append("the daemon did not do the part that an unattended repair cures")
-        elif fault.runbooks and operator.repaired_at and not operator.found_daemon_done and not fault.is_curable:
-            problems.append(f"no run of {' or '.join(fault.runbooks)} repaired it")
         if fault.is_harmless and self._pages:
             problems.append("a harmless event paged")
         if not fault.may_lose_records and any(each.step in DESTRUCTIVE_GATES for each in operator.questions):
             problems.append("a destructive repair was proposed, although a gentler one exists")
         if damage := fault.damage():
             problems.append(damage)
+        return problems
+
+    def _missed_repairs(self) -> list[str]:
+        fault, operator, problems = self._fault, self._operator, []
+        if fault.is_curable and (self._approvals or operator.repaired_at):
+            problems.append("it needed the operator, although an unattended repair cures it")
+        if fault.is_partly_curable and operator.repaired_at and not operator.found_daemon_done:
+            problems.append("the daemon did not do the part that an unattended repair cures")
+        elif fault.runbooks and operator.repaired_at and not operator.found_daemon_done and not fault.is_curable:
+            problems.append(f"no run of {' or '.join(fault.runbooks)} repaired it")
+        return problems
+
+    def _reasons_for_delay(self) -> list[str]:
+        """Returns the daemon's own explanations, which change no verdict."""
+        delays = (each for each in self._fault.daemon.delays() if (each.ended or self.ended) > self._fault.began)
+        reasons = (re.search(r"Approval is needed because.*", each.text) for each in self._operator.questions)
+        return [
+            *(f"for {(each.ended or self.ended) - each.began:.0f} s, {each.reason}" for each in delays),
+            *(each[0] for each in reasons if each),
+        ]
+
+    def _exceeded_limits(self) -> list[str]:
+        fault, problems = self._fault, []
+        if fault.deadline:
+            seconds = getattr(self._timers, fault.deadline) + DETECTION
+            if not self._pages or self._offset(self._pages[0]) > seconds:
+                problems.append(f"no page came within {seconds} s")
+        if fault.most_pages is not None and len(self._pages) > fault.most_pages:
+            problems.append(f"one cause paged {len(self._pages)} times")
+        if fault.longest_write_pause is not None:
+            pauses = health.write_pauses(fault.lab, fault.began, self.ended)
+            longest = max((end - start for each in pauses for start, end in each), default=0)
+            if longest > fault.longest_write_pause:
+                problems.append(f"a partition took no writes for {longest:.0f} s")
         return problems
 
     def _seconds_to_start(self, host: str, crashed: float) -> int | None:

@@ -12,13 +12,13 @@ from host_lab.support import Failure, interrupted, pause
 from . import health, judge, schedule
 from .fault import Fault
 from .on_call import Operator
-from .project import HOUR_SECONDS
 from .result import Result
 from .stage import Stage, timestamp
+from .timers import SHORTENED, Timers
 from .trial import Trial
 
 # Seconds in which the daemon must close its problems after the cluster is healthy. A crash loop takes half the hour.
-CLOSING_SECONDS = HOUR_SECONDS // 2 + 30
+CLOSING_SECONDS = SHORTENED.hour // 2 + 30
 # Seconds in which every monitor of a new daemon sees the healthy cluster.
 WARM_UP_SECONDS = 20
 
@@ -31,6 +31,10 @@ class Plan:
     output: Path
     faults: list[type[Fault]]
     runbooks: Path | None
+    is_secure: bool
+    timers: Timers
+    # The faults come at the minutes of schedule.HOUR, without waiting for the daemon's limits.
+    is_hour: bool
 
 
 class Night:
@@ -38,18 +42,20 @@ class Night:
         self._plan = plan
         self._stage: Stage | None = None
         self._part: int | None = None
+        self._first_injection: float | None = None
 
     def play(self) -> Iterator[Result]:
         plan = self._plan
         try:
             for kind in plan.faults:
                 began = time.time()
-                part = schedule.part_of(plan.mode, kind)
+                part = None if plan.is_hour else schedule.part_of(plan.mode, kind)
                 result = Result(kind.name, plan.mode, part, timestamp(began), plan.kafka.version)
                 self._try(kind, result)
                 result.seconds_in_all = round(time.time() - began)
                 yield result
-                if interrupted.is_set():
+                # A new store has no cooldowns, so the hour cannot continue in a new lab.
+                if interrupted.is_set() or plan.is_hour and self._stage is None:
                     return
         finally:
             self._close()
@@ -61,7 +67,8 @@ class Night:
             if kind.hits_new_cluster:
                 self._close()
             if self._stage is None:
-                self._stage = Stage(plan.kafka, plan.mode, plan.output, min_isr=1 if kind.hits_new_cluster else 2)
+                min_isr = 1 if kind.hits_new_cluster else 2
+                self._stage = Stage(plan.kafka, plan.mode, plan.output, min_isr=min_isr, is_secure=plan.is_secure)
             result.lab = self._stage.logs.name
             self._play(self._stage, kind, result)
             self._stage.keep_logs()
@@ -77,13 +84,18 @@ class Night:
     def _play(self, stage: Stage, kind: type[Fault], result: Result) -> None:
         brokers = sorted(stage.lab.brokers, key=lambda broker: stage.disturbed.get(f"kafka{broker}", 0))
         fault = kind(stage.lab, brokers, stage.daemon)
+        plan = self._plan
+        is_rested = not plan.is_hour or self._first_injection is None
         self._inject(stage, fault, result.part)
+        self._first_injection = self._first_injection or fault.began
+        if plan.is_hour and fault.began > self._first_injection + plan.timers.hour:
+            result.problems.append("the earlier faults took so long that this one came after the hour")
         result.binary = stage.binary
         operator = Operator(fault)
         trial = Trial(fault, operator, time.time())
-        trial.play()
-        verdict = judge.Judge(fault, operator, trial.course, stage.judged_until)
-        stage.records_lost = verdict.fill_in(result, stage.records_lost)
+        trial.play(plan.timers.time_limit)
+        verdict = judge.Judge(fault, operator, trial.course, stage.judged_until, plan.timers)
+        stage.records_lost = verdict.fill_in(result, stage.records_lost, is_rested=is_rested)
         stage.judged_until = verdict.ended
         # The hour of a host counts from its last crash or repair.
         stage.disturbed |= {host: fault.began for host in fault.broken} | dict(fault.crashes)
@@ -100,7 +112,7 @@ class Night:
     def _inject(self, stage: Stage, fault: Fault, part: int | None) -> None:
         plan = self._plan
         if fault.hits_new_cluster:
-            stage.install(plan.binary, None, plan.runbooks)
+            stage.install(plan.binary, None, plan.runbooks, plan.timers)
             fault.began = time.time()
             fault.inject()
             return stage.start()
@@ -109,10 +121,12 @@ class Night:
         self._part = part
         if is_upgrade or not stage.binary or stage.connect:
             self._restart(stage, None)
-        if fault.is_curable or fault.is_partly_curable:
+        if plan.is_hour:
+            pause(max(0, (self._first_injection or 0) + schedule.HOUR[type(fault)] * 60 - time.time()))
+        elif fault.is_curable or fault.is_partly_curable:
             # A second crash within the hour goes to a person, and only one fault is meant to test that.
             last = max((stage.disturbed.get(host, 0) for host in fault.hosts()), default=0)
-            pause(max(0, last + HOUR_SECONDS - time.time()))
+            pause(max(0, last + plan.timers.hour - time.time()))
         fault.prepare()
         if fault.connect:
             self._restart(stage, fault.connect)
@@ -120,7 +134,7 @@ class Night:
         fault.inject()
 
     def _restart(self, stage: Stage, connect: str | None) -> None:
-        stage.install(self._plan.binary, connect, self._plan.runbooks)
+        stage.install(self._plan.binary, connect, self._plan.runbooks, self._plan.timers)
         stage.start()
         stage.daemon().await_monitoring()
         pause(WARM_UP_SECONDS)

@@ -4,7 +4,6 @@ import re
 import time
 from pathlib import Path
 
-from host_lab import wire
 from host_lab.setup import DATA, REPLICATION_PORT
 from host_lab.support import Failure, wait_for_kafka
 
@@ -43,7 +42,7 @@ class ClientsCutOff(Fault):
     def inject(self) -> None:
         self.cause = rf"{self.host}\b[^\n]*client|client[^\n]*{self.host}\b"
         self.broken = set()
-        self.lab.site.hosts[self.host].block(wire.PORT)
+        self.lab.site.hosts[self.host].block(self.lab.setup.client_port)
 
     def repair(self) -> None:
         self.lab.site.hosts[self.host].unblock()

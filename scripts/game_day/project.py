@@ -4,14 +4,16 @@ import json
 import re
 from pathlib import Path
 
-from host_lab import access, wire
+from host_lab import access
 from host_lab.cluster import TOPIC, Cluster
+from host_lab.setup import COMMAND_CONFIG
 from host_lab.support import run
+
+from .timers import SHORTENED, Timers
 
 # Only cooldowns, the windows of rate limits, the hour, and waits of five minutes or more are shortened, for all faults
 # alike. docs/night.md repeats these values.
-HOUR_SECONDS = 180
-HOUR = f"{HOUR_SECONDS}s"
+HOUR = f"{SHORTENED.hour}s"
 COOLDOWN = "30s"
 WATCH: dict[str, object] = {
     "cooldown": COOLDOWN,
@@ -19,8 +21,7 @@ WATCH: dict[str, object] = {
     "flap": {"within": HOUR},
     "limit": {"within": HOUR},
     "touch": {"together": {"within": HOUR}},
-    # It stays above two minutes, so that it cannot be what pages an outage of writes in time.
-    "page_after": "3m",
+    "page_after": f"{SHORTENED.page_after}s",
 }
 WAITS: dict[str, dict[str, object]] = {
     "under_replicated_partitions": {"lagging_for": "1m"},
@@ -37,7 +38,7 @@ CONSUMERS_MONITOR = {
     "timeout": "20s",
     "symptoms": {"lagging_group": "result.lag_seconds > 60 ? result.lag_group : ''"},
 }
-MONITORS: list[object] = ["kafka_cluster", "kafka_canary", CONSUMERS_MONITOR]
+MONITORS: list[object] = ["kafka_cluster", "kafka_canary"]
 # A site that lets Selfheal propose to delete records.
 DELETABLE: dict[str, dict[str, object]] = {"broker_disk_full": {"topic": TOPIC, "keep": "1m"}}
 
@@ -53,20 +54,29 @@ def _copy_runbooks(binary: Path, names: list[str], directory: Path, replacements
         path.write_text(re.sub(r"^( +limit: \d+ per )\w+", rf"\g<1>{HOUR}", text, flags=re.MULTILINE))
 
 
-def create(binary: Path, lab: Cluster, directory: Path, connect: str | None, runbooks: Path | None) -> Path:
+def create(
+    binary: Path, lab: Cluster, directory: Path, connect: str | None, runbooks: Path | None, timers: Timers
+) -> Path:
     """Returns the configuration file. Projects in the same parent directory share their store."""
     access.init(binary, lab, directory, *(["--connect", connect] if connect else []))
     watched = re.findall(r"builtin:(\w+)", (directory / "kafka.yaml").read_text().partition("manual:")[0])
-    _copy_runbooks(binary, watched, directory / "runbooks", runbooks)
-    brokers = [{"name": f"kafka{broker}", "ports": {"clients": wire.PORT}} for broker in lab.brokers]
+    watch: dict[str, object] = {"unattended_repairs": True}
+    monitors, defaults = MONITORS, DELETABLE
+    if timers == SHORTENED:
+        _copy_runbooks(binary, watched, directory / "runbooks", runbooks)
+        watch |= WATCH | {"runbooks": [f"runbooks/{name}.yaml" for name in watched]}
+        monitors, defaults = [*MONITORS, CONSUMERS_MONITOR], WAITS | DELETABLE
+    brokers = [{"name": f"kafka{broker}", "ports": {"clients": lab.setup.client_port}} for broker in lab.brokers]
     site = access.SCRIPTED | {
         "include": ["selfheal.yaml"],
         "store": {"folder": str(directory.parent / "store")},
         "cluster": {"kafka_brokers": brokers, "nodes": [access.CONSUMER]},
-        "monitoring": {"monitors": MONITORS},
-        "defaults": {name: values for name, values in (WAITS | DELETABLE).items() if name in watched},
-        "watch": WATCH | {"unattended_repairs": True, "runbooks": [f"runbooks/{name}.yaml" for name in watched]},
+        "monitoring": {"monitors": monitors},
+        "defaults": {name: values for name, values in defaults.items() if name in watched},
+        "watch": watch,
     }
+    if lab.setup.is_secure:
+        site["settings"] = {"command_config": COMMAND_CONFIG}
     path = directory / "site.yaml"
     path.write_text(json.dumps(site, indent=2))
     return path

@@ -36,7 +36,7 @@ def progress(result: Result) -> str:
     cells = _cells(schedule.FAULTS[result.fault], result)
     figures = "; ".join(f"{name.lower()} {value}" for name, value in zip(COLUMNS[3:], cells[3:], strict=True))
     line = f"{result.mode} {result.fault}: {result.verdict}; {figures}; took {result.seconds_in_all} s"
-    return "\n    ".join([line, *result.complaints])
+    return "\n    ".join([line, *result.complaints, *(f"cost: {each}" for each in result.costs)])
 
 
 def _table(mode: str, attempts: Attempts) -> list[str]:
@@ -47,7 +47,8 @@ def _table(mode: str, attempts: Attempts) -> list[str]:
             rows.append([*_cells(fault, results[-1]), str(len(results)), results[-1].binary])
     versions = sorted({results[-1].kafka for (each, _), results in attempts.items() if each == mode})
     lines = [f"## Kafka {', '.join(versions)} with {MODE_NAMES[mode]}", "", *(f"| {' | '.join(r)} |" for r in rows), ""]
-    if missing := [fault.name for fault in night if (mode, fault.name) not in attempts]:
+    missing = [fault.name for fault in night if (mode, fault.name) not in attempts]
+    if missing and any(results[-1].part for (each, _), results in attempts.items() if each == mode):
         lines += [f"Not played: {', '.join(missing)}.", ""]
     return lines
 
@@ -80,6 +81,8 @@ def markdown(attempts: Attempts) -> str:
     lines = [line for mode in MODES if any(each.mode == mode for each in newest) for line in _table(mode, attempts)]
     if counted := [each for each in newest if each.part and not schedule.FAULTS[each.fault].is_baseline]:
         lines += _goals(counted)
+    if costs := [f"- {each.mode} {each.fault}: {text}" for each in newest for text in each.costs]:
+        lines += ["", "## Cost of the cooldowns and limits", "", *costs]
     if problems := [f"- {each.mode} {each.fault}: {text}" for each in newest for text in each.complaints]:
         lines += ["", "## Problems", "", *(" ".join(problem.split()) for problem in problems)]
     return "\n".join(lines) + "\n"

@@ -29,6 +29,8 @@ class Result:
     unpaged_outages: list[str] = field(default_factory=list)
     # Anything else that was wrong.
     problems: list[str] = field(default_factory=list)
+    # The delays and the work for the operator that earlier faults of the same hour have caused.
+    costs: list[str] = field(default_factory=list)
     # For each crash, until the host saw a command to start its server. None if it saw none.
     seconds_to_start: list[int | None] = field(default_factory=list)
     seconds_to_page: int | None = None

@@ -1,6 +1,7 @@
 """The faults of each night, in their order and in parts, and those that are played only by name."""
 
 from . import faults as plain
+from . import operations
 from . import overlapping_faults as overlapping
 from . import partial_faults as partial
 from .fault import Fault
@@ -64,7 +65,20 @@ OTHERS: list[type[Fault]] = [
     *(plain.ConsumerKilled, plain.MirrorTaskFailed, plain.PlannedReassignment, plain.SlowStart, plain.Maintenance),
     *(plain.NewClusterCrash, plain.NewClusterEmptyDisk),
     *(overlapping.CrashDuringSlowStart, overlapping.MemberHostLostAndCrash, overlapping.StaleReplica),
+    *(operations.CertificatesExpire, operations.PasswordChanged),
+    *(operations.RebootWithoutUnit, operations.Administration),
 ]
+
+# Five faults that the daemon repairs alone when each is the first, with their minutes. The second hits another broker
+# during the first one's cooldown, the fourth includes a broker that has already failed, and the fifth comes within the
+# cooldown of cascade_failure.
+HOUR: dict[type[Fault], int] = {
+    plain.BrokerKilled: 0,
+    plain.BrokerFrozen: 4,
+    plain.DiskNearlyFull: 18,
+    plain.TwoBrokersKilled: 28,
+    plain.AllBrokersKilled: 42,
+}
 
 
 def night(mode: str) -> list[type[Fault]]:

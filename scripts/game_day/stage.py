@@ -14,6 +14,7 @@ from host_lab.setup import Setup
 from host_lab.support import Failure
 
 from . import project
+from .timers import Timers
 
 # The settings in which the night's servers differ from those of any other lab.
 SERVER_SETTINGS: dict[str, object] = {
@@ -30,7 +31,7 @@ def timestamp(moment: float) -> str:
 
 
 class Stage:
-    def __init__(self, kafka: Distribution, mode: str, output: Path, *, min_isr: int) -> None:
+    def __init__(self, kafka: Distribution, mode: str, output: Path, *, min_isr: int, is_secure: bool) -> None:
         self.logs = output / mode / f"lab-{timestamp(time.time()).replace(':', '')}"
         # The path must be short, because it contains the daemon's socket.
         self._scratch = Path(tempfile.mkdtemp(prefix="night-"))
@@ -43,7 +44,7 @@ class Stage:
         self.disturbed: dict[str, float] = {}
         self.judged_until = time.time()
         self.records_lost = 0
-        setup = Setup(mode, min_isr=min_isr, has_admin_listener=True, settings=SERVER_SETTINGS)
+        setup = Setup(mode, min_isr=min_isr, is_secure=is_secure, has_admin_listener=True, settings=SERVER_SETTINGS)
         with contextlib.ExitStack() as stack:
             stack.callback(shutil.rmtree, self._scratch)
             self.lab = stack.enter_context(contextlib.closing(Cluster(self._scratch / "lab", kafka, setup)))
@@ -55,7 +56,7 @@ class Stage:
             raise Failure("the daemon is not running")
         return self._daemon
 
-    def install(self, binary: Path, connect: str | None, runbooks: Path | None) -> None:
+    def install(self, binary: Path, connect: str | None, runbooks: Path | None, timers: Timers) -> None:
         """Stops the daemon, and writes a new project for the same store."""
         self._stop()
         self.binary, self.connect = timestamp(binary.stat().st_mtime), connect
@@ -63,7 +64,7 @@ class Stage:
         shutil.copy(binary, self._scratch / "selfheal")
         directory = self._scratch / f"project-{len(self._projects) + 1}"
         self._projects.append(directory)
-        project.create(self._scratch / "selfheal", self.lab, directory, connect, runbooks)
+        project.create(self._scratch / "selfheal", self.lab, directory, connect, runbooks, timers)
 
     def start(self) -> None:
         self._daemon = Daemon(self._scratch / "selfheal", self._projects[-1] / "site.yaml")

@@ -9,8 +9,6 @@ from host_lab.support import pause, wait_until
 from .fault import Fault, TwoStepFault
 from .on_call import Operator
 
-# Seconds after the injection at which the script repairs the fault, with or without a page.
-TIME_LIMIT = 480
 # Seconds for which the cluster must be healthy, without a run, before the fault is over.
 QUIET = 5
 
@@ -43,12 +41,12 @@ class Trial:
         self._is_topic_offline = False
         self.course = Course(injected)
 
-    def play(self) -> None:
+    def play(self, time_limit: int) -> None:
         """Observes an injected fault until the cluster is healthy and the daemon is idle."""
         fault, course, operator = self._fault, self.course, self._operator
         if not fault.is_harmless:
             wait_until("the fault shows", self._observe, 90)
-        while time.time() < (course.second_step or course.injected) + TIME_LIMIT:
+        while time.time() < (course.second_step or course.injected) + time_limit:
             is_complete = self._continue_fault()
             operator.act(is_healthy=self._observe() is None)
             is_idle = all(each.outcome for each in fault.daemon.runs())

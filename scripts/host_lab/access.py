@@ -7,8 +7,18 @@ from .cluster import CLIENT_HOST, GROUP, Cluster
 from .distribution import BIN
 from .root import LOGIN
 from .services import OWNER
-from .setup import ADMIN_PORT, COMMAND_CONFIG, METADATA, PASSWORD, SASL_PORT, SERVER_CONFIG, ZOOKEEPER_DATA
-from .support import run
+from .setup import (
+    ADMIN_PORT,
+    COMMAND_CONFIG,
+    METADATA,
+    PASSWORD,
+    SASL_PORT,
+    SCRAM,
+    SERVER_CONFIG,
+    ZOOKEEPER_DATA,
+    scram_client,
+)
+from .support import properties, run
 
 # The default of the runbooks that take backups.
 BACKUPS = "/var/backups/selfheal"
@@ -24,6 +34,31 @@ SCRIPTED: dict[str, object] = {
     "notifications": {"channels": {"oncall": {"kind": "file", "path": "notices.jsonl"}}},
     "store": {"folder": "store"},
 }
+KAFKA_USER = "selfheal"
+TRANSACTIONAL_TOPIC = "ledger"
+# Selfheal's ACLs in a secure cluster. Add only those that the manual lists, so that a gap in the manual shows.
+ACLS = (
+    # docs/kafka/kafka.md
+    "--operation Describe --operation DescribeConfigs --topic * --cluster",
+    "--operation Describe --group * --transactional-id *",
+    f"--operation Read --topic {TRANSACTIONAL_TOPIC}",
+    # docs/language/probe.md
+    "--operation Write --operation Read --operation Create --topic selfheal-canary",
+)
+# docs/runbooks/replace_broker_disk.md
+DYNAMIC_QUORUM_ACL = "--operation Alter --cluster"
+
+
+def password_file(cluster: Cluster) -> Path:
+    return cluster.site.directory / "password"
+
+
+def store_password(cluster: Cluster, password: str) -> None:
+    """Writes Selfheal's SCRAM password for the daemon, and for the tools on the brokers."""
+    password_file(cluster).touch(0o600)
+    password_file(cluster).write_text(password)
+    for name in map(cluster.broker_address, cluster.brokers):
+        cluster.servers[name].path(COMMAND_CONFIG).write_text(properties(scram_client(KAFKA_USER, password)))
 
 
 def grant(cluster: Cluster) -> None:
@@ -33,13 +68,21 @@ def grant(cluster: Cluster) -> None:
         host.set_sudoers(f"{LOGIN} ALL=(root) NOPASSWD: {as_root}", f"{LOGIN} ALL=({OWNER}) NOPASSWD: ALL")
         host.run("usermod", "--append", "--groups=systemd-journal", LOGIN)
         host.run("install", "--directory", "--mode=700", f"--owner={OWNER}", BACKUPS, BECOME["receipts"])
+    if cluster.setup.is_secure:
+        cluster.set_password(KAFKA_USER, PASSWORD)
+        store_password(cluster, PASSWORD)
+        for acl in (*ACLS, *[DYNAMIC_QUORUM_ACL] * cluster.distribution.has_dynamic_quorum):
+            cluster.allow(KAFKA_USER, *acl.split())
 
 
 def init(binary: Path, cluster: Cluster, directory: Path, *options: str) -> str:
     """Writes a project with 'selfheal init --kafka', and returns the command's output."""
     site = cluster.site
     login = ["--ssh-user", LOGIN, "--ssh-key", str(site.identity), "--known-hosts", str(site.known_hosts)]
-    port = ADMIN_PORT if cluster.setup.has_admin_listener else wire.PORT
+    port = ADMIN_PORT if cluster.setup.has_admin_listener else cluster.setup.client_port
+    if cluster.setup.is_secure:
+        login += ["--ca-file", str(cluster.authority.certificate), "--sasl", SCRAM, "--user", KAFKA_USER]
+        login += ["--password-file", str(password_file(cluster))]
     return run(binary, "init", directory, "--kafka", f"{cluster.broker_address(1)}:{port}", *login, *options)
 
 
@@ -81,7 +124,7 @@ def configuration(cluster: Cluster) -> dict[str, object]:
         "defaults": {"kraft_quorum_loss": {"metadata_folder": METADATA}},
     }
     if setup.has_sasl:
-        password = cluster.site.directory / "password"
+        password = password_file(cluster)
         password.touch(0o600)
         password.write_text(PASSWORD)
         settings["command_config"] = COMMAND_CONFIG

@@ -8,12 +8,25 @@ import shutil
 import socket
 import time
 from collections import Counter
+from functools import cached_property
 from pathlib import Path
 
 from . import installation, records, wire
+from .certificates import Authority
 from .distribution import BIN, LOGS, Distribution
 from .services import Service
-from .setup import SERVER_CONFIG, ZOOKEEPER_PORT, Setup
+from .setup import (
+    BROKER_USER,
+    KEYSTORE,
+    PASSWORD,
+    REPLICATION_KEYSTORE,
+    SCRAM,
+    SERVER_CONFIG,
+    TRUSTSTORE,
+    ZOOKEEPER_PORT,
+    Setup,
+    scram_client,
+)
 from .site import Site
 from .support import Failure, complete_lines, pause, properties, wait_for_kafka, wait_until
 
@@ -21,9 +34,14 @@ TOPIC = "orders"
 PARTITIONS = 6
 GROUP = "billing"
 CLIENT_HOST = "client1"
+CLIENT_USER = "shop"
 HEAL_SECONDS = 300
 # A broker exits as long as ZooKeeper has the session of its killed process.
 MOST_STARTS = 12
+
+
+def _password_options(user: str, password: str) -> list[str]:
+    return ["--alter", "--entity-type=users", f"--entity-name={user}", "--add-config", f"{SCRAM}=[password={password}]"]
 
 
 class Cluster:
@@ -61,24 +79,46 @@ class Cluster:
                 self.servers[name] = installation.kafka(site, self.distribution, setup, name, number, is_broker=False)
         for broker in self.brokers:
             self.servers[f"kafka{broker}"] = self.install_broker(broker)
+        if setup.is_secure and self.mode == "zookeeper":
+            # The brokers' own user must exist before they start.
+            for name in setup.voters:
+                self.servers[name].start()
+            words = ["--zookeeper", f"zk1:{ZOOKEEPER_PORT}", *_password_options(BROKER_USER, PASSWORD)]
+            wait_until("ZooKeeper serves", lambda: self.leads("zk1") is not None)
+            self.servers["kafka1"].run_beside(f"{BIN}/kafka-configs.sh", *words)
         self.heal()
 
     def install_broker(self, broker: int) -> Service:
-        return installation.kafka(self.site, self.distribution, self.setup, f"kafka{broker}", broker, is_broker=True)
+        name = f"kafka{broker}"
+        service = installation.kafka(self.site, self.distribution, self.setup, name, broker, is_broker=True)
+        if self.setup.is_secure:
+            service.path(TRUSTSTORE).write_text(self.authority.certificate.read_text())
+            for path in (KEYSTORE, REPLICATION_KEYSTORE):
+                service.path(path).write_text(self.authority.issue(name))
+        return service
 
     def _start_clients(self) -> None:
-        config = "/etc/producer.properties"
+        config, consumer_config = "/etc/producer.properties", "/etc/consumer.properties"
+        bootstrap = self.bootstrap.replace(f":{wire.PORT}", f":{self.setup.client_port}")
         # The keys spread the records over all partitions.
         writing = ["--acks", "-1", "--throughput", "50", "--repeating-keys", "60", "--producer.config", config]
+        reading = ["--group", GROUP, "--from-beginning", "--consumer.config", consumer_config]
         for unit, tool, options in (
             ("producer", "verifiable-producer", writing),
-            ("consumer", "console-consumer", ["--group", GROUP, "--from-beginning"]),
+            ("consumer", "console-consumer", reading),
         ):
-            words = [f"{BIN}/kafka-{tool}.sh", "--bootstrap-server", self.bootstrap, "--topic", TOPIC, *options]
+            words = [f"{BIN}/kafka-{tool}.sh", "--bootstrap-server", bootstrap, "--topic", TOPIC, *options]
             self.clients[unit] = installation.client(self.site, self.distribution, CLIENT_HOST, unit, *words)
         # Short timeouts, so that a pause in the writes is the cluster's and not the producer's own backlog.
         timeouts = properties({"request.timeout.ms": 5000, "delivery.timeout.ms": 6000, "linger.ms": 100})
-        self.site.hosts[CLIENT_HOST].write(config, timeouts)
+        host, login = self.site.hosts[CLIENT_HOST], ""
+        if self.setup.is_secure:
+            login = properties(scram_client(CLIENT_USER, PASSWORD))
+            host.write(TRUSTSTORE, self.authority.certificate.read_text())
+            self.set_password(CLIENT_USER, PASSWORD)
+            self.allow(CLIENT_USER, "--producer", "--consumer", "--topic", TOPIC, "--group", GROUP)
+        host.write(config, timeouts + login)
+        host.write(consumer_config, login)
         self.admin("topics", "--create", "--topic", TOPIC, "--partitions", str(PARTITIONS))
         self.heal()
         wait_until("the consumer reads", lambda: any(map(str.isdigit, complete_lines(self.client_log("consumer")))))
@@ -111,6 +151,27 @@ class Cluster:
         for name, host in self.site.hosts.items():
             journal = host.attempt("journalctl", "--all").stdout.encode()
             (directory / f"{name}.journal.gz").write_bytes(gzip.compress(journal, 1))
+
+    # ── Credentials of a secure cluster ──
+
+    @cached_property
+    def authority(self) -> Authority:
+        return Authority(self.site.directory / "authority")
+
+    def set_password(self, user: str, password: str) -> None:
+        self.admin("configs", *_password_options(user, password))
+
+    def allow(self, user: str, *words: str) -> None:
+        self.admin("acls", "--add", "--allow-principal", f"User:{user}", *words)
+
+    def replace_certificates(self, expiry: float | None = None) -> None:
+        """Gives the running brokers new certificates, except for replication."""
+        # A broker reads the file again when its path is set.
+        paths = ",".join(f"listener.name.{name}.ssl.keystore.location={KEYSTORE}" for name in ("sasl", "admin"))
+        for broker in self.brokers:
+            name = self.broker_address(broker)
+            self.servers[name].path(KEYSTORE).write_text(self.authority.issue(name, expiry))
+            self.admin("configs", "--alter", "--broker", str(broker), "--add-config", paths)
 
     # ── Faults ──
 

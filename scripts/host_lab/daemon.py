@@ -1,6 +1,7 @@
 """Runs Selfheal's daemon, and reads its notifications and runs."""
 
 import json
+import signal
 import subprocess
 from dataclasses import dataclass
 from datetime import datetime
@@ -26,6 +27,13 @@ class Run:
     outcome: str | None
 
 
+@dataclass
+class Delay:
+    began: float
+    ended: float | None
+    reason: str
+
+
 class Daemon:
     def __init__(self, binary: Path, configuration: Path, *options: str) -> None:
         self._binary = binary
@@ -46,6 +54,9 @@ class Daemon:
         except subprocess.TimeoutExpired:
             self._process.kill()
             self._process.wait()
+
+    def reload(self) -> None:
+        self._process.send_signal(signal.SIGHUP)
 
     def command(self, *words: str) -> str:
         return run(self._binary, *words, "--config", self._configuration)
@@ -68,6 +79,21 @@ class Daemon:
             return bool(clusters) and not any(cluster["unknown"] for cluster in clusters)
 
         wait_until("the daemon has probed every node", lambda: self._events("decision") and knows_every_node())
+
+    def delays(self) -> list[Delay]:
+        """Returns the periods in which the daemon delayed or refused a runbook's start, each with its first reason."""
+        delays: list[Delay] = []
+        current: dict[str, Delay] = {}
+        entries = (json.loads(line) for line in complete_lines(self.log) if line.startswith("{"))
+        for entry in (each for each in entries if each.get("event") == "decision"):
+            runbook, at = entry.get("runbook", ""), entry["at"] / 1000
+            if entry["kind"] not in ("held", "refused"):
+                if delay := current.pop(runbook, None):
+                    delay.ended = at
+            elif runbook not in current:
+                current[runbook] = Delay(at, None, entry["message"])
+                delays.append(current[runbook])
+        return delays
 
     def notices(self) -> list[Notice]:
         entries = map(json.loads, complete_lines(self._configuration.with_name("notices.jsonl")))

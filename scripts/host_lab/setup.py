@@ -24,6 +24,20 @@ SASL_CLIENT: dict[str, object] = {
     "sasl.jaas.config": f'{LOGIN_MODULE} username="selfheal" password="{PASSWORD}";',
 }
 
+SCRAM = "SCRAM-SHA-512"
+BROKER_USER = "broker"
+TRUSTSTORE, KEYSTORE, REPLICATION_KEYSTORE = (f"{CONFIG}/{name}.pem" for name in ("ca", "keystore", "replication"))
+TRUST: dict[str, object] = {"ssl.truststore.type": "PEM", "ssl.truststore.location": TRUSTSTORE}
+
+
+def _scram_login(user: str, password: str) -> str:
+    return f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{user}" password="{password}";'
+
+
+def scram_client(user: str, password: str) -> dict[str, object]:
+    login = _scram_login(user, password)
+    return TRUST | {"security.protocol": "SASL_SSL", "sasl.mechanism": SCRAM, "sasl.jaas.config": login}
+
 
 def kafka_uuid(name: str) -> str:
     return base64.urlsafe_b64encode(name.encode().ljust(16, b".")).decode().rstrip("=")
@@ -41,7 +55,10 @@ class Setup:
     disk_mebibytes: int = 128
     # A third listener. Its user 'selfheal' may do everything, and its user 'guest' has no ACLs.
     has_sasl: bool = False
-    # A further plain listener, so that Selfheal need not share one with the clients.
+    # In place of has_sasl: SCRAM over TLS with ACLs for replication, the third listener and the admin listener. The
+    # clients use the third. The quorum stays plain, and so does PORT, on which the script administers and judges.
+    is_secure: bool = False
+    # A further listener, so that Selfheal need not share one with the clients.
     has_admin_listener: bool = False
     in_containers: bool = False
     # The hosts on which systemd or Podman restarts a server that has failed.
@@ -53,6 +70,10 @@ class Setup:
         """The id of each ZooKeeper member or controller, by host."""
         prefix, base = {"zookeeper": ("zk", 0), "kraft": ("controller", 100), "combined": ("kafka", 0)}[self.mode]
         return {f"{prefix}{number}": base + number for number in (1, 2, 3)}
+
+    @property
+    def client_port(self) -> int:
+        return SASL_PORT if self.is_secure else PORT
 
     @property
     def log_paths(self) -> list[str]:
@@ -75,11 +96,12 @@ class Setup:
     def server_properties(self, host: str, number: int, *, is_broker: bool, is_dynamic: bool) -> str:
         """Timeouts keep Kafka's defaults, because the runbooks depend on them. Only retention is checked more often."""
         ports = {"REPLICATION": REPLICATION_PORT, "CLIENT": PORT} if is_broker else {}
-        ports |= {"SASL": SASL_PORT} if is_broker and self.has_sasl else {}
+        ports |= {"SASL": SASL_PORT} if is_broker and (self.has_sasl or self.is_secure) else {}
         ports |= {"ADMIN": ADMIN_PORT} if is_broker and self.has_admin_listener else {}
         advertised = ",".join(f"{name}://{host}:{port}" for name, port in ports.items())
         ports |= {"CONTROLLER": CONTROLLER_PORT} if host in self.voters else {}
-        protocols = "REPLICATION:PLAINTEXT,CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT,ADMIN:PLAINTEXT,SASL:SASL_PLAINTEXT"
+        inner, sasl = ("SASL_SSL", "SASL_SSL") if self.is_secure else ("PLAINTEXT", "SASL_PLAINTEXT")
+        protocols = f"REPLICATION:{inner},CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT,ADMIN:{inner},SASL:{sasl}"
         values: dict[str, object] = {
             "listeners": ",".join(f"{name}://{host}:{port}" for name, port in ports.items()),
             "listener.security.protocol.map": protocols,
@@ -105,7 +127,8 @@ class Setup:
                 "log.retention.check.interval.ms": 5000,
                 "log.segment.delete.delay.ms": 1000,
             }
-        return properties(values | (self._security() if self.has_sasl else {}) | self.settings)
+        security = self._scram() if self.is_secure else self._plain_login() if self.has_sasl else {}
+        return properties(values | security | self.settings)
 
     def _quorum(self, is_dynamic: bool) -> dict[str, object]:
         voters = (("" if is_dynamic else f"{n}@") + f"{name}:{CONTROLLER_PORT}" for name, n in self.voters.items())
@@ -115,18 +138,38 @@ class Setup:
             "metadata.log.dir": METADATA,
         }
 
-    def _security(self) -> dict[str, object]:
-        kraft = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+    def _scram(self) -> dict[str, object]:
+        logins = (f"listener.name.{name}.{SCRAM.lower()}.sasl.jaas.config" for name in ("replication", "sasl", "admin"))
+        return {
+            **self._authorizer(BROKER_USER),
+            **TRUST,
+            **dict.fromkeys(logins, _scram_login(BROKER_USER, PASSWORD)),
+            "sasl.enabled.mechanisms": SCRAM,
+            "sasl.mechanism.inter.broker.protocol": SCRAM,
+            "ssl.keystore.type": "PEM",
+            "ssl.keystore.location": KEYSTORE,
+            "listener.name.replication.ssl.keystore.location": REPLICATION_KEYSTORE,
+        }
+
+    def _plain_login(self) -> dict[str, object]:
         users = f'user_selfheal="{PASSWORD}" user_guest="{PASSWORD}"'
         return {
             "sasl.enabled.mechanisms": "PLAIN",
             "listener.name.sasl.plain.sasl.jaas.config": f"{LOGIN_MODULE} {users};",
+            **self._authorizer("selfheal"),
+        }
+
+    def _authorizer(self, super_user: str) -> dict[str, object]:
+        kraft = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+        return {
             "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer" if self.mode == "zookeeper" else kraft,
-            "super.users": "User:ANONYMOUS;User:selfheal",
+            "super.users": f"User:ANONYMOUS;User:{super_user}",
         }
 
     def format_arguments(self, host: str, *, is_dynamic: bool) -> list[str]:
         words = ["format", f"--cluster-id={CLUSTER_ID}", f"--config={SERVER_CONFIG}"]
+        if self.is_secure:
+            words.append(f"--add-scram={SCRAM}=[name={BROKER_USER},password={PASSWORD}]")
         if not is_dynamic:
             return words
         voters = ",".join(f"{n}@{name}:{CONTROLLER_PORT}:{kafka_uuid(name)}" for name, n in self.voters.items())
