@@ -42,11 +42,11 @@ ACLS = (
     "--operation Describe --operation DescribeConfigs --topic * --cluster",
     "--operation Describe --group * --transactional-id *",
     f"--operation Read --topic {TRANSACTIONAL_TOPIC}",
+    "--operation Alter --operation ClusterAction --cluster",
+    "--operation AlterConfigs --topic * --cluster",
     # docs/language/probe.md
     "--operation Write --operation Read --operation Create --topic selfheal-canary",
 )
-# docs/runbooks/replace_broker_disk.md
-DYNAMIC_QUORUM_ACL = "--operation Alter --cluster"
 
 
 def password_file(cluster: Cluster) -> Path:
@@ -71,7 +71,7 @@ def grant(cluster: Cluster) -> None:
     if cluster.setup.is_secure:
         cluster.set_password(KAFKA_USER, PASSWORD)
         store_password(cluster, PASSWORD)
-        for acl in (*ACLS, *[DYNAMIC_QUORUM_ACL] * cluster.distribution.has_dynamic_quorum):
+        for acl in ACLS:
             cluster.allow(KAFKA_USER, *acl.split())
 
 
