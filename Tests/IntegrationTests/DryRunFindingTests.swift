@@ -106,6 +106,15 @@ import Testing
         #expect(output.contains("1 guard is unknown now") && output.contains("unknown:   up: 'status' is"), "\(output)")
     }
 
+    @Test func `a program that the run installs, or can do without, refutes nothing`() async throws {
+        let install = "- run: { local: true, command: [cp, /bin/date, /no/such], effect: changes }"
+        let use = "- run: { local: true, command: [/no/such], effect: changes }"
+        #expect(try await self.dryRun(Self.change, use).contains("no outcome is predicted"))
+        #expect(try await self.dryRun(install, use).contains("would end as succeeded"))
+        let tolerated = try await self.dryRun(use + "\n  if_failed: continue", Self.change)
+        #expect(tolerated.contains("would end as succeeded") && tolerated.contains("blocked:"), "\(tolerated)")
+    }
+
     @Test(arguments: ["command: [./deploy.sh]", "script: date, directory: /no/such"])
     func `a path must exist unless an earlier change may create it`(keys: String) async throws {
         let step = "- run: { local: true, \(keys), effect: changes }"
@@ -123,6 +132,9 @@ import Testing
         for (keys, sudo, expected) in [
             ("command: [./deploy.sh]", "", "the program './deploy.sh' is missing"),
             ("command: [ls], directory: /no/such", "", "the directory '/no/such' is missing"),
+            ("command: [export, A=1]", "", "the program 'export' is missing"),
+            ("command: [sh, /no/such.sh]", "", "'/no/such.sh' is missing"),
+            ("command: [timeout, '5', date]", "", "would end as succeeded"),
             ("command: [./sh], directory: /bin", "", "would end as succeeded"),
             ("command: [SUDO, ls]", "echo a password is required >&2; exit 1", "sudo needs a password"),
             ("command: [SUDO, -n, x]", "\(listing); echo command not found; exit 1", "cannot find the program 'x'"),

@@ -46,6 +46,8 @@ import Testing
         ("triggers: [{ cron: '0 2 * * *' }]\nautonomy: automatic\nsteps:\n- \(prune), effect: changes }", true),
         (wipe, false), ("\(wipe)  # selfheal: allow RB0401 because they are old", true),
         (roll(restart, ready.replacing("await-startup", with: "sleep, '9'")), false),
+        (roll(restart, ready.replacing("await-startup", with: "journalctl, -u, web")), false),
+        ("assume: { left_stopped: [web] }\n" + roll(drain) + allow(410), true),
         (roll(restart) + allow(414), true), (stopAndStart, false), (stopAndStart + allow(414), true),
         (allAtOnce, false), (allAtOnce + allow(411), true), (allAtOnce + allow(414), false),
         (stopAndStart + allow(414) + "\n- { for_each: { as: node, in: web }, steps: [\(restart)] }", false),

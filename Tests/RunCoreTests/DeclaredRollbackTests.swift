@@ -24,6 +24,7 @@ import Testing
         let steps = """
               - { id: block, run: { targets: brokers, command: [block], effect: changes } }
               - { id: ask, approve: { message: 'Go on?', from: [role:sre], timeout: 15m, on_timeout: refused } }
+              - { id: move, run: { targets: brokers, command: [move], effect: changes } }
             finally:
               - { id: open, when: '\(condition)', run: { targets: brokers, command: [open], effect: changes } }
             assume: { \(assumption) }
@@ -34,5 +35,32 @@ import Testing
         try run.vote("lin", .denied)
         try run.drain(failing: failing)
         #expect(try #require(run.machine.summary).text.hasPrefix(summary))
+    }
+
+    private static let gate = "{ approve: { message: 'Go on?', from: [role:sre], timeout: 15m, on_timeout: refused } }"
+    private static let put = "run: { targets: brokers, command: [put], effect: changes }"
+
+    @Test(arguments: [
+        (
+            "- { for_each: { as: n, in: brokers }, steps: [{ \(put.replacing("brokers", with: "n")) }, \(gate)] }",
+            "Done: b1. Not tried: b2"
+        ),
+        (
+            "- { \(put), cleanup: { run: { command: [drop], effect: changes } } }\n- \(gate)\n- { \(put) }",
+            "Undone: b1, b2"
+        ),
+        (
+            "- run: { targets: brokers, service: kafka, do: stop }\n- \(gate)\nfinally: [{ id: back, \(put) }]\n"
+                + "assume: { rollback: [back], left_stopped: [brokers] }", "Left half done: b1, b2"
+        ),
+    ])
+    func `a denial is no failure, and hides no stopped node`(steps: String, summary: String) throws {
+        var run = try Transcript(runbook(steps))
+        try run.start()
+        try run.drain()
+        try run.vote("lin", .denied)
+        try run.drain()
+        let text = try #require(run.machine.summary).text
+        #expect(text.hasPrefix(summary), "\(text)")
     }
 }

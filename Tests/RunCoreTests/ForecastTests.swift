@@ -106,6 +106,24 @@ import Testing
         #expect(forecast.text.hasPrefix("The forecast was not ready in time. \(text)\n"))
     }
 
+    @Test func `a denial's worst change is named with all its nodes`() throws {
+        let run = try Self.asking(
+            Self.gate(routes: ", if_refused: note"),
+            Self.change("note"),
+            Self.change("halt", "stops")
+        )
+        #expect(try Self.forecast(of: run).text.hasSuffix("run 'note' on b1 and b2, then stop b1 and b2."))
+    }
+
+    @Test func `a gate in a called runbook names each wipe of its caller`() throws {
+        let wipes = ["Tidy", "Erase"].map { Self.change($0.lowercased(), "wipes", keys: ", title: \($0)") }
+        let steps = (["{ call: { runbook: ask } }"] + wipes).map { "  - \($0)\n" }.joined()
+        var run = try Transcript(runbook(steps), calling: ["ask.yaml": "{ runbook: ask, steps: [\(Self.gate())] }"])
+        try run.start()
+        let forecast = GateForecast(at: try #require(run.machine.openGates.first?.gate), of: run.machine, approved: nil)
+        #expect(forecast.text.contains("run 'Tidy' on b1 and b2, and run 'Erase' on b1 and b2."))
+    }
+
     @Test func `it does not guess an input`() throws {
         let run = try Self.asking(
             Self.gate(keys: "on_timeout: refused, inputs: { hard: { type: bool, default: false } }"),
@@ -118,7 +136,7 @@ import Testing
         let gate = Self.gate(keys: "on_timeout: timed_out", routes: ", if_timed_out: fix")
         #expect(
             try Self.forecast(of: Self.asking(gate, Self.change("fix"))).text.hasSuffix(
-                "If you deny, nothing is changed. Without an answer by 00:31 UTC, it goes on to run 'fix' on b1."
+                "If you deny, nothing is changed. Without an answer by 00:31 UTC, it goes on to run 'fix' on b1 and b2."
             )
         )
     }

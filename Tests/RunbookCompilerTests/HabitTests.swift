@@ -26,6 +26,8 @@ import Testing
         "ls, ~deploy/x", "dump, 'db>out.sql'", "awk, '{ print }', $FILE",
         "dump, --to=~/dumps", "jq, ., in, '>', out", "awk, '{ print $1 }', $HOME/in", "sh, up.sh, $VERSION",
         "sed, -i, s/old/$VERSION/, f", "sed, -i, s/a/b/, $FILE", "grep, $PATTERN, f", "grep, -m, '1', '^${name}', f",
+        "kubectl, get, node, $NODE", "python3, /a.py, --version, $VERSION", "jq, -r, .a, $FILE",
+        "sed, -i, s/a/$(hostname)/, f",
         "jq, --arg, v, $VERSION, '.v=$v', f", "awk, -v, x=$HOME, '{print x}', f",
     ])
     func `shell syntax is found anywhere in an argument`(words: String) throws {
@@ -40,6 +42,7 @@ import Testing
         "java, a.Outer$Inner", "psql, -c, 'select $1 where a > 2'", "usermod, -p, $6$SALT$HASH", "ls, file~",
         "curl, 'http://a/?$top=1'", "echo, '${{ run.id }}'", "echo, 'a -> /b'",
         "sed, -n, $p, f", "sed, '$!N;$D', f", "sed, s/a$/$host/, f", #"sed, 's/a/\$HOME/', f"#, "grep, -qF, $HOME, f",
+        "docker, exec, mongo, awk, '{print $NF}', f", "awk, -v, n=3, $n/1024, f", "yq, eval, '.a as $X | $X', f",
         "grep, -E, 'a$|B$', f", "mount, -o, 'remount,rw', /", "tar,-f,a,b", "ls, -l,/tmp",
     ])
     func `another program's syntax is not reported`(words: String) {
@@ -77,6 +80,11 @@ import Testing
     func `other values are not read by a shell either`(step: String, wrong: String, right: String) {
         #expect(Self.check(step.replacing("VALUE", with: wrong)).map(\.code.number) == [407])
         #expect(Self.check(step.replacing("VALUE", with: right)) == [])
+    }
+
+    @Test func `a declared drain by kubectl is no stop`() {
+        let found = Self.check("run: { targets: web, command: [kubectl, drain, n1], effect: changes, drains: target }")
+        #expect(!found.contains { $0.code.number == 402 }, "\(found)")
     }
 
     @Test func `a bare tilde gets advice about paths`() {

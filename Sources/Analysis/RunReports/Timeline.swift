@@ -48,6 +48,7 @@ package struct Timeline: Sendable {
 
     private let run: RunID
     private var toleratedFailure: String?
+    private var isRolledBack = false
     package var shownOutput = ShownOutput.none
     /// Whether a question lists all that its approval covers, or only says where to find that.
     package var showsScope = true
@@ -172,10 +173,15 @@ package struct Timeline: Sendable {
                 )
             ]
                 + (outcome.isEarly && self.hasChanged
-                    ? [Line(at: at, weight: .main, text: "to continue: selfheal retry \(self.run)")] : [])
+                    ? [Line(at: at, weight: .main, text: self.retryAdvice)] : [])
         case .note(let note): return self.lines(for: note, at: at)
         case .observe, .probe, .closeGate: return []
         }
+    }
+
+    private var retryAdvice: String {
+        self.isRolledBack
+            ? "to try again: selfheal retry \(self.run) --start-over" : "to continue: selfheal retry \(self.run)"
     }
 
     private mutating func lines(for note: RunNote, at: Instant) -> [Line] {
@@ -224,7 +230,7 @@ package struct Timeline: Sendable {
             return []
         case .tookDown, .returned, .unpaused: return []
         case .summary(let summary):
-            self.toleratedFailure = summary.toleratedFailure
+            (self.toleratedFailure, self.isRolledBack) = (summary.toleratedFailure, summary.isRolledBack)
             return summary.lines.map { Line(at: at, weight: summary.isRemarkable ? .alarm : .detail, text: $0) }
         case .paused(let report):
             let head = report.occasion == .began ? "paused" : "still paused"

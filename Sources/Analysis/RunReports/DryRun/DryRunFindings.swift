@@ -12,6 +12,8 @@ struct DryRunFindings: Sendable {
             /// A condition that the run's own commands are meant to make true.
             case falseResult
             case cannotStart
+            /// A step that cannot start, and without which the run can succeed.
+            case needNotStart
         }
 
         let kind: Kind
@@ -65,17 +67,18 @@ struct DryRunFindings: Sendable {
 
     var lines: [String] {
         [
-            self.findings.filter { $0.kind != .cannotStart }.map {
+            self.findings.filter { $0.kind == .falseGuard || $0.kind == .falseResult }.map {
                 "  \($0.isUnknown ? "unknown:  " : "false now:") \($0.text)"
             },
-            self.texts(.cannotStart).map { "  blocked:   \($0)" }, self.overlapTexts.map { "  at once:   \($0)" },
+            self.texts(.cannotStart, .needNotStart).map { "  blocked:   \($0)" },
+            self.overlapTexts.map { "  at once:   \($0)" },
         ].flatMap { $0 }
     }
 
     var members: [JSONMember] {
         [
             JSONMember("false_now", .array(self.texts(.falseGuard, .falseResult).map { .string($0) })),
-            JSONMember("blocked", .array(self.texts(.cannotStart).map { .string($0) })),
+            JSONMember("blocked", .array(self.texts(.cannotStart, .needNotStart).map { .string($0) })),
             JSONMember("at_once", .array(self.overlapTexts.map { .string($0) })),
         ]
     }

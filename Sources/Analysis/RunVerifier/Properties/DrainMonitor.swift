@@ -5,6 +5,7 @@ import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary
+import RunbookCompiler
 
 /// Compares the order of a path's drains and takedowns; the run's own record says which nodes are drained.
 struct DrainMonitor: Sendable {
@@ -30,6 +31,7 @@ struct DrainMonitor: Sendable {
     /// Judges an action; `down` has the nodes that were not seen back before it, and `taken` those that it takes down.
     mutating func decide(
         _ act: Action,
+        in steps: [StepName],
         down: UInt16,
         taken: UInt16,
         _ machine: RunMachine,
@@ -76,10 +78,22 @@ struct DrainMonitor: Sendable {
                 rules.finding(.earlyReturn, at: act.step, text, help: "start the node and wait for it first")
             )
         }
-        for group in rules.groups
-        where group.isWhole && group.nodes.nonzeroBitCount > 1 && group.nodes & drained & ~rules.mayOverlap != 0
-            && group.nodes & ~(all & ~returned) == 0
-        {
+        // Only the last node of a role counts, because a drain of some is how traffic is shifted.
+        let last = drained & (0 &- drained)
+        var out = TakedownRule()
+        out.beginTakedown(of: all & ~returned & ~last)
+        for group in rules.groups where last & ~rules.mayOverlap != 0 && last & all & ~returned != 0 {
+            guard
+                let violation = out.violation(
+                    takingDown: last,
+                    of: group.nodes,
+                    isWholeRole: group.isWhole,
+                    width: .max
+                ),
+                !rules.waives(violation.rule, in: steps)
+            else {
+                continue
+            }
             let text =
                 "\(step) drains \(rules.list(drained)), and no node of the role '\(group.role)' is left in service"
             let help =

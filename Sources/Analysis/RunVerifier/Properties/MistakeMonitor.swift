@@ -64,7 +64,14 @@ struct MistakeMonitor: Sendable {
         let down = self.outages.down
         findings += self.outages.decide(act, in: rules.places.steps(act.step), machine, rules)
         if rules.hasTraffic {
-            findings += self.drains.decide(act, down: down, taken: self.outages.down & ~down, machine, rules)
+            findings += self.drains.decide(
+                act,
+                in: rules.places.steps(act.step),
+                down: down,
+                taken: self.outages.down & ~down,
+                machine,
+                rules
+            )
         }
         return findings
     }

@@ -279,7 +279,13 @@ package struct NodeClaims: Sendable {
                 }
             case .note(.summary(let summary)):
                 stopped = summary.retired.map { self.name(of: $0, in: binding) }
-            case .note(.tookDown(let node, _)): self.claim(node, for: binding, at: event.moment)
+            case .note(.tookDown(let node, _)):
+                // A mirror that is stopped once more stays idle.
+                if !binding.isStandby(node)
+                    || !self.stored.contains(where: { $0.isStandby == true && $0.nodes.contains(node) })
+                {
+                    self.claim(node, for: binding, at: event.moment)
+                }
             case .note(.returned(let node)):
                 let name = self.name(of: node, in: binding)
                 if let earlier = binding.retry?.run {
@@ -293,7 +299,12 @@ package struct NodeClaims: Sendable {
                 }
                 self.withdrawClaim(of: binding.run, on: name)
             case .note(.unpaused): self.waiting[binding.run] = nil
-            case .finish: self.lapse(binding.run, at: event.moment, intending: stopped)
+            case .finish(let outcome, _):
+                // A retry holds the mirror that the earlier run has stopped.
+                let standby = binding.inventory.nodes.map(\.name).filter {
+                    binding.isStandby($0) && (!outcome.isEarly || stopped.contains($0))
+                }
+                self.lapse(binding.run, at: event.moment, intending: stopped + standby, standby: standby)
             default: break
             }
         }
@@ -329,7 +340,12 @@ package struct NodeClaims: Sendable {
     }
 
     /// Ends the hold of a run that will start no more nodes, and means to leave the `stopped` ones down.
-    package mutating func lapse(_ run: RunID, at moment: Instant, intending stopped: [NodeName] = []) {
+    package mutating func lapse(
+        _ run: RunID,
+        at moment: Instant,
+        intending stopped: [NodeName] = [],
+        standby: [NodeName] = []
+    ) {
         self.waiting[run] = nil
         guard var hold = self.holds(at: moment).first(where: { $0.run == run && $0.until == nil }) else {
             return
@@ -339,8 +355,7 @@ package struct NodeClaims: Sendable {
         }
         (hold.until, hold.claimTimes, hold.runDeadline) = (moment, nil, nil)
         hold.isIntended = hold.nodes.isSubset(of: stopped) ? true : nil
-        let areMirrors = hold.nodes.allSatisfy { self.inventory?[$0]?.roles == ["mirror"] }
-        hold.isStandby = hold.isIntended == true && areMirrors ? true : nil
+        hold.isStandby = hold.nodes.isSubset(of: standby) ? true : nil
         self.stored = self.stored(without: hold.nodes) { $0.run != nil } + [self.identifying(hold)]
         while !Self.fits(self.stored), let oldest = self.stored.firstIndex(where: { !$0.isActive(at: moment) }) {
             self.stored.remove(at: oldest)

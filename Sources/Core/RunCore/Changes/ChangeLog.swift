@@ -17,6 +17,8 @@ struct ChangeLog: Hashable, Sendable {
     var hasRolledBack = false
     /// The outcomes of the steps that the runbook declares as its `rollback`, by id.
     fileprivate var rollback: [String: Outcome] = [:]
+    /// The latest gate that an approver has denied, which is a decision and no failure.
+    fileprivate var denied: StepKey?
     var consent = UndoConsent()
     /// The undos and cleanups that have run on a node of their step, and so do not cover its other nodes.
     fileprivate var reversalsByNode: Set<StepKey> = []
@@ -132,12 +134,18 @@ extension RunContext {
             self.changes?.value.rollback[state.step.text] = done.outcome
         }
         let hasFailed = done.outcome != .succeeded && done.outcome != .skipped
+        if done.outcome == .refused, state.action.verb == "approve", done.reason?.hasPrefix(Gate.denialLead) == true,
+            state.routes.destination(of: .refused) != state.routes.succeeded
+        {
+            self.changes?.value.denied = step.key
+        }
+        let isDenial = self.changes?.value.denied?.isPart(of: step.key) == true
         let isIgnored = (done.next ?? state.routes.destination(of: done.outcome)) == state.routes.succeeded
         let isFirstStop = done.finish?.outcome.isEarly == true && self.changes?.value.isCutShort[step.key.list] == nil
         if isLast || isFirstStop || hasFailed && !isIgnored {
             let later = plan[step.state.region].states.dropFirst(step.state.index + 1)
             self.changes?.value.isCutShort[step.key.list] =
-                !plan.changesSomething(in: state) || later.contains { plan.changesSomething(in: $0) }
+                !plan.changesSomething(in: state) && !isDenial || later.contains { plan.changesSomething(in: $0) }
         }
         // A probe or a wait with a route of its own is a decision, and a lost notice is reported elsewhere.
         // So is a call outside a loop that has changed nothing.
@@ -147,7 +155,7 @@ extension RunContext {
                 == false
         let isWork = state.action.acting != nil || !state.action.regions.isEmpty && !isDecision
         let endsIteration = step.key.iteration != nil && state.routes.destination(of: done.outcome) == .fail
-        guard hasFailed, done.outcome != .cancelled,
+        guard hasFailed, done.outcome != .cancelled, !isDenial,
             isWork || endsIteration || isIgnored && ["probe", "wait"].contains(step.planned.verb),
             state.action.acting == nil || done.results.isEmpty,
             self.changes?.value.nodes.values.contains(where: { $0.failures.contains { $0.isPart(of: step.key) } })

@@ -34,6 +34,8 @@ package struct EndingSummary: Hashable, Sendable {
     package var leftovers: Leftovers
     /// The nodes that a run means to leave stopped, after its success or its declared rollback.
     package var retired: [NodeName] = []
+    /// Whether the runbook's declared rollback has run, after which no work is left to continue from.
+    package var isRolledBack = false
 
     /// Whether it says more than that nodes are done.
     package var isRemarkable: Bool {
@@ -65,6 +67,10 @@ package struct EndingSummary: Hashable, Sendable {
 
     /// The same as sentences, without the last full stop and without naming a node's steps twice.
     package var text: String {
+        // The run's reason or its first error already names a single failure.
+        guard self.results.map(\.status) != [.failed] || !self.leftovers.isEmpty else {
+            return ""
+        }
         let explained = Set(self.results.filter { $0.status == .halfDone && !$0.detail.isEmpty }.map(\.node))
         let left = self.leftovers.lines(withoutStepsOn: explained).joined(separator: "; ")
         return (self.nodeLines + (self.leftovers.isEmpty ? [] : ["left behind: \(left)"]))
@@ -82,12 +88,16 @@ extension RunContext {
     func summary(after outcome: RunOutcome) -> EndingSummary {
         var (log, leftovers) = (self.changes?.value ?? ChangeLog(), self.leftovers(after: outcome))
         let isRolledBack = outcome.isEarly && self.isRolledBack
-        let retired = leftovers.stopped.filter { (!outcome.isEarly || isRolledBack) && self.isIntended($0, log) }
+        let retired = leftovers.stopped.filter { stop in
+            // A rollback that has not started a node that the run stopped is incomplete, whatever it declares.
+            let isRestored = isRolledBack && (stop.step.isFailureHandling || self.binding.isStandby(stop.node))
+            return (!outcome.isEarly || isRestored) && self.isIntended(stop, log)
+        }
         if isRolledBack {
-            for node in log.nodes.keys {
+            leftovers.stopped.removeAll(where: retired.contains)
+            for node in log.nodes.keys where !leftovers.stopped.contains(where: { $0.node == node }) {
                 log[node].rollBack()
             }
-            leftovers.stopped.removeAll(where: retired.contains)
         }
         let out = Set<NodeName?>(leftovers.stopped.map(\.node) + leftovers.drained.map(\.node) + leftovers.down)
         var results = log.nodes.keys.compactMap { node in
@@ -107,7 +117,8 @@ extension RunContext {
         return EndingSummary(
             results: results.sorted { $0.name < $1.name },
             leftovers: leftovers,
-            retired: retired.map(\.node)
+            retired: retired.map(\.node),
+            isRolledBack: isRolledBack
         )
     }
 
@@ -158,7 +169,11 @@ extension RunContext {
         } else if !changes.untried.isEmpty {
             status = .notTried
         } else {
-            return changes.entries.isEmpty ? nil : EndingSummary.Result(node: node, status: .done)
+            // Only precautions were taken and cleaned up, and the work that they prepared may not have followed.
+            let isUnused = log.isCutShort.contains { list, isCut in
+                isCut && changes.entries.contains { $0.key.list == list }
+            }
+            return changes.entries.isEmpty ? nil : EndingSummary.Result(node: node, status: isUnused ? .undone : .done)
         }
         let shown = status == .halfDone ? left : []
         let detail = self.detail([
@@ -210,6 +225,13 @@ extension RunContext {
         if !summary.results.isEmpty || !summary.leftovers.isEmpty {
             self.note(.summary(summary))
         }
+    }
+}
+
+extension RunBinding {
+    /// Whether a node only mirrors one of the run's clusters, and so is idle while the other direction is in use.
+    package func isStandby(_ node: NodeName) -> Bool {
+        self.inventory[node]?.roles == ["mirror"] && self.plan.spansClusters
     }
 }
 

@@ -21,12 +21,16 @@ extension CommandReport {
         (self.standardError.isEmpty ? self.standardOutput : self.standardError).split(whereSeparator: \.isNewline)
     }
 
-    /// The ``causeLine``, or a marked error shortly before it, because statistics or a summary often follow an error.
+    /// The ``causeLine`` after the first marked error near it, because statistics or further errors often follow one.
     var errorLine: Substring? {
-        let marked = self.outputLines.suffix(Self.searchedLines).last { line in
-            Self.errorMarks.contains { line.lowercased().contains($0) }
+        let marked = self.outputLines.suffix(Self.searchedLines).first { line in
+            let text = line.lowercased()
+            return !text.contains("warn") && Self.errorMarks.contains { text.contains($0) }
         }
-        return marked?.prefix(200) ?? self.causeLine
+        guard let first = marked?.prefix(200), let last = self.causeLine, first != last else {
+            return self.causeLine
+        }
+        return "\(first) … \(last.drop(while: \.isWhitespace))"
     }
 
     /// The first 200 characters of the last line that states something.

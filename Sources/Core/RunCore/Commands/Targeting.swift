@@ -22,8 +22,13 @@ enum Targeting {
         if let nodes = context.undecidedTargets(value, of: targets.nodes) {
             return .nodes(nodes)
         }
-        guard case .list(let elements) = value else {
-            let why = value.uncertainty.map { ": \($0)" } ?? ""
+        // One target, such as the first node of a filter, is compiled as a list of one.
+        var uncertainty = value.uncertainty
+        if case .list(let elements) = value, context.binding.followsFourthRules {
+            uncertainty = elements.lazy.compactMap(\.uncertainty).first
+        }
+        guard case .list(let elements) = value, uncertainty == nil else {
+            let why = uncertainty.map { ": \($0)" } ?? ""
             return .refused(context.undetermined("the targets\(context.mention(of: targets.nodes))") + why)
         }
         var nodes: [NodeName] = []

@@ -39,6 +39,7 @@ package struct GateDryRun: Sendable {
     /// The changes that an approval in the main list permits; after undecided branches with gates, only these count.
     private var permitted: Set<StateID>?
     private var eventCount = 0
+    private var hasMainChange = false
 
     package init(approving gate: Gate, of machine: RunMachine) {
         self.init(.granted(by: []), at: gate, of: machine)
@@ -47,11 +48,11 @@ package struct GateDryRun: Sendable {
         }
     }
 
-    /// Follows a denial or a timeout up to its first change, without probes, because it may be much later.
+    /// Follows a denial or a timeout up to the next question, without probes, because it may be much later.
     init(refusing gate: Gate, with answer: ApprovalGate.Answer, of machine: RunMachine) {
         self.init(answer, at: gate, of: machine)
         self.machine.assumeChange()
-        while self.changes.isEmpty, self.advance() {}
+        while self.advance() {}
     }
 
     private init(_ answer: ApprovalGate.Answer, at gate: Gate, of machine: RunMachine) {
@@ -140,12 +141,13 @@ package struct GateDryRun: Sendable {
         var planned: PlannedStep?
         self.machine.eachStep { planned = $0.key == act.step ? $0.planned : planned }
         // A conditional step of `finally` or `on_failure` usually reverses the expected ones.
-        guard let planned, conditions.isEmpty || !act.step.isFailureHandling || self.changes.isEmpty,
+        guard let planned, conditions.isEmpty || !act.step.isFailureHandling || !self.hasMainChange,
             !self.possibleGates.contains(where: { conditions.starts(with: $0) }),
             !self.mayAsk || self.permitted?.contains(planned.id) != false
         else {
             return
         }
+        self.hasMainChange = self.hasMainChange || !act.step.isFailureHandling
         let work = ForecastWork(act, at: planned.id, in: self.machine.binding.plan)
         self.commands.append(Change(work: work, isCertain: conditions.isEmpty))
         if let index = self.changes.firstIndex(where: {
@@ -154,6 +156,20 @@ package struct GateDryRun: Sendable {
             self.changes[index].work.add(work)
         } else {
             self.changes.append(Change(work: work, isCertain: conditions.isEmpty))
+        }
+    }
+}
+
+extension Plan {
+    /// Returns a step if it is a change, or else the changes inside it that no gate precedes.
+    fileprivate func changes(withoutApprovalIn id: StateID) -> [StateID] {
+        guard !self[id].isChange else {
+            return [id]
+        }
+        return self[id].action.regions.filter { !self[$0].states.isEmpty }.flatMap { region in
+            self[region].states.reachable(from: 0, by: \.nextWithoutApproval).sorted().flatMap {
+                self.changes(withoutApprovalIn: StateID(region: region, index: $0))
+            }
         }
     }
 }

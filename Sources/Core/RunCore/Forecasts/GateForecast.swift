@@ -108,14 +108,22 @@ package struct GateForecast {
             rest.nodes.removeAll(where: Set(same.nodes).contains)
             return same.unknownNodes != nil || rest.nodes.isEmpty && rest.unknownNodes == nil ? nil : rest
         }
-        guard var worst = others.max(by: { $0.effect.harm < $1.effect.harm }) else {
+        guard let worst = others.max(by: { $0.effect.harm < $1.effect.harm }) else {
             return nil
         }
-        for other in others where other.verb == worst.verb {
-            worst.add(other)
+        // The effect does not tell which of two wipes is worse, so each is named.
+        var named = [worst]
+        for other in others where other.verb == worst.verb || other.effect == .wipes {
+            if let index = named.firstIndex(where: { $0.verb == other.verb }) {
+                named[index].add(other)
+                // The permitted nodes include those that are chosen later.
+                named[index].unknownNodes = named[index].nodes.isEmpty ? named[index].unknownNodes : nil
+            } else {
+                named.append(other)
+            }
         }
-        worst.nodes = worst.unknownNodes == nil ? worst.nodes : []
-        return "\(shown.isEmpty ? "An approval lets it" : "It may also") \(worst.text)."
+        return
+            "\(shown.isEmpty ? "An approval lets it" : "It may also") \(named.map(\.text).joined(separator: ", and "))."
     }
 
     // MARK: A denial, or no answer
@@ -131,7 +139,10 @@ package struct GateForecast {
     private func result(of answer: ApprovalGate.Answer) -> String {
         let refused = GateDryRun(refusing: self.gate, with: answer, of: self.machine)
         if let next = refused.changes.first {
-            return "it \(next.isCertain ? "goes" : "may go") on to \(next.work.text)"
+            let harm = max(next.work.effect.harm, EffectClass.starts.harm)
+            let worst = refused.changes.filter { $0.work.effect.harm > harm }.max { $0.work.rank < $1.work.rank }
+            let later = worst.map { ", \($0.isCertain ? "then" : "and may") \($0.work.text)" } ?? ""
+            return "it \(next.isCertain ? "goes" : "may go") on to \(next.work.text)\(later)"
         }
         guard case .finishes = refused.ending, !refused.mayAsk else {
             return "it may ask another question"

@@ -16,44 +16,54 @@ struct PermittedChanges {
     /// If the run `asksAgain`, that question describes `finally`, and only its risks to data count here.
     init(at gate: Gate, of machine: RunMachine, asksAgain: Bool) {
         let (plan, preview) = (machine.binding.plan, machine.preview(at: gate, coversAllRuns: true))
-        var starts: [StateID] = []
-        if let id = machine.question(of: gate)?.state, case .state(let index) = plan[id].routes.succeeded {
-            starts = [StateID(region: id.region, index: index)]
+        func reach(from starts: [StateID]) -> [StateID: Int] {
+            preview.positions(from: starts, by: \.nextWithoutApproval)
         }
-        let ahead = preview.positions(from: starts, by: \.nextWithoutApproval).keys.map { plan[$0] }
+        let path = machine.calls(around: gate)
+        var positions = reach(
+            from: path.compactMap { id in
+                if case .state(let index) = plan[id].routes.succeeded {
+                    StateID(region: id.region, index: index)
+                } else {
+                    nil
+                }
+            }
+        )
+        let ahead = positions.keys.map { plan[$0] }
         guard ahead.contains(where: \.isChange) || !ahead.contains(where: { $0.action.verb == "approve" }) else {
             self.needsAnotherApproval = true
             return
         }
-        starts += [plan.onFailure, plan.finally].compactMap { $0.map { StateID(region: $0, index: 0) } }
-        starts += gate.touches.filter { $0.ending == .cleanup }.map(\.state)
-        let positions = preview.positions(from: starts, by: \.nextWithoutApproval)
-        for touch in gate.touches {
-            for id in plan.changes(withoutApprovalIn: touch.state) {
-                guard let step = positions[id].map({ preview.steps[$0] }),
-                    case let nodes = touch.nodes ?? step.targets?.candidates, nodes != []
-                else {
-                    continue
-                }
-                let effect = touch.effect ?? step.state.action.acting?.effect ?? .changes
-                if !asksAgain || touch.ending != .finally || effect.endangersData {
-                    self.work.append(ForecastWork(effect, on: nodes ?? [], at: id, in: plan))
-                }
+        positions.merge(reach(from: gate.touches.filter { $0.ending == .cleanup }.map(\.state))) { $1 }
+        for region in [plan.onFailure, plan.finally].compactMap({ $0 }) where path.last?.region == Plan.main {
+            let steps = reach(from: [StateID(region: region, index: 0)]).filter {
+                !asksAgain || region != plan.finally || plan[$0.key].action.effect?.endangersData == true
+            }
+            positions.merge(steps) { $1 }
+        }
+        for (id, position) in positions.sorted(by: { $0.value < $1.value }) {
+            let (step, touch) = (preview.steps[position], gate.touches.first { $0.state == id })
+            let nodes = touch?.nodes ?? step.targets?.candidates
+            if step.state.isChange, !step.isUndo, nodes != [] {
+                let effect = touch?.effect ?? step.state.action.acting?.effect ?? .changes
+                self.work.append(ForecastWork(effect, on: nodes ?? [], at: id, in: plan))
             }
         }
     }
 }
 
-extension Plan {
-    /// Returns a step if it is a change, or else the changes inside it that no gate precedes.
-    func changes(withoutApprovalIn id: StateID) -> [StateID] {
-        guard !self[id].isChange else {
-            return [id]
+extension RunMachine {
+    /// Returns a gate's step, and then the calls directly around it that can return without another approval.
+    fileprivate func calls(around gate: Gate) -> [StateID] {
+        var steps: [StateID] = []
+        self.eachStep { steps += gate.step.isPart(of: $0.key) ? [$0.state] : [] }
+        let plan = self.binding.plan
+        let calls = zip(steps, steps.dropFirst()).reversed().prefix { outer, inner in
+            plan[outer].action.verb == "call"
+                && !plan[inner.region].states[(inner.index + 1)...].contains {
+                    $0.action.verb == "approve" && $0.when == nil
+                }
         }
-        return self[id].action.regions.filter { !self[$0].states.isEmpty }.flatMap { region in
-            self[region].states.reachable(from: 0, by: \.nextWithoutApproval).sorted().flatMap {
-                self.changes(withoutApprovalIn: StateID(region: region, index: $0))
-            }
-        }
+        return steps.suffix(1) + calls.map(\.0)
     }
 }

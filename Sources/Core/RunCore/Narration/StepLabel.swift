@@ -215,7 +215,7 @@ extension RunContext {
             return self.title(of: key)
         }
         let (name, path) = (key.stepName, "/" + key.text.stepPath)
-        let steps = self.plan.stepPaths.filter { path.hasSuffix("/" + $0.path) }
+        let steps = self.plan.allStepPaths.filter { path.hasSuffix("/" + $0.path) }
         return steps.max { $0.path.count < $1.path.count }.map { self.plan[$0.id].words }
             ?? self.title(of: key) ?? name.text.spaced
     }
@@ -225,7 +225,7 @@ extension RunContext {
         guard self.hidesIDs else {
             return text
         }
-        let paths = Set(self.plan.stepPaths.map(\.path))
+        let paths = Set(self.plan.allStepPaths.map(\.path))
         var parts = text.split(separator: "'", omittingEmptySubsequences: false).map(String.init)
         for index in parts.indices.dropFirst().dropLast() {
             let place = parts[index]

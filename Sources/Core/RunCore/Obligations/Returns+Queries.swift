@@ -120,11 +120,12 @@ extension Returns {
                 node.state != .unverifiable
             {
                 out.insert(node.name)
-                account.down += context.stopped.holds(node.name) ? [] : [node.name]
+                account.down +=
+                    context.stopped.holds(node.name) || context.binding.isStandby(node.name) ? [] : [node.name]
             }
         }
         account.awaited = account.missing
-        account.emptiedRoles = self.roles(emptiedBy: out, context)
+        account.emptiedRoles = self.roles(emptiedBy: out.filter { !context.binding.isStandby($0) }, context)
         return account
     }
 

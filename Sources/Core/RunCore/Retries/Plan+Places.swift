@@ -66,6 +66,11 @@ extension Plan {
         self.stepPaths(in: Plan.main, prefix: "")
     }
 
+    /// The same with the steps of the run's own `on_failure` and `finally`.
+    var allStepPaths: [(path: String, id: StateID)] {
+        [Plan.main, self.onFailure, self.finally].compactMap { $0 }.flatMap { self.stepPaths(in: $0, prefix: "") }
+    }
+
     private func stepPaths(in region: RegionID, prefix: String) -> [(path: String, id: StateID)] {
         let role = self[region].role
         let prefix = prefix + (role == .onFailure ? "on_failure/" : role == .finally ? "finally/" : "")

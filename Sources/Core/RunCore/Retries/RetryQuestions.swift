@@ -170,7 +170,7 @@ extension String {
     }
 
     /// The text on one line; a long one is cut and gets its digest, so that different texts stay different.
-    var abridged: String {
+    package var abridged: String {
         let line = self.prefix(Self.shownLimit).replacing("\n", with: "⏎")
         return self.count > Self.shownLimit ? "\(line)… (\(ContentDigest(of: self.utf8).short))" : String(line)
     }

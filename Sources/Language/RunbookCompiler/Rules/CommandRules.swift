@@ -46,7 +46,7 @@ enum CommandRules {
                         + "'\(declared.value.rawValue)'",
                     at: declared.span,
                     notes: [Diagnostic.Note(message: "the command is here", span: command.span)],
-                    help: "write effect: \(known.effect.rawValue)"
+                    help: (known.isDrain ? "add 'drains: NODE', or " : "") + "write effect: \(known.effect.rawValue)"
                         + (known.paths == nil ? "" : " if this is a node's data; otherwise allow this warning")
                 )
             ]

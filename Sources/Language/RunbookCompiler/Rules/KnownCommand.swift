@@ -383,6 +383,12 @@ struct KnownCommand: Hashable, Sendable {
     }
 }
 
+extension KnownCommand {
+    var isDrain: Bool {
+        self.name == "kubectl drain" || self.name == "kubectl cordon"
+    }
+}
+
 extension EffectClass {
     /// Whether guard rails treat this effect at least as strictly as `needed`.
     func covers(_ needed: EffectClass) -> Bool {

@@ -93,7 +93,7 @@ struct RuleRegion {
         let bare: ArraySlice<ShellWord>
         /// Whether a rule may know the program by its name.
         let isKnownProgram: Bool
-        let known: KnownCommand?
+        fileprivate(set) var known: KnownCommand?
 
         init(words: [ShellWord], span: SourceSpan) {
             self.words = words
@@ -309,6 +309,10 @@ extension RunSyntax {
             // `xargs` after `find` operates on the directory that `find` searched.
             if command.program == "xargs", let last = commands.last, last.program == "find" {
                 command = RuleRegion.Command(words: words + last.bare.dropFirst().prefix(1), span: span)
+            }
+            // A declared drain already says which node leaves the service.
+            if self.traffic?.drains != nil, command.known?.isDrain == true {
+                command.known = nil
             }
             commands.append(command)
             commands += command.inside

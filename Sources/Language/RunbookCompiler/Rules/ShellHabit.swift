@@ -40,18 +40,20 @@ enum ShellHabit {
         guard !programs.contains(where: self.remoteShells.contains), !isScript || self.isOperator(word) else {
             return nil
         }
-        let interpreter = programs.firstIndex(where: self.interpreters.contains)
+        let interpreter = self.interpreter(among: programs)
         if let interpreter {
             if programs[interpreter].hasSuffix("awk") && option == "-v"
                 || self.jqBindings.contains(earlier.dropLast().last ?? "")
             {
                 return self.expansion(in: word)
             }
-            if self.hasEnvironmentVariable(self.judgedPart(in: word, of: programs[interpreter], after: earlier)) {
-                return .variable
+            let part = self.judgedPart(in: word, of: programs[interpreter], after: earlier)
+            if self.hasEnvironmentVariable(part) || part.contains("$(") && !part.contains("\\$(") {
+                return part.contains("$(") ? .substitution : .variable
             }
         }
-        if let interpreter, option == "-e" || earlier[(interpreter + 1)...].allSatisfy({ $0.hasPrefix("-") }) {
+        if let interpreter, option == "-e" || !self.hasProgram(earlier[(interpreter + 1)...], of: programs[interpreter])
+        {
             return word.hasPrefix("~/") ? .home : nil
         }
         if self.isOperator(word) {
@@ -62,11 +64,38 @@ enum ShellHabit {
         }
         // Without options, every word after the program names a file.
         let isFile = interpreter.map { !earlier[$0...].contains { $0.hasPrefix("-") } } ?? true
-        // Options with values may precede an interpreter's program, so only its paths are judged.
-        guard isFile || self.isPath(word) && !word.contains("$NF") else {
+        // An unknown option's value may have been taken for the program, so only paths and whole values are judged.
+        let value = word.hasPrefix("--") ? word.drop { $0 != "=" }.dropFirst() : word[...]
+        let isWhole =
+            value.hasPrefix("$(")
+            || value.hasPrefix("$") && value.dropFirst().allSatisfy { $0.isUppercase || $0 == "_" }
+        guard isFile || (isWhole || self.isPath(word)) && !word.contains("$NF") else {
             return nil
         }
         return self.expansion(in: word) ?? (self.hasRedirection(word) ? .controlOperator : nil)
+    }
+
+    /// Returns the index of the interpreter; `node` and `mongo` are also common names of other things.
+    private static func interpreter(among programs: [String]) -> Int? {
+        let found = programs.indices.filter { index in
+            self.interpreters.contains(programs[index])
+                && (programs[index] != "node" || programs.contains("exec")
+                    || !["kubectl", "oc", "nomad"].contains(where: programs.contains))
+        }
+        return found.first { !["node", "mongo"].contains(programs[$0]) } ?? found.first
+    }
+
+    /// Whether an interpreter's arguments so far include its program, and not only options with their values.
+    private static func hasProgram(_ arguments: ArraySlice<String>, of interpreter: String) -> Bool {
+        var rest = interpreter == "yq" ? arguments.drop { ["eval", "e"].contains($0) } : arguments
+        while let word = rest.popFirst() {
+            guard word.hasPrefix("-") else {
+                return true
+            }
+            let hasValue = interpreter.hasSuffix("awk") && ["-v", "-F"].contains(word)
+            rest = rest.dropFirst(self.jqBindings.contains(word) ? 2 : hasValue ? 1 : 0)
+        }
+        return false
     }
 
     /// Finds what a shell would expand in a plain value.
@@ -115,7 +144,7 @@ enum ShellHabit {
     private static func hasVariable(_ word: String) -> Bool {
         let parts = word.split(separator: "$", omittingEmptySubsequences: false)
         // A positional parameter stands alone, and a password hash begins like one.
-        if parts.count > 1, parts[0].isEmpty, parts[1].first?.isNumber == true {
+        if parts.count > 1, parts[0].isEmpty, parts[1].first?.isNumber == true || word.hasPrefix("$y$") {
             return parts.count == 2 && parts[1].allSatisfy(\.isNumber)
         }
         return !word.contains("$$")
@@ -140,7 +169,9 @@ enum ShellHabit {
             return false
         }
         let (before, file) = (word[..<sign], word[sign...].drop { $0 == ">" || $0 == " " })
-        let isFile = file.hasPrefix("/") || [".log", ".txt", ".sql", ".gz", ".out"].contains(where: file.hasSuffix)
+        let isFile =
+            file.hasPrefix("/")
+            || [".log", ".txt", ".sql", ".gz", ".out", ".dump", ".json", ".csv", ".bak"].contains(where: file.hasSuffix)
         return isFile && before.last != "-" && before.last != "="
             || ["", "1", "2", "&"].contains(before) && file.first?.isLetter == true && file.contains(".")
     }

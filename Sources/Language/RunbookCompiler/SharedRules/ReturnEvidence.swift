@@ -27,6 +27,12 @@ extension PlanState {
         return isCheck ? .target : nil
     }
 
+    private static let indifferentPrograms: Set<String> = [
+        "sleep", "echo", "printf", "true", "date", "logger", "journalctl", "dmesg", "uptime", "tail", "head",
+        "hostname",
+        "uname", "df", "du", "free", "id", "whoami",
+    ]
+
     /// Whether its command succeeds while the node's service is down.
     private var onlyPassesTime: Bool {
         guard case .run(let run) = self.action else {
@@ -41,7 +47,7 @@ extension PlanState {
         case .command(let words): commands = [words.map { ShellWord(text: $0.text, range: 0..<0) }]
         }
         return commands.compactMap { KnownCommand.withoutPrefix($0).first }.allSatisfy {
-            ["sleep", "echo", "true", "date", "logger"].contains(KnownCommand.program($0.text))
+            Self.indifferentPrograms.contains(KnownCommand.program($0.text))
         }
     }
 }

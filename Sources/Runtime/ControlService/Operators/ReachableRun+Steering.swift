@@ -84,7 +84,7 @@ extension ReachableRun {
         switch machine.undoResponse {
         case .rollBack:
             try await self.require { .undoRequested(by: person, because: reason, at: $0) }
-            return .undoing(self.id, steps: machine.stepsToUndo.map(\.text))
+            return .undoing(self.id, steps: machine.stepsToUndo.map { machine.name(ofPlace: $0.text) })
         case .cancel(let obstacle):
             try await self.require { .cancelRequested(by: person, because: reason, at: $0) }
             return .cancellingWithoutUndo(self.id, obstacle: obstacle)

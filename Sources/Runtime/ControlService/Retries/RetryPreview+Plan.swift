@@ -39,7 +39,7 @@ extension RetryPreview {
 
 extension EarlierWork.Command {
     fileprivate func text(in machine: RunMachine) -> String {
-        "\(machine.name(ofPlace: self.place))\(self.target.map { " on \($0)" } ?? ""): \(self.summary)"
+        "\(machine.name(ofPlace: self.place))\(self.target.map { " on \($0)" } ?? ""): \(self.summary.abridged)"
     }
 }
 

@@ -28,6 +28,8 @@ struct DryRunDriver {
     private var lastEntered: StepKey?
     /// The last step whose commands no other step's change precedes.
     private var lastUnaffected: StepKey?
+    /// The words of the changes so far, by their target.
+    private var changeWords: [NodeName?: Set<String>] = [:]
     /// The `set` steps that have run, by the key of the iteration, branch or call around them.
     private var sets: [[Substring]: [(values: [NamedExpression], conditions: [String])]] = [:]
     /// The assumed commands whose end the machine has not handled yet, and whether one was added since the last end.
@@ -240,10 +242,14 @@ struct DryRunDriver {
         if !self.machine.hasAssumedChange {
             self.lastUnaffected = act.step
         }
-        let needs = StartConditions(of: act, followsChange: self.lastUnaffected != act.step)
+        let needs = StartConditions(
+            of: act,
+            followsChange: self.lastUnaffected != act.step,
+            earlier: self.changeWords[act.target] ?? []
+        )
         if let obstacle = await self.lookups?.obstacle(to: act, needing: needs) {
             details.append("  now: \(obstacle.text)")
-            self.report.add(obstacle: obstacle.text, to: act)
+            self.report.add(obstacle: obstacle.text, to: act, isConditional: !conditions.isEmpty && !obstacle.isLogin)
             if obstacle.isLogin, let target = act.target, !self.report.failedLogins.contains(target) {
                 self.report.failedLogins.append(target)
             }
@@ -263,6 +269,7 @@ struct DryRunDriver {
         if act.effectClass.isMutating {
             self.machine.assumeChange()
             self.changed.insert(act.target)
+            self.changeWords[act.target, default: []].formUnion(StartConditions.names(in: act))
         }
         self.running.acts.append(act)
         self.running.hasGrown = true

@@ -11,6 +11,8 @@ struct StartConditions {
     private enum Obstacle: String {
         case directory
         case program
+        case operand
+        case receipts
         case password
         case denied
         case elevatedProgram
@@ -18,13 +20,24 @@ struct StartConditions {
 
     /// Prints the name of an ``Obstacle``, or nothing.
     ///
-    /// For a path, `command -v` does not check the permissions. Only a sudo that lists its rules is asked about a
+    /// `command -v` would accept a shell's builtins. Only a sudo that lists its rules is asked about a
     /// command, because a stand-in that ignores options would run it.
     private static let script = #"""
+        has() (
+            case $1 in '') exit 0 ;; */*) test -f "$1" && test -x "$1"; exit ;; esac
+            IFS=:
+            for directory in $PATH; do test -x "$directory/$1" && exit; done
+        )
+        if [ "$5" ]; then
+            case $5 in /*) receipts=$5 ;; *) receipts=$HOME/$5 ;; esac
+            until [ -e "$receipts" ]; do receipts=$(dirname "$receipts"); done
+            [ -w "$receipts" ] || { echo receipts; exit; }
+        fi
         [ -z "$1" ] || CDPATH= cd -- "$1" >/dev/null || { echo directory; exit; }
-        case $2 in '') ;; */*) test -f "$2" && test -x "$2" ;; *) command -v "$2" >/dev/null ;; esac || { echo program; exit; }
+        has "$2" || { echo program; exit; }
+        [ -e "$4" ] || has "$4" || { echo operand; exit; }
         sudo=$2 mode=$3
-        shift 3
+        shift 5
         [ "$mode" ] || exit 0
         export LC_ALL=C
         case $("$sudo" -n -l 2>&1) in
@@ -41,26 +54,44 @@ struct StartConditions {
 
     private var directory: String?
     private var program: String?
+    /// The script that the program interprets, or the program that it wraps.
+    private var operand: String?
+    /// The directory for the receipts of a user that the command becomes.
+    private var receipts: String?
     /// The arguments of sudo, up to the first whose value a dry run lacks.
     private var sudo: (options: [String], command: [String], isWhole: Bool)?
 
     /// After a change, the directory and relative paths are left out, because runbooks commonly create them.
-    init(of act: Action, followsChange: Bool) {
+    /// So is a program that one of the `earlier` changes names.
+    init(of act: Action, followsChange: Bool, earlier: Set<String>) {
+        if let become = act.setting.become, act.effectClass.isMutating, act.repeating != .never {
+            self.receipts = become.receipts ?? ".selfheal"
+        }
         guard act.setting.toolSite == nil else {
             return
         }
         let knowsDirectory = !followsChange && act.setting.directory.map(Self.isPlain) != false
         let knowsPath = !act.setting.environment.contains { $0.name == "PATH" }
         func canFind(_ program: String) -> Bool {
-            Self.isPlain(program) && (program.hasPrefix("/") || (program.contains("/") ? knowsDirectory : knowsPath))
+            let parts = program.split(separator: "/")
+            let isPrepared =
+                parts.last.map { earlier.contains(String($0)) } == true
+                || parts.indices.dropFirst().contains { earlier.contains("/" + parts[...$0].joined(separator: "/")) }
+            return !isPrepared && Self.isPlain(program)
+                && (program.hasPrefix("/") || (program.contains("/") ? knowsDirectory : knowsPath))
         }
         self.directory = knowsDirectory ? act.setting.directory : nil
+        if case .script(let text, _) = act.command, text.hasPrefix("#!/") {
+            let interpreter = String(text.dropFirst(2).prefix { !$0.isWhitespace })
+            self.program = canFind(interpreter) ? interpreter : nil
+        }
         // The engine performs its own commands.
         guard case .arguments(let words) = act.command, let first = words.first, first != "selfheal", canFind(first)
         else {
             return
         }
         self.program = first
+        self.operand = Self.operand(in: words).flatMap { canFind($0) ? $0 : nil }
         if first == "sudo" || first.hasSuffix("/sudo"), let (options, command) = Self.parse(sudo: words.dropFirst()) {
             let known =
                 canFind(command[0]) && !command[0].contains("=") ? Array(command.prefix(while: Self.isPlain)) : []
@@ -68,9 +99,32 @@ struct StartConditions {
         }
     }
 
+    /// Returns the words of a change that may name something that it installs.
+    static func names(in act: Action) -> [String] {
+        if let file = act.setting.file {
+            return [file.path] + file.path.split(separator: "/").suffix(1).map(String.init)
+        }
+        return switch act.command {
+        case .arguments(let words): Array(words.dropFirst())
+        case .script(let text, _): text.split { $0.isWhitespace || ";>\"'".contains($0) }.map(String.init)
+        default: []
+        }
+    }
+
+    private static func operand(in words: [String]) -> String? {
+        guard words.count > 1, !words[1].hasPrefix("-") else {
+            return nil
+        }
+        return switch words[0].split(separator: "/").last {
+        case "sh", "bash", "python3", "perl": words[1].contains("/") ? words[1] : nil
+        case "timeout": words.dropFirst(2).first
+        default: nil
+        }
+    }
+
     /// Whether a text has neither a placeholder nor a reference to a secret.
     private static func isPlain(_ text: String) -> Bool {
-        !text.isEmpty && text.allSatisfy { $0.isLetter || $0.isNumber || "/._+-=@, ".contains($0) }
+        !text.isEmpty && text.allSatisfy { $0.isLetter || $0.isNumber || "/._+-=@,: ".contains($0) }
     }
 
     /// Returns `nil` for other options, which may supply a password or start a shell.
@@ -88,14 +142,15 @@ struct StartConditions {
 
     /// The command that checks them on a host, or `nil` if there is nothing to check.
     var query: [String]? {
-        guard self.directory != nil || self.program != nil else {
+        guard self.directory != nil || self.program != nil || self.receipts != nil else {
             return nil
         }
         let words = ["sh", "-c", Self.script, "selfheal-which", self.directory ?? "", self.program ?? ""]
+        let others = [self.operand ?? "", self.receipts ?? ""]
         guard let (options, command, isWhole) = self.sudo else {
-            return words + [""]
+            return words + [""] + others
         }
-        return words + [isWhole ? "whole" : "part"] + (command.isEmpty ? [] : options + command)
+        return words + [isWhole ? "whole" : "part"] + others + (command.isEmpty ? [] : options + command)
     }
 
     /// Reads the output of ``query``.
@@ -113,6 +168,9 @@ struct StartConditions {
         }
         guard self.files(named: program, in: path).contains(where: { access($0, X_OK) == 0 }) else {
             return self.text(of: .program)
+        }
+        if let operand = self.operand, self.files(named: operand, in: path).allSatisfy({ access($0, F_OK) != 0 }) {
+            return self.text(of: .operand)
         }
         let elevated = self.sudo?.command.first.map {
             self.files(named: $0, in: "\(path):/usr/local/sbin:/usr/sbin:/sbin")
@@ -132,6 +190,8 @@ struct StartConditions {
         switch obstacle {
         case .directory: "the directory '\(self.directory ?? "")' is missing or cannot be entered"
         case .program: "the program '\(self.program ?? "")' is missing or not executable"
+        case .operand: "'\(self.operand ?? "")' is missing"
+        case .receipts: "the step's user cannot write its receipts; set 'become.receipts' to a directory of that user"
         case .password: "sudo needs a password"
         case .denied: "sudo does not allow this command"
         case .elevatedProgram: "sudo cannot find the program '\(self.sudo?.command.first ?? "")'"

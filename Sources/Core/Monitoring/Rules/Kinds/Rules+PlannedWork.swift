@@ -70,7 +70,7 @@ extension Rules {
                 let isMonitored = conflict.hold.nodes.contains {
                     start.binding.inventory[$0]?.allMonitors.isEmpty != true
                 }
-                return !asksAnyway || conflict.hold.isIntended != true || isMonitored
+                return !asksAnyway || conflict.hold.isIntended != true || isMonitored && conflict.hold.isStandby != true
             }
             guard let lapsed else { return .pass }
             let text = lapsed.hold.text(for: lapsed.node, at: start.now)
