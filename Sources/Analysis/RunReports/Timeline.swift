@@ -330,7 +330,11 @@ package struct Timeline: Sendable {
                 self.shows($0, of: effect)
             }
             let left = lines.count - Self.outputLines
-            let more = left > 0 ? ["… \(left) earlier lines omitted; 'selfheal show --format json' has them"] : []
+            let remark =
+                report.isOutputCut
+                ? "… the output was cut; 'selfheal show --format json' has its beginning and its end"
+                : "… \(left) earlier lines omitted; 'selfheal show --format json' has them"
+            let more = left > 0 ? [remark] : []
             let shown = more + lines.suffix(Self.outputLines).map { String($0).shortened(to: Self.outputWidth) }
             return shown.map { Line(at: at, weight: .detail, text: "\(TimelineMark.output) \($0.printable)") }
         }

@@ -109,7 +109,10 @@ extension ReceiptRefusal: CustomStringConvertible {
         case .anotherStore(nil): "the host's receipts are gone"
         case .loginFailed(let text): text
         case .unsupportedHost(let text): "the host cannot store receipts: \(text)"
-        case .storeUnwritable(let text): "the receipt could not be written, so nothing was started: \(text)"
+        case .storeUnwritable(let text):
+            "the receipt could not be written, so nothing was started: \(text)"
+                + (text.contains("Permission denied")
+                    ? "; for a user without a writable home, set 'become.receipts'" : "")
         case .noWorkingDirectory(let text): "the working directory cannot be entered: \(text)"
         case .notLaunched(let text): "nothing was started: \(text)"
         }

@@ -34,9 +34,12 @@ extension ProblemMachine {
         guard !notice.isQuiet, notice.severity.rank < earlier ?? Severity.info.rank || !news.isEmpty else {
             return
         }
+        // One more node of a service whose loss has paged is no greater harm.
+        let pagedLosses = (self.escalating[first.incident] ?? []).compactMap { self.open[$0]?.outage }
+            .filter { !$0.isNews(.critical) }.compactMap(\.lostService)
         let isWorse =
             notice.severity == .critical
-            && news.contains {
+            && news.filter { $0.outage?.lostService.map(pagedLosses.contains) != true }.contains {
                 earlier == Severity.critical.rank || $0.pages.wasCritical || $0.outage?.hasWorsened == true
             }
         let hasFailedRun =
