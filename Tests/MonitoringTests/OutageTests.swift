@@ -278,6 +278,28 @@ import WatchSettings
         )
     }
 
+    @Test func `a role whose nodes fail within seconds opens one alert`() throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: heal
+            parameters: { node: { type: string } }
+            targets: { nodes: { role: node }, chosen: { role: node, nodes: ["${{ parameters.node }}"] } }
+            triggers:
+              - { for_each: { as: n, in: nodes }, condition: "n.health == 'down'", parameters: { node: n.name }, for: 30s }
+            autonomy: automatic
+            steps: [run: { targets: chosen, command: [start], effect: starts }]
+            """
+        )
+        var watching = MonitorFixture([plan])
+        for node: NodeName in ["n1", "n2", "n3"] {
+            watching.answer(Self.down, from: node)
+            watching.wait(.seconds(3))
+        }
+        watching.wait(.minutes(5))
+        let pages = watching.notices.filter { $0.severity == .critical }
+        #expect(!pages.isEmpty && pages.allSatisfy { $0.escalation?.worsening == nil }, "\(watching.notified)")
+    }
+
     @Test func `a node that is stopped in a maintenance window pages only after it`() throws {
         let window = MaintenanceWindow(times: .recurring(try CronSchedule("0 0 * * *"), lasts: .minutes(30)))
         var watching = MonitorFixture(
