@@ -291,7 +291,7 @@ import WatchSettings
             """
         )
         var watching = MonitorFixture([plan])
-        for node: NodeName in ["n1", "n2", "n3"] {
+        for node in ["n1", "n2", "n3"] {
             watching.answer(Self.down, from: node)
             watching.wait(.seconds(3))
         }

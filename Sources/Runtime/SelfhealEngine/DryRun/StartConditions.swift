@@ -62,6 +62,7 @@ struct StartConditions {
     private var sudo: (options: [String], command: [String], isWhole: Bool)?
 
     /// After a change, the directory and relative paths are left out, because runbooks commonly create them.
+    ///
     /// So is a program that one of the `earlier` changes names.
     init(of act: Action, followsChange: Bool, earlier: Set<String>) {
         if let become = act.setting.become, act.effectClass.isMutating, act.repeating != .never {
