@@ -104,11 +104,14 @@ struct BoundaryValues: Sendable {
     }
 
     private mutating func name(_ parameters: [String: Fact], _ settings: [PlanSetting]?) {
-        for (name, fact) in parameters {
-            self.name("parameters.\(name)", Term(fact))
-        }
-        for setting in settings ?? [] {
-            self.name("settings.\(setting.name)", Term(setting.value))
+        let values: [(String, Fact)] =
+            parameters.map { ("parameters.\($0.key)", $0.value) }
+            + (settings ?? []).map { ("settings.\($0.name)", $0.value) }
+        for (name, fact) in values {
+            self.name(name, Term(fact))
+            if case .span(let span) = fact {
+                self.name("\(name).getSeconds", Term(numbers: [Double(span.count / 1_000)]))
+            }
         }
     }
 
@@ -146,6 +149,11 @@ struct BoundaryValues: Sendable {
             self.comparisons.append(comparison)
             return Term()
         case .call(let call):
+            if case .select(let value)? = node.children.first?.kind, case .global(let root) = value.operand.kind,
+                let seconds = self.named["\(root).\(value.field).\(call.name)"]
+            {
+                return seconds
+            }
             var term = Term(joining: node.children.map { self.term($0, locals) })
             term.isParsed = term.isParsed || ["int", "uint", "double"].contains(call.name)
             term.isUnsolved = term.isUnsolved || call.name.hasPrefix("math.")
