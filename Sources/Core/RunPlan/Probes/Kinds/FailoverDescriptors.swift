@@ -150,9 +150,7 @@ extension ProbeDescriptor {
         return [[:], lost].flatMap { source in
             variants.map { healthy.merging($0) { $1 }.merging(source) { $1 } }
         } + [
-            healthy.merging(lost) { $1 }.merging([
-                "source_port_open": .bool(true), "consumer_lag_seconds": .int(86_400),
-            ]) { $1 },
+            healthy.merging(lost) { $1 }.merging(["source_port_open": .bool(true)]) { $1 },
             healthy.merging(["first_move": .bool(true), "mirrored": .bool(true)]) { $1 },
             healthy.merging(lost) { $1 }.merging(["mirror_silent": .bool(true)]) { $1 },
             healthy.merging(["source_passive": .bool(true)]) { $1 },
