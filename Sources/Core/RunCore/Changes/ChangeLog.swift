@@ -190,7 +190,10 @@ extension RunContext {
         }
         if isDone {
             self.changes?.value[node].entries.append(.init(key: loop.key, kind: .other, state: .done))
-        } else {
+        } else if self.changes?.value.denied?.isPart(of: loop.key) != true
+            || self.changes?.value[node].entries.contains(where: { $0.key.isPart(of: loop.key) }) != true
+        {
+            // An iteration that a denial has ended is unfinished only if its list was cut short.
             self.changes?.value[node].untried.append(loop.key)
         }
     }
