@@ -46,7 +46,7 @@ class Incidents(Incident):
             cause.unlink()
             self.show_command("repair", REPAIR)
             # The next sentence names either the recovery or the run.
-            self.show("end", self.sms("^Resolved").partition(". ")[0] + ". …")
+            self.show("end", "".join(self.sms("^Resolved").partition("needs an operator")[:2]) + " …")
 
     def test_cooldown(self) -> None:
         shop = Shop(self)
