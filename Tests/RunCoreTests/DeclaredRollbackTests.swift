@@ -63,4 +63,22 @@ import Testing
         let text = try #require(run.machine.summary).text
         #expect(text.hasPrefix(summary), "\(text)")
     }
+
+    @Test(arguments: [("", "Undone: b1, b2"), ("- { \(put) }\n", "Left half done: b1, b2")])
+    func `the rollback of a called runbook covers only its own changes`(before: String, summary: String) throws {
+        let called = """
+            runbook: inner
+            targets: { brokers: { role: kafka_broker } }
+            steps: [{ \(Self.put) }, \(Self.gate), { \(Self.put) }]
+            finally: [{ id: back, \(Self.put) }]
+            assume: { rollback: [back] }
+            """
+        var run = try Transcript(runbook(before + "- call: { runbook: inner.yaml }"), calling: ["inner.yaml": called])
+        try run.start()
+        try run.drain()
+        try run.vote("lin", .denied)
+        try run.drain()
+        let ending = try #require(run.machine.summary)
+        #expect(ending.text.hasPrefix(summary) && ending.isRolledBack == before.isEmpty, "\(ending.text)")
+    }
 }

@@ -15,8 +15,10 @@ struct ChangeLog: Hashable, Sendable {
     /// The step whose undo is being handled.
     var undoing: StepKey?
     var hasRolledBack = false
-    /// The outcomes of the steps that the runbook declares as its `rollback`, by id.
+    /// The outcomes of the steps that their runbooks declare as `rollback`, by key.
     fileprivate var rollback: [String: Outcome] = [:]
+    /// The prefixes of the runbooks whose declared rollback is complete; that of the run's own is empty.
+    private(set) var rolledBack: [String] = []
     /// The latest gate that an approver has denied, which is a decision and no failure.
     fileprivate var denied: StepKey?
     var consent = UndoConsent()
@@ -26,6 +28,21 @@ struct ChangeLog: Hashable, Sendable {
     subscript(node: NodeName?) -> NodeChanges {
         get { self.nodes[node, default: NodeChanges()] }
         _modify { yield &self.nodes[node, default: NodeChanges()] }
+    }
+
+    /// Counts a runbook as rolled back if each declared step has succeeded or was not needed, and at least one has run.
+    mutating func endEarly(runbookAt prefix: String, declaring steps: [String]?) {
+        let outcomes = (steps ?? []).map {
+            self.rollback["\(prefix)finally/\($0)"] ?? self.rollback["\(prefix)on_failure/\($0)"]
+        }
+        if outcomes.contains(.succeeded), outcomes.allSatisfy({ $0 == .succeeded || $0 == .skipped }) {
+            self.rolledBack.append(prefix)
+        }
+    }
+
+    /// Whether a complete declared rollback covers the step.
+    func isRolledBack(_ step: StepKey) -> Bool {
+        self.rolledBack.contains(where: step.text.hasPrefix)
     }
 
     /// Applies an operator's finding about a command that ended in doubt.
@@ -76,7 +93,7 @@ extension RunContext {
             }
         } else if step.key.isFailureHandling {
             if step.key.text.split(separator: "/").contains("on_failure"), lane.kind(of: step) != .transient {
-                self.changes?.value[node].isChangedByOnFailure = true
+                self.changes?.value[node].onFailureChanges.append(step.key)
             }
         } else if self.changes?.value.undoing == nil, !step.key.text.hasPrefix(StepKey.cleanupPrefix) {
             var entry = NodeChanges.Entry(key: step.key.firstAttempt, kind: lane.kind(of: step), state: lane.state)
@@ -130,8 +147,8 @@ extension RunContext {
             return
         }
         let (state, plan) = (step.planned.state, self.plan)
-        if plan.assumptions?.rollback?.contains(state.step.text) == true, self.frame == nil {
-            self.changes?.value.rollback[state.step.text] = done.outcome
+        if (self.frame?.value.rollback ?? plan.assumptions?.rollback)?.contains(state.step.text) == true {
+            self.changes?.value.rollback[step.key.list + state.step.text] = done.outcome
         }
         let hasFailed = done.outcome != .succeeded && done.outcome != .skipped
         if done.outcome == .refused, state.action.verb == "approve", done.reason?.hasPrefix(Gate.denialLead) == true,
@@ -166,12 +183,6 @@ extension RunContext {
         for node in self.owners(of: step, on: nil) {
             self.changes?.value[node].failures.append(step.key)
         }
-    }
-
-    /// Whether each step of the declared `rollback` has succeeded or was not needed, and at least one has run.
-    var isRolledBack: Bool {
-        let outcomes = (self.plan.assumptions?.rollback ?? []).map { self.changes?.value.rollback[$0] }
-        return outcomes.contains(.succeeded) && outcomes.allSatisfy { $0 == .succeeded || $0 == .skipped }
     }
 
     /// Records that a list has reached its end, whatever has failed on the way.

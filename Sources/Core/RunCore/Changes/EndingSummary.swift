@@ -34,7 +34,7 @@ package struct EndingSummary: Hashable, Sendable {
     package var leftovers: Leftovers
     /// The nodes that a run means to leave stopped, after its success or its declared rollback.
     package var retired: [NodeName] = []
-    /// Whether the runbook's declared rollback has run, after which no work is left to continue from.
+    /// Whether declared rollbacks cover all changes, so that no work is left to continue from.
     package var isRolledBack = false
 
     /// Whether it says more than that nodes are done.
@@ -87,16 +87,22 @@ extension RunContext {
 
     func summary(after outcome: RunOutcome) -> EndingSummary {
         var (log, leftovers) = (self.changes?.value ?? ChangeLog(), self.leftovers(after: outcome))
-        let isRolledBack = outcome.isEarly && self.isRolledBack
+        if outcome.isEarly {
+            log.endEarly(runbookAt: "", declaring: self.plan.assumptions?.rollback)
+        }
+        let isCovered = log.isRolledBack
+        let isRolledBack =
+            outcome.isEarly && !log.rolledBack.isEmpty
+            && log.nodes.values.flatMap(\.entries).allSatisfy { !$0.mayBeInEffect || isCovered($0.key) }
         let retired = leftovers.stopped.filter { stop in
             // A rollback that has not started a node that the run stopped is incomplete, whatever it declares.
-            let isRestored = isRolledBack && (stop.step.isFailureHandling || self.binding.isStandby(stop.node))
+            let isRestored = isCovered(stop.step) && (stop.step.isFailureHandling || self.binding.isStandby(stop.node))
             return (!outcome.isEarly || isRestored) && self.isIntended(stop, log)
         }
-        if isRolledBack {
-            leftovers.stopped.removeAll(where: retired.contains)
+        if !log.rolledBack.isEmpty {
+            leftovers.stopped.removeAll { outcome.isEarly && retired.contains($0) }
             for node in log.nodes.keys where !leftovers.stopped.contains(where: { $0.node == node }) {
-                log[node].rollBack()
+                log[node].rollBack(isCovered)
             }
         }
         let out = Set<NodeName?>(leftovers.stopped.map(\.node) + leftovers.drained.map(\.node) + leftovers.down)
@@ -157,7 +163,7 @@ extension RunContext {
         let status: EndingSummary.Status
         if isOut || !changes.stale.isEmpty {
             status = .halfDone
-        } else if changes.isChangedByOnFailure {
+        } else if !changes.onFailureChanges.isEmpty {
             status = .handled
         } else if !left.isEmpty {
             let isWhole = !hasUndo && !isCutShort && changes.failures.isEmpty && changes.untried.isEmpty

@@ -62,7 +62,8 @@ struct NodeChanges: Hashable, Sendable {
     var untried: [StepKey] = []
     /// The precautions that an interrupted command or an operator may have ended.
     var doubtful: Set<Precaution.Kind> = []
-    var isChangedByOnFailure = false
+    /// The steps of `on_failure` that have changed the node.
+    var onFailureChanges: [StepKey] = []
 
     /// The undone changes that a service has loaded and not replaced.
     var stale: [Entry] {
@@ -79,12 +80,13 @@ struct NodeChanges: Hashable, Sendable {
         return !own.isEmpty
     }
 
-    /// Marks all changes as undone, except for those that may still happen.
-    mutating func rollBack() {
-        for index in self.entries.indices where [.done, .interrupted].contains(self.entries[index].state) {
+    /// Marks the changes of the covered steps as undone, except for those that may still happen.
+    mutating func rollBack(_ isCovered: (StepKey) -> Bool) {
+        for (index, entry) in self.entries.enumerated()
+        where [.done, .interrupted].contains(entry.state) && isCovered(entry.key) {
             (self.entries[index].state, self.entries[index].loadedBy) = (.undone, [])
         }
-        self.isChangedByOnFailure = false
+        self.onFailureChanges.removeAll(where: isCovered)
     }
 
     /// Records that a service has dropped everything that it had loaded.

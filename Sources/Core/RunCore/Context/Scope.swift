@@ -61,6 +61,8 @@ struct Frame: Hashable, Sendable {
     var selections: [ResolvedSelection] = []
     /// The selections that its runbook declares as `left_stopped`.
     var leftStopped: [String] = []
+    /// The steps that its runbook declares as its `rollback`.
+    var rollback: [String] = []
     var fresh: Milliseconds
 }
 

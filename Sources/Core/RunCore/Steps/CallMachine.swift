@@ -132,6 +132,9 @@ struct CallMachine: Hashable, Sendable {
             completion.outputs = CopyOnWriteBox(outputs.record(of: facts, step.planned.name, context))
             return completion
         }
+        if ending.outcome.isEarly, case .call(let action) = step.planned.state.action {
+            context.changes?.value.endEarly(runbookAt: "\(step.key)/", declaring: action.rollback)
+        }
         let completion = self.completion(ending, &context)
         guard let outputs, completion.outcome == .succeeded, !step.isStopping else {
             return completion
@@ -231,7 +234,7 @@ extension Frame {
                 }
             }
         }
-        self.leftStopped = action.leftStopped ?? []
+        (self.leftStopped, self.rollback) = (action.leftStopped ?? [], action.rollback ?? [])
         var inside = context
         self.selections = inside.within(Scope(frame: self)) { $0.resolve(action.selections) }
     }

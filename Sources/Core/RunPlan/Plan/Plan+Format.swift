@@ -6,7 +6,7 @@ import CELExpressions
 extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
-        if self.regions.contains(where: { $0.states.contains(where: \.action.runsScriptFile) })
+        if self.regions.contains(where: { $0.states.contains(where: \.action.needsFourthFormat) })
             || self.locks.contains(where: { $0.sharing != nil }) || self.assumptions?.rollback != nil
         {
             return 4
@@ -43,8 +43,12 @@ extension PlanAction {
         if case .call(let call) = self { call.parameters.contains { $0.pattern != nil } } else { false }
     }
 
-    fileprivate var runsScriptFile: Bool {
-        if case .run(let action) = self { action.scriptFile != nil } else { false }
+    fileprivate var needsFourthFormat: Bool {
+        switch self {
+        case .run(let action): action.scriptFile != nil
+        case .call(let call): call.rollback != nil
+        default: false
+        }
     }
 
     fileprivate var reloads: Bool {

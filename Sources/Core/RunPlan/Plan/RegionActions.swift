@@ -116,6 +116,8 @@ package struct CallAction: Hashable, Sendable, Codable {
     package var outputs: CallOutputs?
     /// The selections that the called runbook declares as `left_stopped`.
     package var leftStopped: [String]?
+    /// The steps that the called runbook declares as its `rollback`.
+    package var rollback: [String]?
 
     package init(
         runbook: String,
@@ -145,6 +147,7 @@ package struct CallAction: Hashable, Sendable, Codable {
         case regions = "regions"
         case outputs = "outputs"
         case leftStopped = "leftStopped"
+        case rollback = "rollback"
     }
 }
 

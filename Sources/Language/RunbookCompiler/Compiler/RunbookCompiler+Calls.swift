@@ -56,6 +56,7 @@ extension RunbookCompiler {
         )
         action.outputs = called.outputs
         action.leftStopped = called.plan.assumptions?.leftStopped
+        action.rollback = called.plan.assumptions?.rollback
         return .call(action)
     }
 
