@@ -61,9 +61,9 @@ package struct RunReport {
         }
     }
 
-    /// Returns the title or id of a step that was entered, with its iteration.
+    /// Returns the name of a step that was entered, with its iteration.
     package func name(of step: StepKey) -> String {
-        self.labels[step]?.name ?? step.text
+        self.labels[step]?.caption ?? step.text
     }
 
     package func text(requestedAt: Instant, planDigest: String, trigger: String? = nil, _ style: Manner) -> String {
@@ -126,10 +126,10 @@ package struct RunReport {
     /// Describes what an unfinished run is waiting for.
     private var status: String {
         if let doubt = self.machine.doubts.first {
-            return "in doubt at \(doubt.step); resolve it with 'selfheal settle'"
+            return "in doubt at \(self.name(of: doubt.step)); resolve it with 'selfheal settle'"
         }
         if let gate = self.machine.openGates.first {
-            return "waiting for \(gate.gate.kind.noun) at \(gate.gate.step)"
+            return "waiting for \(gate.gate.kind.noun) at \(self.name(of: gate.gate.step))"
         }
         if self.machine.runningSteps.isEmpty, case let nodes = self.machine.awaitedNodes, !nodes.isEmpty {
             return "waiting for \(nodes.abbreviatedList) to be back"

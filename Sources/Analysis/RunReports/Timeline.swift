@@ -97,7 +97,7 @@ package struct Timeline: Sendable {
             return [Line(at: at, weight: .alarm, text: "cancelled by \(person)\(why)")]
         case .settled(let step, let settlement, _):
             let what = settlement.happened ? "happened" : "did not happen"
-            let text = "settled by \(settlement.by): \(step) \(what) (\(settlement.because))"
+            let text = "settled by \(settlement.by): '\(self.name(of: step))' \(what) (\(settlement.because))"
             return [Line(at: at, weight: .main, text: text)]
         case .forecasted(_, let text, _):
             return text.split(separator: "\n").map { Line(at: at, weight: .main, text: String($0)) }
@@ -109,15 +109,15 @@ package struct Timeline: Sendable {
                     delivery.failure.map { "delivery failed: \($0)" } ?? delivery.warning ?? delivery.omission
                     ?? "delivered"
                 let weight: Weight = delivery.problem == nil ? .detail : .alarm
-                let what = notice.isApprovalRequest ? "approval request " : ""
-                return Line(at: at, weight: weight, text: "\(delivery.channel): \(text) (\(what)\(notice))")
+                let what = notice.isApprovalRequest ? " (approval request)" : ""
+                return Line(at: at, weight: weight, text: "\(delivery.channel): \(text)\(what)")
             }
         case .voted(let step, let vote, _):
             return vote.voided.map {
                 Line(
                     at: at,
                     weight: .alarm,
-                    text: "the approval of \($0) at \(step) is void: they are no longer an approver"
+                    text: "the approval of \($0) at '\(self.name(of: step))' is void: they are no longer an approver"
                 )
             }
         case .undoRequested(let person, let because, _):
@@ -194,7 +194,7 @@ package struct Timeline: Sendable {
             guard !Self.isInstantaneous(verb) else {
                 return lines
             }
-            let text = "▶ \(self.name(of: step))\(label?.title == nil ? " (\(verb))" : "")"
+            let text = "▶ \(self.name(of: step))\(label?.verbRemark ?? "")"
             return lines + [Line(at: at, weight: .main, text: text, source: label?.source)]
         case .left(let step, let outcome, let reason):
             let isProbe = self.narration.label(of: step)?.state.action.verb == "probe"
@@ -275,7 +275,7 @@ package struct Timeline: Sendable {
         let text =
             switch result.kind {
             case .succeeded where Self.isInstantaneous(verb):
-                "\(TimelineMark.succeeded) \(name)\(label?.title == nil ? " (\(verb))" : "")\(why)"
+                "\(TimelineMark.succeeded) \(name)\(label?.verbRemark ?? "")\(why)"
             case .succeeded: "\(TimelineMark.succeeded) \(outcome)"
             case .skipped: "– \(outcome)"
             case .failed: "\(TimelineMark.failed) \(outcome)"
@@ -300,10 +300,10 @@ package struct Timeline: Sendable {
     private func name(of step: StepKey, on target: NodeName? = nil) -> String {
         let iteration = self.narration.label(of: step)?.iteration
         let place = target.flatMap { iteration?.hasPrefix("\($0) (") == true ? nil : " on \($0)" }
-        return self.narration.name(of: step) + (place ?? "")
+        return self.narration.caption(of: step) + (place ?? "")
     }
 
-    /// Whether the step is shown by its key alone.
+    /// Whether the step's name is one word.
     private func isPlain(_ step: StepKey) -> Bool {
         self.name(of: step) == step.text
     }
@@ -418,9 +418,8 @@ extension Ignored {
         switch self {
         case .alreadyEnded: "ignored: the run has ended"
         case .notWaitedFor(let what): "ignored: \(what)"
-        case .vote(let step, let person, let refusal):
-            "the vote of \(person) at \(step) does not count: \(refusal.rawValue)"
-        case .settlement(let step, let reason): "ignored at \(step): \(reason)"
+        case .vote(_, let person, let refusal): "the vote of \(person) does not count: \(refusal.rawValue)"
+        case .settlement(_, let reason): "ignored: \(reason)"
         case .earlyClock: "ignored: a timer fired early"
         }
     }
@@ -430,5 +429,12 @@ extension String {
     /// The name with a colon, unless it is a question.
     var beforeClause: String {
         self.hasSuffix("?") ? self : "\(self):"
+    }
+}
+
+extension StepLabel {
+    /// The verb in parentheses, if the step's name may not say what it does.
+    fileprivate var verbRemark: String {
+        self.title == nil && self.state.origin == nil ? " (\(self.state.action.verb))" : ""
     }
 }

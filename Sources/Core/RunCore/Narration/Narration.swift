@@ -48,6 +48,10 @@ package struct Narration: Sendable {
         self.labels[key]?.name ?? key.text
     }
 
+    package func caption(of key: StepKey) -> String {
+        self.labels[key]?.caption ?? key.stepName.text.spaced
+    }
+
     /// Records that a step begins, and returns the headings of the phases that begin with it.
     package mutating func enter(_ label: StepLabel) -> [String] {
         self.labels[label.key] = label

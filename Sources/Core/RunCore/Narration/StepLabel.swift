@@ -41,10 +41,20 @@ package struct StepLabel: Hashable, Sendable {
 
     /// The step that it reverses, if it is an undo or a cleanup.
     package var owner: PlanState? {
-        self.pinned.binding.plan.owner(of: self.planned.id.region)
+        [.undo, .cleanup].contains(self.role) ? self.pinned.binding.plan.owner(of: self.planned.id.region) : nil
     }
 
-    /// The title or else the id, with the iteration.
+    /// The title, or else other words for the step.
+    package var words: String {
+        self.title ?? self.owner.map { "\(self.role == .undo ? "Undo" : "Cleanup"): \($0.words)" } ?? self.state.words
+    }
+
+    /// The ``words`` with the iteration, for operators.
+    package var caption: String {
+        self.words + (self.iteration.map { " · \($0)" } ?? "")
+    }
+
+    /// The title or else the id, with the iteration, for authors, whose tests and properties name steps by id.
     package var name: String {
         guard let iteration = self.iteration else {
             return self.title ?? self.key.text

@@ -127,7 +127,7 @@ struct RunView: Sendable {
         let commands = self.begun.suffix(Self.commandLimit).compactMap { id in
             self.actions[id].map { action in
                 var command = Self.command(action, self.reports[id])
-                command.title = self.timeline.narration.name(of: action.step)
+                command.title = self.timeline.narration.caption(of: action.step)
                 return command
             }
         }

@@ -37,12 +37,7 @@ struct StepLog: Sendable {
         var hasFailed: Bool { self.outcome.map { ![.succeeded, .skipped, .cancelled].contains($0) } ?? false }
 
         /// The title without the iteration.
-        var title: String {
-            guard self.isReversal, let owner = self.label.owner else {
-                return self.label.state.words
-            }
-            return self.label.title ?? "\(self.label.role == .undo ? "Undo" : "Cleanup"): \(owner.words)"
-        }
+        var title: String { self.label.words }
     }
 
     private(set) var visits: [Visit] = []
