@@ -6,56 +6,13 @@ import RunActions
 import RunPlan
 import RunVocabulary
 
-/// The directory, the program and the sudo rule that a command needs in order to start.
+/// The directory, the program, the systemd unit and the sudo rule that a command needs in order to start.
 struct StartConditions {
-    private enum Obstacle: String {
-        case directory
-        case program
-        case operand
-        case receipts
-        case password
-        case denied
-        case elevatedProgram
-    }
-
-    /// Prints the name of an ``Obstacle``, or nothing.
-    ///
-    /// `command -v` would accept a shell's builtins. Only a sudo that lists its rules is asked about a
-    /// command, because a stand-in that ignores options would run it.
-    private static let script = #"""
-        has() (
-            case $1 in '') exit 0 ;; */*) test -f "$1" && test -x "$1"; exit ;; esac
-            IFS=:
-            for directory in $PATH; do test -x "$directory/$1" && exit; done
-        )
-        if [ "$5" ]; then
-            case $5 in /*) receipts=$5 ;; *) receipts=$HOME/$5 ;; esac
-            until [ -e "$receipts" ]; do receipts=$(dirname "$receipts"); done
-            [ -w "$receipts" ] || { echo receipts; exit; }
-        fi
-        [ -z "$1" ] || CDPATH= cd -- "$1" >/dev/null || { echo directory; exit; }
-        has "$2" || { echo program; exit; }
-        [ -e "$4" ] || has "$4" || { echo operand; exit; }
-        sudo=$2 mode=$3
-        shift 5
-        [ "$mode" ] || exit 0
-        export LC_ALL=C
-        case $("$sudo" -n -l 2>&1) in
-        *'may run the following'*) ;;
-        *'password is required'*) echo password; exit ;;
-        *'not allowed to run sudo'* | *'may not run sudo'*) echo denied; exit ;;
-        *) exit ;;
-        esac
-        [ $# = 0 ] || answer=$("$sudo" -n -l "$@" 2>&1) || case $answer in
-        *'command not found'*) echo elevatedProgram ;;
-        *) [ "$mode" = part ] || echo denied ;;
-        esac
-        """#
-
     private var directory: String?
     private var program: String?
     /// The script that the program interprets, or the program that it wraps.
     private var operand: String?
+    private var unit: String?
     /// The directory for the receipts of a user that the command becomes.
     private var receipts: String?
     /// The arguments of sudo, up to the first whose value a dry run lacks.
@@ -63,7 +20,7 @@ struct StartConditions {
 
     /// After a change, the directory and relative paths are left out, because runbooks commonly create them.
     ///
-    /// So is a program that one of the `earlier` changes names.
+    /// So is a program or a unit that one of the `earlier` changes may install.
     init(of act: Action, followsChange: Bool, earlier: Set<String>) {
         if let become = act.setting.become, act.effectClass.isMutating, act.repeating != .never {
             self.receipts = become.receipts ?? ".selfheal"
@@ -93,6 +50,11 @@ struct StartConditions {
         }
         self.program = first
         self.operand = Self.operand(in: words).flatMap { canFind($0) ? $0 : nil }
+        if let unit = ServiceDriver(command: words)?.unit, Self.isPlain(unit),
+            earlier.isDisjoint(with: [unit, "\(unit).service", "install", "daemon-reload"])
+        {
+            self.unit = unit
+        }
         if first == "sudo" || first.hasSuffix("/sudo"), let (options, command) = Self.parse(sudo: words.dropFirst()) {
             let known =
                 canFind(command[0]) && !command[0].contains("=") ? Array(command.prefix(while: Self.isPlain)) : []
@@ -147,7 +109,7 @@ struct StartConditions {
             return nil
         }
         let words = ["sh", "-c", Self.script, "selfheal-which", self.directory ?? "", self.program ?? ""]
-        let others = [self.operand ?? "", self.receipts ?? ""]
+        let others = [self.operand ?? "", self.receipts ?? "", self.unit ?? ""]
         guard let (options, command, isWhole) = self.sudo else {
             return words + [""] + others
         }
@@ -192,6 +154,7 @@ struct StartConditions {
         case .directory: "the directory '\(self.directory ?? "")' is missing or cannot be entered"
         case .program: "the program '\(self.program ?? "")' is missing or not executable"
         case .operand: "'\(self.operand ?? "")' is missing"
+        case .unit: "systemd has no unit '\(self.unit ?? "")'"
         case .receipts: "the step's user cannot write its receipts; set 'become.receipts' to a directory of that user"
         case .password: "sudo needs a password"
         case .denied: "sudo does not allow this command"

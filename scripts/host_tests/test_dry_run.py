@@ -1,0 +1,31 @@
+"""Compares the prediction of a dry run with the result on a host with systemd and sudo."""
+
+from .support import HostCase
+
+RESTART = "/usr/bin/systemctl restart web"
+PASSWORD = "sudo needs a password"
+
+
+class DryRunTests(HostCase):
+    def compare(self, unit: str, obstacle: str | None) -> None:
+        self.configure({"systemctl": unit, "sudo": True})
+        self.do("restart", status=1 if obstacle else 0)
+        prediction = " ".join(self.selfheal("run", "--dry-run", "job.yaml").split())
+        self.assertIn(obstacle or "would end as succeeded", prediction)
+
+    def test_a_missing_unit(self) -> None:
+        self.host.set_sudoers("selfheal ALL=(ALL) NOPASSWD: ALL")
+        self.compare("wbe", "systemd has no unit 'wbe'")
+
+    def test_rules_with_and_without_a_password(self) -> None:
+        self.host.add_unit("web", "[Service]\nExecStart=/bin/sleep infinity\n")
+        for rules, obstacle in (
+            (["NOPASSWD: /usr/bin/true", RESTART], PASSWORD),
+            (["ALL", "NOPASSWD: /usr/bin/systemctl start web"], PASSWORD),
+            ([f"NOPASSWD: {RESTART}", "ALL"], PASSWORD),
+            (["ALL", "NOPASSWD: /bin/systemctl * web"], None),
+            (["NOPASSWD: ALL", "/usr/bin/true"], None),
+        ):
+            with self.subTest(rules):
+                self.host.set_sudoers(*(f"selfheal ALL=(ALL) {rule}" for rule in rules))
+                self.compare("web", obstacle)
