@@ -34,6 +34,10 @@ import Testing
         "recovery: { cascade_failure_detection: { enabled: true }, zookeeper: { quorum_loss_detection: true } }",
         "monitoring: { load_aware_thresholds: { cpu_threshold: 85 } }",
         """
+        recovery: { actions: [restart_service] }
+        plugins: { monitoring_plugins: { custom_jmx_monitoring: { enabled: true, config: { jmx_metrics: ["a:name=A"] } } } }
+        """,
+        """
         multi_datacenter:
           failover: { automatic: false }
           coordination: { primary_dc: us-east-1, secondary_dc: us-west-2, coordination_service: consul }

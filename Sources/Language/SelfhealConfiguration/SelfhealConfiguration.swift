@@ -194,7 +194,8 @@ package struct SelfhealConfiguration: Hashable, Settings {
         }
         let causes = layers.diagnostics + layers.consul.diagnostics + expansion.diagnostics
         loaded.diagnostics = Self.unique(causes + consequences).inSourceOrder()
-        loaded.additions = reader.additions.all
+        loaded.additions =
+            reader.additions.all + Addition.toNodes(in: tree) { name, _ in reader.additions.ofNodes[name] }
         if tree.pair("cluster") == nil, consequences.contains(where: { $0.code.number == 103 && $0.span == tree.span })
         {
             loaded.additions.insert(contentsOf: Addition.cluster, at: 0)

@@ -23,6 +23,9 @@ package struct Addition: Hashable, Sendable {
         Addition("cluster.kafka_brokers", "{ name: kafka\($0), host: kafka\($0).example.com }", isElement: true)
     }
 
+    /// A node's entry for each port that has a usual number.
+    static let usualPorts = ["jmx": "jmx_port: 9999", "jolokia": "ports: { jolokia: 8778 }"]
+
     /// Returns a channel of a kind; any other word gives a mail channel.
     package static func channel(_ name: String, kind: String = "smtp") -> Addition {
         let keys =
@@ -35,6 +38,25 @@ package struct Addition: Hashable, Sendable {
         return Addition("notifications.channels.\(name)", "{ kind: \(keys) }")
     }
 
+    /// Returns the entries that nodes of the default cluster lack, given each node's name and mapping.
+    static func toNodes(
+        in tree: YAMLNode?,
+        lists: [String] = NodeList.all.map(\.key),
+        comment: String? = nil,
+        _ lacks: (String, YAMLNode) -> [String]?
+    ) -> [Addition] {
+        lists.flatMap { list in
+            (tree?["cluster"]?[list]?.sequence ?? []).compactMap { node in
+                let key = ["name", "node_id", "host"].first { node[$0] != nil }
+                guard let key, let name = node[key]?.scalar?.text, let entries = lacks(name, node) else {
+                    return nil
+                }
+                let value = "{ \(key): \(name.debugDescription), \(entries.joined(separator: ", ")) }"
+                return Addition("cluster.\(list)", value, isElement: true, comment: comment)
+            }
+        }
+    }
+
     /// Returns the value in a tree that this entry would replace, because layers do not merge it.
     func replaced(in tree: YAMLNode?) -> YAMLNode? {
         LayerMerge.isNamedList(self.path) ? nil : self.path.reduce(tree) { $0?[$1] }
@@ -44,6 +66,8 @@ package struct Addition: Hashable, Sendable {
 /// Collects the additions that would fix the errors of a ``ConfigurationReader``.
 final class Additions {
     private(set) var all: [Addition] = []
+    /// The entries that nodes lack, by the nodes' names.
+    var ofNodes: [String: [String]] = [:]
 
     func add(_ addition: Addition) {
         if !self.all.contains(addition) {

@@ -68,13 +68,8 @@ extension LoadedConfiguration {
 
     /// Returns a `data_dir` for each ZooKeeper member of the default cluster that has none.
     package var dataDirectories: [Addition] {
-        (self.tree?["cluster"]?["zookeeper_nodes"]?.sequence ?? []).compactMap { node in
-            let key = ["name", "node_id", "host"].first { node[$0] != nil }
-            guard node["data_dir"] == nil, let key, let name = node[key]?.scalar?.text else {
-                return nil
-            }
-            let value = "{ \(key): \(name.debugDescription), data_dir: /var/lib/zookeeper }"
-            return Addition("cluster.zookeeper_nodes", value, isElement: true, comment: "the directory with 'myid'")
+        Addition.toNodes(in: self.tree, lists: ["zookeeper_nodes"], comment: "the directory with 'myid'") { _, node in
+            node["data_dir"] == nil ? ["data_dir: /var/lib/zookeeper"] : nil
         }
     }
 }

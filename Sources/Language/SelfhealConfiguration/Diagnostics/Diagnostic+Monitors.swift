@@ -25,12 +25,8 @@ extension Diagnostic {
         let ports = known.isEmpty ? "none" : known.joined(separator: ", ")
         let subject = nodes.count == 1 ? "'\(nodes[0])' has" : "\(nodes.abbreviatedList) have"
         let remedy =
-            switch port {
-            case "jmx": "add 'jmx_port: 9999' to each node"
-            case "jolokia":
-                "add 'ports: { jolokia: 8778 }' to each node; 'jmx_metrics' also works with 'jmx_port: 9999'"
-            default: "add the port under 'ports:', give its number, or limit the monitor with 'roles'"
-            }
+            Addition.usualPorts[port].map { "add '\($0)' to each node" }
+            ?? "add the port under 'ports:', give its number, or limit the monitor with 'roles'"
         return Self(
             code: Code(571),
             severity: .error,

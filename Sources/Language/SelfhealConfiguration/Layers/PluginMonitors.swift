@@ -101,8 +101,7 @@ struct PluginMonitors {
 
     private func attributes(_ config: MappingReader, of brokers: [YAMLNode]) -> [YAMLNode] {
         let hasJolokia = brokers.contains { $0["ports"]?["jolokia"] != nil }
-        let hasJMX = brokers.contains { $0["jmx_port"] != nil || $0["ports"]?["jmx"] != nil }
-        let port: JSON = hasJMX && !hasJolokia ? "jmx" : "jolokia"
+        let port: JSON = hasJolokia ? "jolokia" : "jmx"
         let beans = config.texts("jmx_metrics") ?? []
         let names = beans.map { bean in
             let properties = bean.value.split { $0 == ":" || $0 == "," }

@@ -336,6 +336,9 @@ extension ConfigurationReader {
         for (port, missing) in exchange(&self.ownMonitors.missingPorts, with: [:]).sorted(by: { $0.key < $1.key }) {
             let (names, known) = (Set(missing.nodes.map(\.name)), Set(missing.nodes.flatMap(\.ports.keys)))
             self.sink.reportOnce(.monitorOfNoPort(port, names.sorted(), known: known.sorted(), at: missing.span))
+            if let entry = Addition.usualPorts[port] {
+                for name in names { self.additions.ofNodes[name.text, default: []].append(entry) }
+            }
         }
     }
 
