@@ -64,6 +64,33 @@ import Testing
         }
     }
 
+    private static let twoAtOnce = [
+        roll(restart, ready).replacing("in: web", with: "in: web, serial: 2"),
+        """
+        report_to: [oncall]
+        steps:
+        - run: { targets: web, service: web, do: restart, batch: { size: 2 } }
+          verify: { tcp: { port: main }, expect: result.open }
+        """,
+    ]
+
+    @Test(arguments: twoAtOnce, [2, 4])
+    func `both commands compare a batch with the configured nodes`(text: String, size: Int) async throws {
+        let nodes = (1...size).map { "{ name: web\($0), host: 127.0.0.\($0), port: 80, roles: [web] }" }
+        let project = try Self.project(text)
+        let site = """
+            cluster: { nodes: [\(nodes.joined(separator: ", "))] }
+            ssh: { user: selfheal, identity_file: id, known_hosts: known_hosts }
+            services: { web: systemctl }
+            notifications: { channels: { oncall: { kind: webhook, url: "http://127.0.0.1:1" } } }
+            """
+        _ = try Selfheal.write(site, "selfheal.yaml", in: project.directory)
+        let (runbook, configuration) = ("\(project.directory)/it.yaml", "\(project.directory)/selfheal.yaml")
+        let check = try await Selfheal.run("check", "--strict", project.directory)
+        let verify = try await Selfheal.run("verify", "--strict", runbook, "--config", configuration)
+        #expect([check, verify].allSatisfy { $0.status == (size == 2 ? 1 : 0) }, "\(check) \(verify)")
+    }
+
     @Test(arguments: [false, true])
     func `a comment in a called runbook applies to its steps`(isAllowed: Bool) async throws {
         let roll = Self.roll(Self.restart) + (isAllowed ? Self.allow(414) : "")

@@ -52,10 +52,14 @@ import Testing
         (roll("{ \(isUp) }, \(restart)"), 414),
         (roll("\(restart), { \(isUp), if_timed_out: continue }"), 412),
         (roll("\(restart), { \(isUp) }", loop: ", keep_going: true"), 412),
-        (steps("for_each: { as: node, in: web, serial: 2 },\n    steps: [\(restart), { \(isUp) }]"), 411),
+        (steps("for_each: { as: node, in: web, serial: 3 },\n    steps: [\(restart), { \(isUp) }]"), 411),
+        (roll("\(restart), { \(isUp) }", loop: ", serial: 2"), nil),
         (restartAll(batch: "size: 1", verify), nil),
+        (restartAll(batch: "size: 2", verify), nil),
+        (restartAll(batch: "size: 50%", verify), nil),
+        (restartAll(batch: "size: 3", verify), 410),
         (restartAll(batch: "size: 1, max_failures: 1", verify), 412),
-        ("assume: { quorums: [web] }\n" + restartAll(batch: "size: 2", verify), 410),
+        ("assume: { quorums: [web] }\n" + restartAll(batch: "size: 3", verify), 410),
         ("assume: { quorums: [web] }\n" + restartAll(batch: "size: 1", "timeout: 1m"), 413),
     ]
 
@@ -99,7 +103,7 @@ import Testing
         for expected in code.map({ [[$0], []] }) ?? [[]] {
             let file = SourceFile(path: "runbook.yaml", text: lines.joined(separator: "\n"))
             let warnings = CheckedRunbook(file).diagnostics.filter { codes.contains($0.code.number) }
-            var prover = Prover(faults: 1, nodes: ["web": 2])
+            var prover = Prover(faults: 1, nodes: ["web": ConfiguredRoles.assumedSize])
             prover.assumptions.waivers = Waivers(in: [file])
             let isFound = isViolated(try prover.report(on: file.text))
             #expect(warnings.map(\.code.number) == expected, "\(file.text)")

@@ -28,7 +28,7 @@ package struct CheckedRunbook {
     package init(
         _ document: YAMLDocument,
         loader: RunbookLoader = .none,
-        roles: [RoleTraits] = [],
+        roles: ConfiguredRoles = ConfiguredRoles(),
         keepsNames: Bool = false
     ) {
         self.file = document.file

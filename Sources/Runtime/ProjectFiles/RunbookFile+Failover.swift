@@ -89,11 +89,11 @@ extension RunbookFile {
         guard self.files.contains(where: { FailoverNames.named(by: $0.path) != nil }) else {
             return self
         }
-        return RunbookFile.load(self.file.path) { [files = self.files] path in
+        return RunbookFile.load(self.file.path) { [read = self.readKnownFile] path in
             if let names = FailoverNames.named(by: path) {
                 return EmbeddedFiles.read(builtin: names.withSitePrograms, as: names.current)
             }
-            return files.first { $0.path == path }.map { .success(Array($0.text.utf8)) } ?? TextFile.readStored(path)
+            return read(path)
         }
     }
 }

@@ -137,14 +137,16 @@ package struct RunbookFile {
     /// Adds diagnostics for anything that the runbook needs and the configuration lacks, if the file is a valid
     /// runbook.
     ///
-    /// The lint rules run again if the configuration declares a quorum.
+    /// The lint rules run again if the configuration's roles can change their result.
     package func compared(with loaded: LoadedConfiguration) -> RunbookFile {
         var compared = loaded.configuration.map(self.variant) ?? self
         guard let plan = compared.plan, let configuration = loaded.configuration else {
             return self
         }
-        if let roles = configuration.inventory.roles, roles.contains(where: \.hasQuorum) {
-            compared.diagnostics = Self.compile(YAMLDocument.parse(self.file), roles: roles).diagnostics
+        let roles = ConfiguredRoles(configuration.inventory, isComplete: loaded.assumedNodes == 0)
+        if roles.affects(plan) {
+            let again = Self.compile(YAMLDocument.parse(self.file), roles: roles, reading: self.readKnownFile)
+            compared.diagnostics = again.variant(for: configuration).diagnostics
         }
         // With several clusters, it is enough that it fits the ones that list it, or else one.
         for cluster in ServedClusters(
@@ -200,9 +202,16 @@ package struct RunbookFile {
         return "a configuration\(environment)\(nodes)\(assumed)\(secrets)\(channels), "
     }
 
+    /// Reads a file as this runbook has seen it, which in an editor may not be saved yet.
+    var readKnownFile: TextFile.Reader {
+        { [files = self.files] path in
+            files.first { $0.path == path }.map { .success(Array($0.text.utf8)) } ?? TextFile.readStored(path)
+        }
+    }
+
     private static func compile(
         _ document: YAMLDocument,
-        roles: [RoleTraits] = [],
+        roles: ConfiguredRoles = ConfiguredRoles(),
         reading read: TextFile.Reader? = nil
     ) -> RunbookFile {
         let called = CalledFiles(read ?? { TextFile.readStored($0) })

@@ -5,6 +5,7 @@ import CELExpressions
 package import RunPlan
 import RunSimulator
 import RunVocabulary
+import RunbookCompiler
 
 /// Builds an inventory for a runbook without a configuration, with the assumed number of nodes in each role.
 package enum SyntheticInventory {
@@ -28,7 +29,7 @@ package enum SyntheticInventory {
         counts: [String: Int],
         kafka: KafkaAssumptions = KafkaAssumptions(),
         plainSize: Int = 1,
-        outageSize: Int = 3
+        outageSize: Int = ConfiguredRoles.assumedSize
     ) -> Inventory {
         var nodes: [Node] = []
         for (selection, values) in self.selections(of: plan, parameters: parameters, in: nil) {

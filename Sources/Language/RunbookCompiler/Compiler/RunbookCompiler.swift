@@ -28,7 +28,7 @@ package struct RunbookCompiler {
     /// The diagnostics from earlier phases.
     var earlier: [Diagnostic] = []
     /// The roles that the configuration declares, for the lint rules.
-    var configuredRoles: [RoleTraits] = []
+    var configuredRoles = ConfiguredRoles()
     let path: String
     let loader: RunbookLoader
     /// The files that are being compiled, this one last.
@@ -79,7 +79,7 @@ package struct RunbookCompiler {
         path: String,
         loader: RunbookLoader,
         earlier: [Diagnostic] = [],
-        roles: [RoleTraits] = [],
+        roles: ConfiguredRoles = ConfiguredRoles(),
         keepsNames: Bool
     ) -> (plan: Plan?, diagnostics: [Diagnostic], names: NameScopes?) {
         var compiler = RunbookCompiler(syntax: syntax, path: path, loader: loader)

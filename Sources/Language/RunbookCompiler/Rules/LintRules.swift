@@ -16,6 +16,7 @@ struct LintRules {
     let plan: Plan
     /// The quorums besides the built-in ones.
     let declaredQuorums: [RoleTraits]
+    let configuredRoles: ConfiguredRoles
     let isExemptFromReporting: Bool
     /// The runbook's own step lists.
     private let lists: [RegionID: RuleRegion]
@@ -40,7 +41,7 @@ struct LintRules {
     init(
         syntax: RunbookSyntax,
         plan: Plan,
-        configuredRoles: [RoleTraits],
+        configuredRoles: ConfiguredRoles,
         lists: [RegionID: RuleRegion],
         stepUse: NameUse,
         asked: StepTypes?,
@@ -48,7 +49,8 @@ struct LintRules {
     ) {
         self.syntax = syntax
         self.plan = plan
-        self.declaredQuorums = Self.declaredQuorums(of: plan, configured: configuredRoles)
+        self.declaredQuorums = Self.declaredQuorums(of: plan, configured: configuredRoles.traits)
+        self.configuredRoles = configuredRoles
         self.isExemptFromReporting = plan.reportingExemption != nil
         self.lists = lists
         self.stepUse = stepUse

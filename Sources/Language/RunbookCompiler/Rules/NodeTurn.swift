@@ -2,11 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunVocabulary
-import RunbookLanguage
 
 /// Feeds ``TakedownRule`` what a runbook's text does to one node, and asks it about the next.
 ///
-/// The text does not show the size of a role, so this assumes the smallest that can be rolled: two nodes.
+/// The first stands for all nodes that may be down together, and the next for one more.
 struct NodeTurn: Equatable {
     private static let node: TakedownRule.Nodes = 0b01
     private static let next: TakedownRule.Nodes = 0b10
@@ -30,10 +29,9 @@ struct NodeTurn: Equatable {
         return turn
     }
 
-    /// Whether it violates a rule to take down the next node now, in batches of this size.
-    func nextViolates(_ rule: SharedRule, batch: CountSyntax = .number(1)) -> Bool {
-        // With enough nodes, any percentage exceeds one.
-        let width = if case .number(let number) = batch { number } else { Int.max }
+    /// Whether it violates a rule to take down the next node now, after the first or in the same batch.
+    func nextViolates(_ rule: SharedRule, inSameBatch: Bool = false) -> Bool {
+        let width = inSameBatch ? 2 : 1
         let role = Self.node | Self.next
         return self.rule.violation(takingDown: Self.next, of: role, isWholeRole: true, width: width)?.rule == rule
     }

@@ -47,26 +47,35 @@ struct OrderRules {
         act.isOver(self.fullStop, in: region) && !act.isOver(self.members.subtracting(self.fullStop), in: region)
     }
 
-    /// Warns about taking down several members at once.
+    /// Warns about a batch that takes down too many nodes at once.
     ///
     /// A `require` serializes them regardless of the batch size.
     func severalAtOnce(_ act: RuleRegion.Action) -> [Diagnostic] {
-        guard let batch = act.syntax.batch,
-            let size = ([batch.size ?? self.defaultCount(batch.computedSize)].compactMap { $0 } + batch.ramp).first(
-                where: { NodeTurn(during: act.effect).nextViolates(.fewAtOnce, batch: $0.value) }
-            ),
-            act.step.require == nil, act.isOver(self.members)
-        else {
+        guard let batch = act.syntax.batch, act.step.require == nil, !self.isWaived(act) else {
             return []
         }
-        return [
-            .advice(
-                Code(410),
-                "'\(act.step.name.value)' takes several members down at the same time",
-                at: size.span,
-                help: "write size: 1; stopping several members at once can break the quorum"
-            )
-        ]
+        let sizes = [batch.size ?? self.defaultCount(batch.computedSize)].compactMap { $0 } + batch.ramp
+        let limit = self.limit(of: act.nodes, from: act.known.origins(of: act.nodes), act.effect)
+        return Array(sizes.compactMap { limit?.warning(Code(410), act.step, act.effect, key: "size", $0) }.prefix(1))
+    }
+
+    /// Returns the limit for a list of nodes, or `nil` if the text does not show one.
+    private func limit(of nodes: ExpressionSyntax?, from origins: Set<String>, _ effect: EffectClass) -> BatchLimit? {
+        guard origins.isDisjoint(with: self.members) else {
+            return .oneMember
+        }
+        let plan = self.rules.plan
+        guard let selection = plan.selections.first(where: { origins.contains($0.name) }), let role = selection.role
+        else {
+            return self.members.isEmpty ? nil : .oneMember
+        }
+        if case .macro(let macro)? = nodes?.cel?.root.kind, macro.name == .filter {
+            return nil
+        }
+        // A stop before a promotion is a fence, which must reach every old primary.
+        let isFence = effect == .stops && plan.states.contains { $0.state.action.acting?.effect == .promotes }
+        return isFence || self.fullStop.contains(selection.name)
+            ? nil : .allButOne(selection: selection.name, size: self.rules.configuredRoles.size(of: role))
     }
 
     /// Returns the default of a count that is just one parameter or setting, which is all that the text shows.
@@ -151,16 +160,15 @@ struct OrderRules {
         }
         var found: [Diagnostic] = []
         if let serial = loop.syntax.serial ?? self.defaultCount(loop.syntax.computedSerial),
-            NodeTurn(during: act.effect).nextViolates(.fewAtOnce, batch: serial.value)
+            case let elements = loop.syntax.elements,
+            let limit = self.limit(
+                of: elements,
+                from: region.acts.first?.known.origins(of: elements) ?? Set(elements?.cel?.freeNames ?? []),
+                act.effect
+            ),
+            let warning = limit.warning(Code(411), act.step, act.effect, key: "serial", serial)
         {
-            found.append(
-                .advice(
-                    Code(411),
-                    "the loop takes several nodes down at the same time in '\(act.step.name.value)'",
-                    at: serial.span,
-                    help: "write serial: 1"
-                )
-            )
+            found.append(warning)
         }
         let tolerated = loop.syntax.stopAfterFailures.flatMap { $0.value > 1 ? $0.span : nil }
         if let span = loop.syntax.keepGoing ?? tolerated,

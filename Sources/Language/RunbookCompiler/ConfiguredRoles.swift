@@ -1,0 +1,46 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+import RunVocabulary
+
+/// The facts about a site's roles that lint rules use.
+package struct ConfiguredRoles: Sendable {
+    /// The number of nodes that `check` and `verify` give a role without a configuration.
+    package static let assumedSize = 3
+
+    var traits: [RoleTraits] = []
+    private var sizes: [String: Int] = [:]
+
+    package init() {}
+
+    /// `isComplete` is false if some of the nodes stand in for discovered ones.
+    package init(_ inventory: Inventory, isComplete: Bool) {
+        self.traits = inventory.roles ?? []
+        for nodes in Dictionary(grouping: isComplete ? inventory.nodes : [], by: \.cluster).values {
+            let sizes = Dictionary(nodes.flatMap(\.roles).map { ($0, 1) }, uniquingKeysWith: +)
+            self.sizes.merge(sizes) { min($0, $1) == 1 ? max($0, $1) : min($0, $1) }
+        }
+    }
+
+    /// Returns the size of a role in the smallest cluster in which it can be rolled.
+    func size(of role: String) -> Int {
+        self.sizes[role] ?? Self.assumedSize
+    }
+
+    /// Whether they can change the warnings about a plan.
+    package func affects(_ plan: Plan) -> Bool {
+        self.traits.contains(where: \.hasQuorum) || plan.states.contains(where: \.state.action.mayTakeDownSeveral)
+    }
+}
+
+extension PlanAction {
+    fileprivate var mayTakeDownSeveral: Bool {
+        switch self {
+        case .forEach(let loop): loop.serial != .number(1) || loop.computedSerial != nil
+        case .run(let run) where run.effect.takesDown:
+            run.batch.size != .number(1) || run.batch.ramp != nil || run.batch.isComputed
+        default: false
+        }
+    }
+}
