@@ -35,6 +35,9 @@ package struct Risk: Hashable, Sendable {
         package var concernsCopying: Bool {
             [.missingTopics, .stoppedMirror, .failedTasks, .lag, .unmirroredTopics, .missingCheckpoints].contains(self)
         }
+
+        /// Whether it is expected just after a move, when the mirror has no offset sync yet and groups keep old sessions.
+        package var followsMove: Bool { self.concernsCopying || self == .unknown || self == .activeGroups }
     }
 
     package let kind: Kind

@@ -135,9 +135,8 @@ extension Daemon {
             }
             await self.publish(found, to: site, &watch)
             let canary = found.loss == nil ? nil : await site.testWrites(to: direction.target)
-            // After a move, the mirror is still starting, and the groups' old sessions have not expired.
             let isSettling = watch.lockedAt.map { self.now.elapsed(since: $0) < site.settings.staleAfter } == true
-            let settled = others.filter { !isSettling || !$0.concernsCopying && $0 != .activeGroups }
+            let settled = others.filter { !isSettling || !$0.followsMove }
             let risks =
                 found.obstacles + found.risks + [await site.mirrorBack(direction), canary].compactMap { $0 }
             // In an outage, the approver sees the risks.
