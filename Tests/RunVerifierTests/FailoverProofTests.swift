@@ -46,8 +46,8 @@ import Testing
     }
 
     @Test(arguments: ["multi_dc_failover", "multi_dc_failback"])
-    func `it is proved with a fault and a crash`(runbook: String) throws {
-        let report = try Self.report(on: Prover.shipped(runbook), faults: 1, crashes: 1)
+    func `it is proved with a fault, and under torture also with a crash`(runbook: String) throws {
+        let report = try Self.report(on: Prover.shipped(runbook), faults: 1, crashes: Prover.isExhaustive ? 1 : 0)
         #expect(report.isProved, "violated: \(report.violated), not checked: \(report.notChecked)")
         for start in [Self.writers, Self.approval, Self.lock] {
             #expect(

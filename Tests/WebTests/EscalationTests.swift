@@ -69,7 +69,8 @@ import Testing
         #expect(try await site.call("/runs/\(run)/approve", vote, as: site.token(for: "lin")).status == 200)
         #expect(try await later() == ["ada@example.com", "oli@example.com"])
         #expect(try await site.project.run("approve", run).status == 0)
-        #expect(try await later() == [])
+        // The notice of the run's end may be in the queue for a moment; a page would stay there for 20 minutes.
+        try await waitUntil("no page is left") { try await later().isEmpty }
     }
 
     @Test func `an acknowledgement stops the pages, and a later failure starts them again`() async throws {
