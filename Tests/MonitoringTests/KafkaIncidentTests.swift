@@ -6,6 +6,7 @@ import ProblemTracking
 import RunPlan
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// The triggers of the built-in Kafka runbooks together: each incident starts one of them.
 @Suite struct KafkaIncidentTests {
@@ -91,5 +92,12 @@ import Testing
         // An outage may page, but in the alert of its run.
         let incidents = fixture.notices.map(\.incident) + fixture.launches.map(\.incident)
         #expect(Set(incidents).count <= 1, "\(fixture.notified)")
+    }
+
+    @Test func `a lagging group without hosts is diagnosed without a question`() throws {
+        var site = try KafkaSite { $0.repairsUnattended = true }
+        site.show(["b1": ["lagging_group"]])
+        site.fixture.wait(.minutes(7))
+        #expect(site.fixture.launches.map(\.plan.hasEntryGate) == [false])
     }
 }

@@ -70,6 +70,7 @@ import WatchSettings
         var watching = MonitorFixture([try Self.plan()], nodes: 5, settings: Self.unattended, down: down)
         watching.wait(.minutes(5))
         #expect(watching.launches.isEmpty && watching.decision()?.reason.contains("panic threshold") == true)
+        #expect(watching.notified.contains { $0.contains("selfheal run heal --param") }, "\(watching.notified)")
         watching.answer(Self.up, from: "n1")
         watching.wait(.minutes(1))
         #expect(Self.nodes(watching) == ["n2", "n3"])
@@ -177,5 +178,28 @@ import WatchSettings
         watching.send(.runEnded("own", .notNeeded, at: watching.now))
         watching.wait(.minutes(3))
         #expect(watching.launches.count == launches)
+    }
+
+    @Test(arguments: [false, true])
+    func `a trigger waits for a node that has just come up`(failsAgain: Bool) throws {
+        let settings = MonitorFixture.settings { $0.upAfter = 4 }
+        var watching = MonitorFixture([try Self.plan()], nodes: 5, settings: settings, down: ["n1"])
+        watching.wait(.seconds(105))
+        let before = watching.notified
+        watching.answer(Self.up, from: "n1")
+        watching.wait(.seconds(28))
+        #expect(watching.launches.isEmpty && watching.notified == before, "\(watching.notified)")
+        watching.answer(failsAgain ? Self.down : Self.up, from: "n1")
+        watching.wait(.seconds(20))
+        #expect(Self.nodes(watching) == (failsAgain ? ["n1"] : []))
+    }
+
+    @Test func `a node that hangs is reported as such, and starts no run`() throws {
+        var watching = MonitorFixture([try Self.plan()], nodes: 5)
+        watching.answer(["problem": .string("connected, but the response timed out")], from: "n1")
+        watching.wait(.minutes(11))
+        let told = watching.notified.joined(separator: "\n")
+        #expect(told.contains("Not answering: n1") && !told.lowercased().contains("unreachable"), "\(told)")
+        #expect(watching.launches.isEmpty)
     }
 }

@@ -96,7 +96,12 @@ package final class TLSConnection: Sendable {
         } onCancel: {
             self.transfer.cancel()
         }
-        return try result.get()
+        // The URL that libcurl needs would suggest that the server speaks HTTP.
+        return try result.mapError { error in
+            var error = error
+            error.message.replace("https://", with: "")
+            return error
+        }.get()
     }
 
     // MARK: On the exchange's thread

@@ -64,6 +64,11 @@ struct ProbeFailure {
         return HealthModel.reason(in: facts)
     }
 
+    /// Whether a probe's words say that the connection was accepted.
+    static func followsConnection(_ words: String) -> Bool {
+        words.contains("connected, but") || words.contains("accepted the request")
+    }
+
     /// Whether the failure is something other than an unreachable node.
     var isAnswer: Bool { self.kind != .silent }
 

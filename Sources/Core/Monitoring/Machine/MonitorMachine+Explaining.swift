@@ -58,7 +58,7 @@ extension MonitorMachine {
         let details =
             problems + [self.nodes[node].stored.work.first?.text ?? self.nodes.lapse(on: node)].compactMap { $0 }
             + (runbooks.isEmpty ? ["no watched runbook has a condition on it"] : [])
-        return ["\(node) \(self.nodes.state(of: node).text)"] + details.map { Self.indent + $0 }
+        return ["\(node) \(self.nodes[node].text)"] + details.map { Self.indent + $0 }
             + runbooks.flatMap { self.lines(about: $0, at: moment) }
     }
 

@@ -45,7 +45,7 @@ extension MonitorMachine {
             let reason = record.reason.isEmpty ? "" : " (\(record.reason.prefix(200)))"
             (severity, summary) = (
                 record.state == .down ? .critical : .warning,
-                "\(name) \(record.state.text)\(reason.replacing("(unreachable: ", with: "("))"
+                "\(name) \(record.text)\(reason.replacing("(unreachable: ", with: "("))"
             )
         } else {
             return self.problems.observeRecovery(key, "\(name) \(record.state == .up ? "is up" : "answers") again")

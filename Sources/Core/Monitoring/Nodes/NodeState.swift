@@ -97,6 +97,12 @@ struct NodeState: Hashable, Sendable {
 
     var state: HealthModel.State { self.health.state }
 
+    /// Whether it does not answer although its port is open, which points to its service and not to the network.
+    var isStalled: Bool { self.state == .unreachable && ProbeFailure.followsConnection(self.reason) }
+
+    /// The words that follow the node's name.
+    var text: String { self.isStalled ? "accepts connections but does not answer" : self.state.text }
+
     /// The first hold on the node, which may be in its grace period.
     var hold: PlannedWork? { self.stored.work.first { $0.kind == .hold } }
     var window: PlannedWork? { self.stored.work.first { $0.kind == .window } }

@@ -10,12 +10,12 @@ extension NodeStates {
 
     /// Describes the nodes that are not up, in one sentence for each state; empty if all are serving.
     func troubles(among group: some Collection<NodeName>) -> String {
-        func sentence(_ words: String, _ state: HealthModel.State) -> String {
-            let nodes = group.filter { self.state(of: $0) == state }.sorted()
+        func sentence(_ words: String, _ state: HealthModel.State, isStalled: Bool = false) -> String {
+            let nodes = group.filter { self.state(of: $0) == state && self[$0].isStalled == isStalled }.sorted()
             return nodes.isEmpty ? "" : "\(words): \(nodes.abbreviatedList). "
         }
         return sentence("Not serving", .down) + sentence("Unreachable", .unreachable)
-            + sentence("Unreadable", .unreadable)
+            + sentence("Not answering", .unreachable, isStalled: true) + sentence("Unreadable", .unreadable)
     }
 
     /// Describes a node's lapsed hold and its effect.

@@ -46,7 +46,7 @@ struct OutageSurvey {
     private func sighting(ofNode problem: Problem, _ losses: [String: Loss]) -> Sighting? {
         let node = NodeName(problem.key.subject)
         let record = self.nodes[node]
-        let headline = "\(node) \(record.stored.isFlapping ? "is flapping" : record.state.text)"
+        let headline = "\(node) \(record.stored.isFlapping ? "is flapping" : record.text)"
         var sighting = Sighting(
             harm: nil,
             since: record.failureStart(at: self.now),

@@ -155,7 +155,7 @@ extension RMIFailure {
         case .refused: self = .socket(.refused)
         case .timedOut: self = .socket(.timedOut(phase: .reply))
         case .cancelled: self = .socket(.cancelled)
-        default: self = .encryption(error.message.replacing("https://", with: ""))
+        default: self = .encryption(error.message)
         }
     }
 }

@@ -88,6 +88,21 @@ struct TriggeredStart {
         }.min()
     }
 
+    /// A node that the start is about and that is down only by the hysteresis, if that holds for all that are down.
+    var recoveringNode: NodeName? {
+        let named = self.runbook.scope.intersection(self.cause.given.values.map { NodeName($0.text) })
+        let down = (named.isEmpty ? self.runbook.scope : named).lazy.filter { self.nodes.state(of: $0) == .down }
+        return down.allSatisfy { self.nodes[$0].health.latest == .up } ? down.min() : nil
+    }
+
+    /// The command with which an operator starts the same run.
+    var command: String {
+        let parameters = self.cause.given.sorted { $0.key < $1.key }.flatMap { ["--param", "\($0)=\($1.text)"] }
+        let cluster = self.inventory.home.map { ["--cluster", $0] } ?? []
+        let words = ["selfheal", "run", self.runbook.name] + cluster + parameters
+        return words.map(ShellWords.quote).joined(separator: " ")
+    }
+
     /// Whether a label contains the node's name or host, and its port does not select another node on that host.
     private func mayRefer(_ label: String, _ name: NodeName) -> Bool {
         let host = String(label.prefix { $0 != ":" })

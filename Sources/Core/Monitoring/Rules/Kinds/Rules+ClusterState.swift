@@ -69,7 +69,11 @@ extension Rules {
             guard down > 1, down * 100 > size * threshold else { return .pass }
             let share = "\(down) of its \(size.counted("node")) are down, above the panic threshold of \(threshold) %"
             guard start.runbook.plan.isForMassFailure else {
-                return .wait("\(share), and the runbook does not set 'mass_failure: true'", until: .unknown)
+                let remedy =
+                    start.cause.isCondition
+                    ? ". If they have no common cause, repair them manually, as in: \(start.command)"
+                    : ", and the runbook does not set 'mass_failure: true'"
+                return .wait(share + remedy, until: .unknown)
             }
             return start.isTrusted ? .pass : .ask(share)
         }

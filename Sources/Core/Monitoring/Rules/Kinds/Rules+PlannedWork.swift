@@ -98,9 +98,14 @@ extension Rules {
 
     struct FreshHealth: Rule {
         let name = "fresh health"
-        let text = "After a hold or a window, a condition waits until its nodes have been probed again."
+        let text =
+            "A condition waits until its nodes have been probed again: after a hold or a window, and if those that "
+            + "are down have passed their latest probe."
 
         func answer(to start: TriggeredStart) -> Answer {
+            if start.cause.isCondition, let node = start.recoveringNode {
+                return .wait("\(node) has passed its latest probe", until: .soon, isForSubject: true)
+            }
             let (planned, plan) = (start.nodes.all(.underWork), start.runbook.plan)
             guard start.cause.isCondition, !planned.isEmpty else { return .pass }
             // A held node cannot fire a condition, but in a window any node may have.
