@@ -32,8 +32,8 @@ define:
   acceptable_lag: >-
     parameters.remaining_percent == 0 ? parameters.most
     : math.greatest(parameters.most, int(steps.lag.results[0].stdout.trim()) * parameters.remaining_percent / 100)
-  first_lag: steps.lag.results.map(r, r.stdout.trim())
-  second_lag: steps.lag_again.results.map(r, r.stdout.trim())
+  first_lag: steps.lag.results.map(r, r.stdout.trim()).join(', ')
+  second_lag: steps.lag_again.results.map(r, r.stdout.trim()).join(', ')
 
 triggers:
   # The symptom is the age of the oldest unread record, so the run measures against the lag that it finds.
@@ -217,7 +217,7 @@ steps:
           escalate: >-
             Group ${{ parameters.group }} keeps rebalancing. Its members may exceed 'max.poll.interval.ms' between polls, or
             keep joining and leaving. Nothing was restarted, because that would cause another rebalance.
-            ${{ steps.who_is_in_it.results.map(r, r.stdout) }}
+            ${{ steps.who_is_in_it.results.map(r, r.stdout).join(' ') }}
 
   # The lag must shrink by at least one record. A stuck group on an idle topic keeps the same lag.
   - title: Let the group work
@@ -299,7 +299,7 @@ steps:
         title: Restart the consumers of the group?
         approve:
           message: |
-            Group ${{ parameters.group }} is ${{ second_lag.join(', ') }} records behind and is not committing offsets.
+            Group ${{ parameters.group }} is ${{ second_lag }} records behind and is not committing offsets.
             ${{ steps.does_it_read.results.map(r, r.stdout.trim()).join(' ') }}
             Restart its consumers, one host at a time? They read uncommitted records again, and stay stuck if they cannot process one.
           from: [role:sre, role:kafka_owner]

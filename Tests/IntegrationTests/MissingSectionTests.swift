@@ -140,18 +140,15 @@ import Testing
 
     @Test func `a missing port is reported once for all nodes and monitors`() async throws {
         let text = """
-            cluster: { kafka_brokers: [{ name: k1, host: 127.0.0.1 }, { name: k2, host: 127.0.0.2 }] }
+            cluster: { kafka_brokers: [{ name: k1, host: 127.0.0.1 }, { name: k2, host: 127.0.0.1, port: 9093 }] }
             plugins:
               monitoring_plugins:
                 custom_jmx_monitoring: { enabled: true, config: { jmx_metrics: ["a:name=One", "a:name=Two"] } }
             """
         let first = try await Project(["selfheal.yaml": text]).run("config", "check").output
         #expect(first.ranges(of: "no port").count == 1 && first.contains("k1, k2 have no port"), "\(first)")
-        let hint = try #require(first.firstMatch(of: /jmx_port: \d+/)).output
-        let second = try await Project(["selfheal.yaml": text.replacing("host:", with: "\(hint), host:")]).run(
-            "config",
-            "check"
-        )
+        let block = first[try #require(first.firstRange(of: "# Add this")).lowerBound...]
+        let second = try await Project(["selfheal.yaml": text + "\n" + block]).run("config", "check")
         #expect(second.status == 0, "\(second)")
     }
 

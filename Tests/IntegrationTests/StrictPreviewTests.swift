@@ -52,7 +52,8 @@ import Testing
         (allAtOnce, false), (allAtOnce + allow(411), true), (allAtOnce + allow(414), false),
         (stopAndStart + allow(414) + "\n- { for_each: { as: node, in: web }, steps: [\(restart)] }", false),
         ("steps:\n- \(prune), effect: changes }", true), (job("changes"), true), (job("starts"), false),
-        (job("starts") + allow(442), true),
+        (job("starts") + allow(442), true), (allAtOnce.replacing("100%", with: "3"), false),
+        ("assume: { nodes: { web: 4 } }\n" + allAtOnce.replacing("100%", with: "3"), true),
     ]
 
     @Test(arguments: cases)
@@ -66,6 +67,7 @@ import Testing
 
     private static let twoAtOnce = [
         roll(restart, ready).replacing("in: web", with: "in: web, serial: 2"),
+        roll(drain, drain.replacing("drain", with: "return")).replacing("in: web", with: "in: web, serial: 2"),
         """
         report_to: [oncall]
         steps:
@@ -74,7 +76,7 @@ import Testing
         """,
     ]
 
-    @Test(arguments: twoAtOnce, [2, 4])
+    @Test(arguments: twoAtOnce, [2, 3])
     func `both commands compare a batch with the configured nodes`(text: String, size: Int) async throws {
         let nodes = (1...size).map { "{ name: web\($0), host: 127.0.0.\($0), port: 80, roles: [web] }" }
         let project = try Self.project(text)

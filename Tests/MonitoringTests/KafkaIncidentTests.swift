@@ -94,10 +94,13 @@ import WatchSettings
         #expect(Set(incidents).count <= 1, "\(fixture.notified)")
     }
 
-    @Test func `a lagging group without hosts is diagnosed without a question`() throws {
+    @Test func `a lagging group without hosts is diagnosed without a question or a page`() throws {
         var site = try KafkaSite { $0.repairsUnattended = true }
         site.show(["b1": ["lagging_group"]])
         site.fixture.wait(.minutes(7))
         #expect(site.fixture.launches.map(\.plan.hasEntryGate) == [false])
+        site.fixture.end(1, .escalated, lastPage: "the group is behind")
+        site.fixture.wait(.minutes(30))
+        #expect(!site.fixture.notices.contains { $0.severity == .critical }, "\(site.fixture.notified)")
     }
 }

@@ -54,6 +54,11 @@ import Testing
         #expect(told.map(\.id) == ["failed", "end"] && told.last?.title == "failed")
     }
 
+    @Test func `a thread gets its end once`() {
+        let messages = [Self.message("down"), Self.message("end", .runHealed), Self.message("again", .resolved)]
+        #expect(Self.told(messages, .thread).map(\.id) == ["down", "end"])
+    }
+
     @Test(arguments: [true, false]) func `a failure opens another alert only after an answer`(isAnswered: Bool) {
         let failure = Self.message("failed", .message, .failure)
         let told = Self.told(

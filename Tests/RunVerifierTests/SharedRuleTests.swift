@@ -58,6 +58,8 @@ import Testing
         (restartAll(batch: "size: 2", verify), nil),
         (restartAll(batch: "size: 50%", verify), nil),
         (restartAll(batch: "size: 3", verify), 410),
+        (restartAll(batch: "size: 100%, ramp: [1]", verify), nil),
+        (restartAll(batch: "size: 100%", verify).replacing("targets: web", with: "targets: '[web[0]]'"), nil),
         (restartAll(batch: "size: 1, max_failures: 1", verify), 412),
         ("assume: { quorums: [web] }\n" + restartAll(batch: "size: 3", verify), 410),
         ("assume: { quorums: [web] }\n" + restartAll(batch: "size: 1", "timeout: 1m"), 413),

@@ -17,6 +17,15 @@ class DryRunTests(HostCase):
         self.host.set_sudoers("selfheal ALL=(ALL) NOPASSWD: ALL")
         self.compare("wbe", "systemd has no unit 'wbe'")
 
+    def test_a_unit_that_an_earlier_step_may_install(self) -> None:
+        self.host.set_sudoers("selfheal ALL=(ALL) NOPASSWD: ALL")
+        self.configure({"systemctl": "new", "sudo": True})
+        install = {"run": {"targets": "web", "command": ["true"], "effect": "changes"}}
+        self.run_steps(install, {"run": {"targets": "web", "service": "web", "do": "start"}}, status=1)
+        prediction = " ".join(self.selfheal("run", "--dry-run", "job.yaml").split())
+        self.assertIn("no unit 'new', unless an earlier step installs it", prediction)
+        self.assertNotIn("no outcome is predicted", prediction)
+
     def test_rules_with_and_without_a_password(self) -> None:
         self.host.add_unit("web", "[Service]\nExecStart=/bin/sleep infinity\n")
         for rules, obstacle in (
@@ -24,6 +33,7 @@ class DryRunTests(HostCase):
             (["ALL", "NOPASSWD: /usr/bin/systemctl start web"], PASSWORD),
             ([f"NOPASSWD: {RESTART}", "ALL"], PASSWORD),
             (["ALL", "NOPASSWD: /bin/systemctl * web"], None),
+            (["ALL, (nobody) NOPASSWD: ALL"], PASSWORD),
             (["NOPASSWD: ALL", "/usr/bin/true"], None),
         ):
             with self.subTest(rules):

@@ -30,9 +30,11 @@ struct RecipientMemory: Hashable, Codable {
     /// - Returns: `nil` if the message is left out, and otherwise the numbers of the alerts that it concerns.
     mutating func tell(_ message: OutboxMessage, as audience: Audience) -> [Int]? {
         guard !message.kind.isFollowUp else {
-            let hasHeardEnd = audience == .inbox && self.topic == OutboxMessage.recoveryTopic
+            let hasHeardEnd =
+                audience == .inbox && self.topic == OutboxMessage.recoveryTopic
+                || message.kind == .resolved && self == .untold
             let ended = self.end(with: message)
-            return audience == .thread || !ended.isEmpty && !hasHeardEnd ? ended : nil
+            return (audience == .thread || !ended.isEmpty) && !hasHeardEnd ? ended : nil
         }
         let isRepeat = message.topic != nil && message.topic == self.topic
         var isPage = message.isPage

@@ -340,7 +340,8 @@ extension RunMachine {
         /// Returns the command with which an operator records the result.
         package func settleCommand(in run: RunID, namingTarget: Bool = true) -> String {
             let target = namingTarget ? self.target.map { " --target \($0)" } ?? "" : ""
-            return "selfheal settle \(run) \(self.step)\(target) --happened (or --not-happened) --reason \"…\""
+            let step = ShellWords.quote(self.step.text)
+            return "selfheal settle \(run) \(step)\(target) --happened (or --not-happened) --reason \"…\""
         }
     }
 

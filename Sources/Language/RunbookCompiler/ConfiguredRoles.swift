@@ -10,7 +10,8 @@ package struct ConfiguredRoles: Sendable {
     package static let assumedSize = 3
 
     var traits: [RoleTraits] = []
-    private var sizes: [String: Int] = [:]
+    /// The size of each role in the smallest cluster in which it can be rolled.
+    private(set) var sizes: [String: Int] = [:]
 
     package init() {}
 
@@ -21,11 +22,6 @@ package struct ConfiguredRoles: Sendable {
             let sizes = Dictionary(nodes.flatMap(\.roles).map { ($0, 1) }, uniquingKeysWith: +)
             self.sizes.merge(sizes) { min($0, $1) == 1 ? max($0, $1) : min($0, $1) }
         }
-    }
-
-    /// Returns the size of a role in the smallest cluster in which it can be rolled.
-    func size(of role: String) -> Int {
-        self.sizes[role] ?? Self.assumedSize
     }
 
     /// Whether they can change the warnings about a plan.

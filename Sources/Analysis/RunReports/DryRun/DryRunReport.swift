@@ -297,10 +297,12 @@ package struct DryRunReport: Sendable {
     }
 
     /// Records that a command could not start now, because of its login, directory, program or sudo.
-    package mutating func add(obstacle: String, to act: Action, isConditional: Bool) {
+    package mutating func add(obstacle: String, to act: Action, isConditional: Bool, isCertain: Bool) {
         let reason = "on \(act.target?.text ?? "this machine"), \(obstacle)".shortened(to: self.room)
         let isTolerated = self.state(of: act.step).map { $0.routes.failed == $0.routes.succeeded } == true
-        let remark = isConditional ? " (the step may not be reached)" : isTolerated ? " (the run goes on)" : ""
+        let doubt = isCertain ? "" : ", unless an earlier step installs it"
+        let remark =
+            doubt + (isConditional ? " (the step may not be reached)" : isTolerated ? " (the run goes on)" : "")
         self.findings.add(
             remark.isEmpty ? .cannotStart : .needNotStart,
             at: self.distinctName(of: act.step),

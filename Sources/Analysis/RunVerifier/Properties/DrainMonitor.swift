@@ -96,8 +96,9 @@ struct DrainMonitor: Sendable {
             }
             let text =
                 "\(step) drains \(rules.list(drained)), and no node of the role '\(group.role)' is left in service"
-            let help =
-                "return each node before the next is drained; " + rules.declaration("full_stop", for: group.nodes)
+            let isOneBatch = rules.width(of: steps, in: group) == group.nodes.nonzeroBitCount
+            let remedy = isOneBatch ? OutageRules.smallerBatch : "return each node before the next is drained"
+            let help = "\(remedy); \(rules.declaration("full_stop", for: group.nodes))"
             findings.append(rules.finding(.allNodesDown, at: act.step, text, help: help))
         }
         return findings

@@ -125,7 +125,7 @@ struct OutageMonitor: Sendable {
             }
             let wait =
                 violation.rule == .fewAtOnce
-                ? "take down fewer nodes at a time, with a 'batch' or 'serial' of 1 or a share such as 50%"
+                ? OutageRules.smallerBatch
                 : "start each node and wait for it before the next; a wait that does not mention the node needs 'means_up'"
             let help = "\(wait); \(rules.declaration("full_stop", for: group.nodes))"
             let takedown = "'\(act.step.stepName)' takes down \(rules.list(node))"

@@ -135,6 +135,10 @@ struct OutageRules: Sendable {
         return steps.compactMap { self.widths[$0] }.reduce(1) { min(size, $0 * ($1?.resolved(of: size) ?? size)) }
     }
 
+    static let smallerBatch =
+        "set 'batch' or 'serial' to 1 or a share such as 50%; if the role has more nodes than this model, "
+        + "write 'assume: { nodes: { SELECTION: N } }' with one more than the batch"
+
     /// Says how to declare that an outage of these nodes is intended.
     func declaration(_ key: String, for nodes: UInt16) -> String {
         let written =

@@ -29,10 +29,12 @@ extension MonitorMachine {
             behind: firing.trigger,
             on: firing.node.flatMap { self.inventory[$0] }
         )
+        let values = nodes.isEmpty ? runbook.conditions.valuesText(of: firing.place) : ""
         let summary =
             nodes.isEmpty
             ? ProblemMachine.headline(of: symptoms)
-                ?? "The trigger is true\(firing.parameterText)\(runbook.conditions.valuesText(of: firing.place))"
+                ?? (firing.trigger.title.flatMap { values.isEmpty ? nil : $0 }
+                    ?? "The trigger is true\(firing.parameterText)") + values
             : self.nodes.troubles(among: nodes).droppingFinalPeriod
         let attempt = Attempt(.condition(since: firing.since), targets: named, symptoms: symptoms.map(\.key))
         self.problems.observe(attempt, as: key, runbook.plan.severity, summary, on: nodes, since: firing.since)
@@ -179,8 +181,11 @@ extension MonitorMachine {
             .unfixed,
             "run \(last.run) \(ending), and the trigger has not cleared; see 'selfheal show \(last.run)'"
         )
-        // After a denial, an outage pages by its own rules.
-        if last.isDismissed != true {
+        let isDiagnosis =
+            last.outcome == .escalated && !last.hasActed && problem.nodes.isEmpty && runbook.plan.severity != .critical
+            && self.runs.last { $0.run == last.run }?.remarks.lastPage != nil
+        // After a denial, or a run that has only read and reported, an outage pages by its own rules.
+        if last.isDismissed != true, !isDiagnosis {
             let event = IncidentEvent.unhelped(
                 last,
                 runbook: runbook.name,

@@ -101,7 +101,7 @@ struct NodeState: Hashable, Sendable {
     var isStalled: Bool { self.state == .unreachable && ProbeFailure.followsConnection(self.reason) }
 
     /// The words that follow the node's name.
-    var text: String { self.isStalled ? "accepts connections but does not answer" : self.state.text }
+    var text: String { self.isStalled ? "is unresponsive" : self.state.text }
 
     /// The first hold on the node, which may be in its grace period.
     var hold: PlannedWork? { self.stored.work.first { $0.kind == .hold } }

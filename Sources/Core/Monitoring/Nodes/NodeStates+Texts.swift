@@ -15,7 +15,7 @@ extension NodeStates {
             return nodes.isEmpty ? "" : "\(words): \(nodes.abbreviatedList). "
         }
         return sentence("Not serving", .down) + sentence("Unreachable", .unreachable)
-            + sentence("Not answering", .unreachable, isStalled: true) + sentence("Unreadable", .unreadable)
+            + sentence("Unresponsive", .unreachable, isStalled: true) + sentence("Unreadable", .unreadable)
     }
 
     /// Describes a node's lapsed hold and its effect.

@@ -12,6 +12,7 @@ struct StartQuestion {
     private static let wordLimit = 32
     /// A shorter excerpt of a cause would say nothing.
     private static let shortestCause = 6
+    private static let logLead = "its log ends: "
 
     let runbook: String
     /// The failing nodes, or else the trigger.
@@ -34,11 +35,26 @@ struct StartQuestion {
 
     /// Shortens the cause in the middle, because it begins with its node and ends with the log's error.
     private func cause(within room: Int) -> String? {
-        guard let cause, self.objection?.contains(cause.trimmingPrefix("Cause: ")) != true else { return nil }
+        guard let cause = self.cause.map(Self.withoutRoutineLog),
+            self.objection?.contains(cause.trimmingPrefix("Cause: ")) != true
+        else {
+            return nil
+        }
         let words = cause.split(separator: " ")
         guard words.count > room else { return cause }
         guard room >= Self.shortestCause else { return nil }
-        let log = cause.firstRange(of: "its log ends: ").map { cause[$0.lowerBound...].split(separator: " ") } ?? words
-        return (words.prefix(3) + (log.count <= room - 3 ? log : ["…"] + words.suffix(room - 4))).joined(separator: " ")
+        let lead = words[0] == "Cause:" ? ["Cause", "on", words[1] + ":"] : words.prefix(3)
+        let log = cause.firstRange(of: Self.logLead).map { cause[$0.lowerBound...].split(separator: " ") } ?? words
+        return (lead + (log.count <= room - 3 ? log : ["…"] + words.suffix(room - 4))).joined(separator: " ")
+    }
+
+    /// Leaves out the end of a log that has only information, as after a clean shutdown.
+    private static func withoutRoutineLog(_ cause: String) -> String {
+        guard let lead = cause.firstRange(of: "; \(Self.logLead)"),
+            cause[lead.upperBound...].split(separator: " | ").allSatisfy({ $0.contains(" INFO ") })
+        else {
+            return cause
+        }
+        return String(cause[..<lead.lowerBound])
     }
 }

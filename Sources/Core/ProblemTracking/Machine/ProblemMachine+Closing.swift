@@ -85,7 +85,11 @@ extension ProblemMachine {
         guard !self.isOpen(incident: problem.incident) else {
             return
         }
-        self.named[problem.incident] = nil
+        // The first page's title may name another node than the last problem does.
+        let named = self.named.removeValue(forKey: problem.incident) ?? [:]
+        let others = Set(named.values.joined()).subtracting(problem.nodes)
+        let isLastOfSeveral = !others.isEmpty && !problem.nodes.isEmpty && text.hasSuffix(".")
+        let text = isLastOfSeveral ? "\(text.dropLast()), which ends the whole incident." : text
         if self.usedIncidents.remove(problem.incident) != nil {
             self.update.resolutions.append(ProblemUpdate.Resolution(incident: problem.incident, text: text))
         }

@@ -8,40 +8,56 @@ import RunbookSource
 
 /// The number of nodes that a batch or a loop may take down at once.
 enum BatchLimit {
-    /// For brokers and the members of a quorum.
-    case oneMember
-    case allButOne(selection: String, size: Int)
-
-    /// Returns a warning if the count that is written under `key` exceeds the limit.
-    func warning(
-        _ code: Diagnostic.Code,
-        _ step: StepSyntax,
-        _ effect: EffectClass,
-        key: String,
-        _ count: Spanned<CountSyntax>
-    ) -> Diagnostic? {
-        guard NodeTurn(during: effect).nextViolates(.fewAtOnce, inSameBatch: self.isExceeded(by: count.value.count))
-        else {
-            return nil
-        }
-        let (nodes, help) =
-            switch self {
-            case .oneMember: ("several members", "1; stopping several members at once can break the quorum")
-            case .allButOne(let selection, let size):
-                (
-                    "\(size) of \(size) nodes of '\(selection)'",
-                    "1 or a share such as 50%; if the outage is intended, write 'assume: { full_stop: [\(selection)] }'"
-                )
-            }
-        let message = "'\(step.name.value)' takes \(nodes) down at the same time"
-        return .advice(code, message, at: count.span, help: "write \(key): \(help)")
+    struct Role {
+        let selection: String
+        let size: Int
+        /// Whether no configuration gives the size.
+        let isAssumed: Bool
+        /// Whether a filter may leave nodes out, so that even 100 % need not be all of them.
+        let isFiltered: Bool
     }
 
-    private func isExceeded(by count: TargetCount) -> Bool {
-        switch self {
-        // With enough nodes, any percentage exceeds one.
-        case .oneMember: count.resolved(of: TargetCount.limit) > 1
-        case .allButOne(_, let size): size > 1 && count.resolved(of: size) >= size
+    /// For brokers and the members of a quorum.
+    case oneMember
+    case allButOne(Role)
+
+    /// Returns at most one warning, given the sizes of the batches in their order.
+    func warnings(
+        _ code: Diagnostic.Code,
+        _ step: StepSyntax,
+        key: String,
+        _ sizes: [Spanned<CountSyntax>]
+    ) -> [Diagnostic] {
+        let excess = sizes.enumerated().first { index, size in
+            let isExceeded = self.isExceeded(by: size.value.count, isFirst: index == 0)
+            return NodeTurn(during: .stops).nextViolates(.fewAtOnce, inSameBatch: isExceeded)
         }
+        let message = "'\(step.name.value)' takes \(self.nodes) down at the same time"
+        return excess.map { [.advice(code, message, at: $1.span, help: "write \(key): \(self.remedy)")] } ?? []
+    }
+
+    private func isExceeded(by count: TargetCount, isFirst: Bool) -> Bool {
+        switch (self, count) {
+        // With enough nodes, any percentage exceeds one.
+        case (.oneMember, _): count.resolved(of: TargetCount.limit) > 1
+        case (.allButOne(let role), .percent) where role.isFiltered: false
+        case (.allButOne(let role), _): isFirst && role.size > 1 && count.resolved(of: role.size) >= role.size
+        }
+    }
+
+    private var nodes: String {
+        guard case .allButOne(let role) = self else {
+            return "several members"
+        }
+        return "all \(role.size) \(role.isAssumed ? "assumed " : "")nodes of '\(role.selection)'"
+    }
+
+    private var remedy: String {
+        guard case .allButOne(let role) = self else {
+            return "1; stopping several members at once can break the quorum"
+        }
+        let larger = "; if there are more nodes, write 'assume: { nodes: { \(role.selection): N } }'"
+        return "1 or a share such as 50%\(role.isAssumed ? larger : ""); if the outage is intended, write "
+            + "'assume: { full_stop: [\(role.selection)] }'"
     }
 }

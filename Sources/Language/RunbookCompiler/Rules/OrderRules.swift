@@ -32,7 +32,8 @@ struct OrderRules {
     func check(_ regions: [RuleRegion]) -> [Diagnostic] {
         regions.filter { $0.loop != nil }.flatMap { region in
             let acts = region.acts.filter { self.isChecked($0) && !self.isWaived($0, in: region) }
-            return Disruption.first(of: acts, region.calls).map { self.loop(region, $0) } ?? []
+            let first = Disruption.first(of: acts, region.calls)
+            return self.severalAtOnce(in: region, first) + (first.map { self.loop(region, $0) } ?? [])
         }
     }
 
@@ -54,28 +55,56 @@ struct OrderRules {
         guard let batch = act.syntax.batch, act.step.require == nil, !self.isWaived(act) else {
             return []
         }
-        let sizes = [batch.size ?? self.defaultCount(batch.computedSize)].compactMap { $0 } + batch.ramp
+        let sizes = batch.ramp + [batch.size ?? self.defaultCount(batch.computedSize)].compactMap { $0 }
         let limit = self.limit(of: act.nodes, from: act.known.origins(of: act.nodes), act.effect)
-        return Array(sizes.compactMap { limit?.warning(Code(410), act.step, act.effect, key: "size", $0) }.prefix(1))
+        return limit?.warnings(Code(410), act.step, key: "size", sizes) ?? []
+    }
+
+    /// Warns about a loop that takes down or drains too many nodes at once.
+    private func severalAtOnce(in region: RuleRegion, _ act: Disruption?) -> [Diagnostic] {
+        guard let loop = region.loop?.syntax, let serial = loop.serial ?? self.defaultCount(loop.computedSerial),
+            let step = act?.step ?? zip(region.steps, region.states).first(where: { $1.drains != nil })?.0
+        else {
+            return []
+        }
+        let origins = region.acts.first?.known.origins(of: loop.elements) ?? Set(loop.elements?.cel?.freeNames ?? [])
+        let limit =
+            if let act { self.limit(of: loop.elements, from: origins, act.effect) } else {
+                self.limit(ofRole: loop.elements?.cel?.root)
+            }
+        return limit?.warnings(Code(411), step, key: "serial", [serial]) ?? []
     }
 
     /// Returns the limit for a list of nodes, or `nil` if the text does not show one.
     private func limit(of nodes: ExpressionSyntax?, from origins: Set<String>, _ effect: EffectClass) -> BatchLimit? {
-        guard origins.isDisjoint(with: self.members) else {
-            return .oneMember
+        guard effect.takesDown else {
+            return nil
         }
         let plan = self.rules.plan
-        guard let selection = plan.selections.first(where: { origins.contains($0.name) }), let role = selection.role
-        else {
-            return self.members.isEmpty ? nil : .oneMember
-        }
-        if case .macro(let macro)? = nodes?.cel?.root.kind, macro.name == .filter {
-            return nil
+        let selections = origins.intersection(plan.selections.map(\.name))
+        if !origins.isDisjoint(with: self.members) || selections.isEmpty && !self.members.isEmpty {
+            return .oneMember
         }
         // A stop before a promotion is a fence, which must reach every old primary.
         let isFence = effect == .stops && plan.states.contains { $0.state.action.acting?.effect == .promotes }
-        return isFence || self.fullStop.contains(selection.name)
-            ? nil : .allButOne(selection: selection.name, size: self.rules.configuredRoles.size(of: role))
+        return isFence ? nil : self.limit(ofRole: nodes?.cel?.root)
+    }
+
+    /// Returns the limit if a list is a whole role, which may be sorted or filtered.
+    private func limit(ofRole list: CELNode?, isFiltered: Bool = false) -> BatchLimit? {
+        if case .macro(let macro)? = list?.kind, macro.name == .filter || macro.name == .sortBy {
+            return self.limit(ofRole: macro.target, isFiltered: isFiltered || macro.name == .filter)
+        }
+        let plan = self.rules.plan
+        guard case .global(let name)? = list?.kind, !self.fullStop.contains(name),
+            let selection = plan.selections.first(where: { $0.name == name }), let role = selection.role,
+            selection == Selection(name: name, role: role)
+        else {
+            return nil
+        }
+        let known = self.rules.configuredRoles.sizes[role]
+        let size = known ?? plan.assumptions?.nodes?[name] ?? ConfiguredRoles.assumedSize
+        return .allButOne(.init(selection: name, size: size, isAssumed: known == nil, isFiltered: isFiltered))
     }
 
     /// Returns the default of a count that is just one parameter or setting, which is all that the text shows.
@@ -159,17 +188,6 @@ struct OrderRules {
             return []
         }
         var found: [Diagnostic] = []
-        if let serial = loop.syntax.serial ?? self.defaultCount(loop.syntax.computedSerial),
-            case let elements = loop.syntax.elements,
-            let limit = self.limit(
-                of: elements,
-                from: region.acts.first?.known.origins(of: elements) ?? Set(elements?.cel?.freeNames ?? []),
-                act.effect
-            ),
-            let warning = limit.warning(Code(411), act.step, act.effect, key: "serial", serial)
-        {
-            found.append(warning)
-        }
         let tolerated = loop.syntax.stopAfterFailures.flatMap { $0.value > 1 ? $0.span : nil }
         if let span = loop.syntax.keepGoing ?? tolerated,
             NodeTurn(after: act.effect, isDone: false).nextViolates(.backBeforeNext)

@@ -23,8 +23,11 @@ package struct Addition: Hashable, Sendable {
         Addition("cluster.kafka_brokers", "{ name: kafka\($0), host: kafka\($0).example.com }", isElement: true)
     }
 
-    /// A node's entry for each port that has a usual number.
-    static let usualPorts = ["jmx": "jmx_port: 9999", "jolokia": "ports: { jolokia: 8778 }"]
+    /// Returns a node's entry for a port that has a usual number, or for the next one that is not `taken`.
+    static func entry(forPort name: String, avoiding taken: Set<Int> = []) -> (text: String, number: Int)? {
+        let number = ["jmx": 9_999, "jolokia": 8_778][name].flatMap { ($0...).first { !taken.contains($0) } }
+        return number.map { (name == "jmx" ? "jmx_port: \($0)" : "ports: { \(name): \($0) }", $0) }
+    }
 
     /// Returns a channel of a kind; any other word gives a mail channel.
     package static func channel(_ name: String, kind: String = "smtp") -> Addition {

@@ -25,7 +25,7 @@ extension Diagnostic {
         let ports = known.isEmpty ? "none" : known.joined(separator: ", ")
         let subject = nodes.count == 1 ? "'\(nodes[0])' has" : "\(nodes.abbreviatedList) have"
         let remedy =
-            Addition.usualPorts[port].map { "add '\($0)' to each node" }
+            Addition.entry(forPort: port).map { "add '\($0.text)' to each node" }
             ?? "add the port under 'ports:', give its number, or limit the monitor with 'roles'"
         return Self(
             code: Code(571),

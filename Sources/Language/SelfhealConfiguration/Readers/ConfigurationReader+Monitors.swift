@@ -336,8 +336,12 @@ extension ConfigurationReader {
         for (port, missing) in exchange(&self.ownMonitors.missingPorts, with: [:]).sorted(by: { $0.key < $1.key }) {
             let (names, known) = (Set(missing.nodes.map(\.name)), Set(missing.nodes.flatMap(\.ports.keys)))
             self.sink.reportOnce(.monitorOfNoPort(port, names.sorted(), known: known.sorted(), at: missing.span))
-            if let entry = Addition.usualPorts[port] {
-                for name in names { self.additions.ofNodes[name.text, default: []].append(entry) }
+            var (left, taken) = (names, [String: Set<Int>]())
+            for node in missing.nodes where left.remove(node.name) != nil {
+                if let entry = Addition.entry(forPort: port, avoiding: taken[node.host] ?? []) {
+                    taken[node.host, default: []].insert(entry.number)
+                    self.additions.ofNodes[node.name.text, default: []].append(entry.text)
+                }
             }
         }
     }

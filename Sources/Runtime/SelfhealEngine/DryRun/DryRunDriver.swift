@@ -249,7 +249,13 @@ struct DryRunDriver {
         )
         if let obstacle = await self.lookups?.obstacle(to: act, needing: needs) {
             details.append("  now: \(obstacle.text)")
-            self.report.add(obstacle: obstacle.text, to: act, isConditional: !conditions.isEmpty && !obstacle.isLogin)
+            let isConditional = !conditions.isEmpty && !obstacle.isLogin
+            self.report.add(
+                obstacle: obstacle.text,
+                to: act,
+                isConditional: isConditional,
+                isCertain: obstacle.isCertain
+            )
             if obstacle.isLogin, let target = act.target, !self.report.failedLogins.contains(target) {
                 self.report.failedLogins.append(target)
             }

@@ -76,9 +76,9 @@ struct DryRunLookups {
     }
 
     /// Logs in as the command's user and checks what it needs; a failed login is returned only once.
-    mutating func obstacle(to act: Action, needing needs: StartConditions) async -> (text: String, isLogin: Bool)? {
+    mutating func obstacle(to act: Action, needing needs: StartConditions) async -> StartConditions.Finding? {
         guard let node = act.node(in: self.inventory), node.pod == nil else {
-            return act.isLocal && act.setting.become == nil ? needs.localObstacle.map { ($0, false) } : nil
+            return act.isLocal && act.setting.become == nil ? needs.localObstacle.map { .init(text: $0) } : nil
         }
         func request(_ words: [String]) -> ProbeRequest {
             var order = ProbeRequest(question: .ssh(words), targets: [node.name], timeout: Self.loginTimeout)
@@ -93,11 +93,11 @@ struct DryRunLookups {
             self.failedLogins.insert(login)
             let problem = ["problem", "stderr"].compactMap { facts[$0]?.text.split(separator: "\n").first }.first
             let user = act.setting.become.map { " as \($0.user)" } ?? ""
-            return ("the login\(user) fails: \(problem ?? "it runs no commands")", true)
+            return .init(text: "the login\(user) fails: \(problem ?? "it runs no commands")", isLogin: true)
         }
         guard let query = needs.query, let output = await self.answer(to: request(query))?.first?.facts["stdout"] else {
             return nil
         }
-        return needs.obstacle(in: output.text).map { ($0, false) }
+        return needs.obstacle(in: output.text)
     }
 }

@@ -13,7 +13,7 @@ extension StartConditions {
         case elevatedProgram
     }
 
-    /// Prints the name of an ``Obstacle``, or nothing.
+    /// Prints the name of an ``Obstacle`` as its last line, or nothing.
     ///
     /// `command -v` would accept a shell's builtins. Only a sudo that lists its rules is asked about a
     /// command, because a stand-in that ignores options would run it. `sudo -l` accepts a command whose rule
@@ -31,6 +31,7 @@ extension StartConditions {
                 *:Sudoers:entry* | *:LDAP:Role*) section=rule free= everyone= ;;
                 defaults:*!authenticate* | defaults:*exempt_group*) exit 1 ;;
                 rule:RunAsUsers::ALL) everyone=1 ;;
+                rule:RunAsUsers:*) case ", $rest," in *", $target,"* | *[%#+A-Z]*) ;; *) section=other ;; esac ;;
                 rule:Options:*!authenticate*) free=1 ;;
                 rule:Commands::) section=commands ;;
                 commands::) ;;
@@ -52,7 +53,7 @@ extension StartConditions {
         has "$2" || { echo program; exit; }
         [ -e "$4" ] || has "$4" || { echo operand; exit; }
         [ -z "$6" ] || case $(systemctl show --property=LoadState -- "$6" 2>&1) in
-        LoadState=not-found) echo unit; exit ;;
+        LoadState=not-found) echo unit ;;
         esac
         sudo=$2 mode=$3
         shift 6
@@ -69,6 +70,7 @@ extension StartConditions {
         *'command not found'*) echo elevatedProgram; exit ;;
         *) [ "$mode" = part ] || echo denied; exit ;;
         esac
-        [ "$(id -u)" = 0 ] || [ "$1 $2" = "-u $(id -un)" ] || ! "$sudo" -n -ll | asks "$answer" || echo password
+        if [ "$1" = -u ]; then target=$2; else target=root; fi
+        [ "$(id -u)" = 0 ] || [ "$target" = "$(id -un)" ] || ! "$sudo" -n -ll | asks "$answer" || echo password
         """#
 }

@@ -8,11 +8,19 @@ import RunVocabulary
 
 /// The directory, the program, the systemd unit and the sudo rule that a command needs in order to start.
 struct StartConditions {
+    struct Finding {
+        let text: String
+        var isLogin = false
+        var isCertain = true
+    }
+
     private var directory: String?
     private var program: String?
     /// The script that the program interprets, or the program that it wraps.
     private var operand: String?
     private var unit: String?
+    /// Whether an earlier change may install the unit without naming it.
+    private var mayGetUnit = false
     /// The directory for the receipts of a user that the command becomes.
     private var receipts: String?
     /// The arguments of sudo, up to the first whose value a dry run lacks.
@@ -20,7 +28,7 @@ struct StartConditions {
 
     /// After a change, the directory and relative paths are left out, because runbooks commonly create them.
     ///
-    /// So is a program or a unit that one of the `earlier` changes may install.
+    /// So is a program or a unit that one of the `earlier` changes names.
     init(of act: Action, followsChange: Bool, earlier: Set<String>) {
         if let become = act.setting.become, act.effectClass.isMutating, act.repeating != .never {
             self.receipts = become.receipts ?? ".selfheal"
@@ -51,9 +59,9 @@ struct StartConditions {
         self.program = first
         self.operand = Self.operand(in: words).flatMap { canFind($0) ? $0 : nil }
         if let unit = ServiceDriver(command: words)?.unit, Self.isPlain(unit),
-            earlier.isDisjoint(with: [unit, "\(unit).service", "install", "daemon-reload"])
+            earlier.isDisjoint(with: [unit, "\(unit).service"])
         {
-            self.unit = unit
+            (self.unit, self.mayGetUnit) = (unit, followsChange)
         }
         if first == "sudo" || first.hasSuffix("/sudo"), let (options, command) = Self.parse(sudo: words.dropFirst()) {
             let known =
@@ -117,8 +125,10 @@ struct StartConditions {
     }
 
     /// Reads the output of ``query``.
-    func obstacle(in output: String) -> String? {
-        Obstacle(rawValue: String(output.dropLast())).map(self.text)
+    func obstacle(in output: String) -> Finding? {
+        Obstacle(rawValue: String(output.split(separator: "\n").last ?? "")).map {
+            Finding(text: self.text(of: $0), isCertain: $0 != .unit || !self.mayGetUnit)
+        }
     }
 
     /// The obstacle for the engine's user on this machine, whose sudo rules are not read.

@@ -36,7 +36,7 @@ extension Store {
             guard let machine = try? await StoredRun(id: RunID(run.id), store: self).machine(), isMeant(machine) else {
                 continue
             }
-            let step = machine.runningSteps.last.map { " at '\($0)'" } ?? ""
+            let step = machine.runningSteps.last.map { " at \(machine.name(ofPlace: $0.text))" } ?? ""
             let nodes = machine.leftovers.stopped.map(\.node)
             lines.append(
                 "\(run.id) (\(run.runbook))\(step)\(nodes.isEmpty ? "" : "; out of service: \(nodes.abbreviatedList)")"

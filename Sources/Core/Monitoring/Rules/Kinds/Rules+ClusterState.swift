@@ -71,7 +71,7 @@ extension Rules {
             guard start.runbook.plan.isForMassFailure else {
                 let remedy =
                     start.cause.isCondition
-                    ? ". If they have no common cause, repair them manually, as in: \(start.command)"
+                    ? ". If they have no common cause, repair each manually, beginning with: \(start.command)"
                     : ", and the runbook does not set 'mass_failure: true'"
                 return .wait(share + remedy, until: .unknown)
             }
