@@ -113,4 +113,16 @@ import Testing
         changes.addressFollowUps(in: rows + [rows[1].copy(for: "pager")], to: ["app", "pager"], at: outbox.now)
         #expect(changes.added.map(\.channel) == ["pager"])
     }
+
+    @Test func `a failure does not overtake the answer before it`() {
+        var fixture = SchedulerFixture()
+        var rows = ["question", "answer", "failure"].map { fixture.row($0, of: "run", .critical) }
+        (rows[1].channel, rows[1].message.kind) = ("", .approvalClosed)
+        for index in rows.indices { rows[index].number = Int64(index + 1) }
+        var changes = OutboxChanges()
+        changes.addressFollowUps(in: rows, to: ["a"], at: fixture.now)
+        fixture.add([rows[0], rows[2]] + changes.added)
+        fixture.run(until: 10)
+        #expect(fixture.sentIDs == ["question", "answer", "failure"])
+    }
 }

@@ -43,12 +43,24 @@ struct ChannelQueue: Sendable {
 
     mutating func add(_ row: OutboxRow, at now: Instant, _ out: inout Decisions) {
         let since = max(now, row.notBefore ?? now)
-        self.entries.append(Entry(row: row, since: since, nextAttempt: since))
+        self.entries.insert(Entry(row: row, since: since, nextAttempt: since), at: self.place(of: row))
         if self.entries.count > OutboxLimits.queueLength, row.isRoutine {
             let reason = "\(OutboxLimits.queueLength) notifications are already queued for this channel"
             self.fail(self.entries.count - 1, "\(reason); check why it is slow", endingAt: now, &out)
             self.entries.removeLast()
         }
+    }
+
+    /// Puts a follow-up before the later messages of its incident, because a failure wakes people only after the answer.
+    private func place(of row: OutboxRow) -> Int {
+        guard let last = row.follows else {
+            return self.entries.count
+        }
+        return self.entries.firstIndex {
+            $0.row.number > last && $0.row.message.incident == row.message.incident
+                && $0.row.recipients == row.recipients
+                && !$0.row.message.kind.isFollowUp && !$0.isSending
+        } ?? self.entries.count
     }
 
     mutating func withdraw(_ id: String, at now: Instant, _ out: inout Decisions) {

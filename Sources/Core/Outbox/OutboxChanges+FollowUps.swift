@@ -31,6 +31,7 @@ extension OutboxChanges {
                     recipients: row.recipients
                 )
                 copy.id += " after \(row.number)"
+                copy.follows = row.number
                 self.added.append(copy)
             }
             if followUp.message.kind == .resolved {

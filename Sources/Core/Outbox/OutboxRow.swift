@@ -56,6 +56,8 @@ package struct OutboxRow: Hashable, Sendable, Codable {
     package var level: Int?
     /// The channel that failed, if this is a copy for its fallback.
     package var fallbackOf: String?
+    /// For the copy of a follow-up, the number of the last message before it; later ones may be stored before the copy.
+    var follows: Int64?
 
     package var state = State.pending
     package var attempts = 0
@@ -166,6 +168,7 @@ package struct OutboxRow: Hashable, Sendable, Codable {
         case escalation = "escalation"
         case level = "level"
         case fallbackOf = "fallback_of"
+        case follows = "follows"
         case state = "state"
         case attempts = "attempts"
         case failures = "failures"

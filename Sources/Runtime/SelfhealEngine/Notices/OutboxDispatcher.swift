@@ -246,25 +246,32 @@ package final class OutboxDispatcher: Sendable {
         guard inbox.hasNewRows else {
             return
         }
-        let rows = try await self.store.pendingRows(after: lastNumber)
-        let addressees = channels.withFollowUps
-        let incidents = rows.filter { $0.channel.isEmpty || $0.fallbackOf != nil }
-        var followUps = OutboxChanges()
-        for incident in Set(incidents.map(\.message.incident)) {
-            let history = try await self.store.outbox(.incident(incident))
-            // A follow-up that arrived after the read above is addressed in the next pass.
-            let known = history.filter { $0.number <= rows.last?.number ?? 0 }
-            followUps.addressFollowUps(in: known, to: addressees, at: self.clock.now)
+        var hasCopies = true
+        // The copies of a follow-up must be queued before a later message of its incident is sent.
+        while hasCopies {
+            let rows = try await self.store.pendingRows(after: lastNumber)
+            let followUps = try await self.addressingFollowUps(among: rows, to: channels.withFollowUps)
+            await self.submit(followUps)
+            scheduler.add(rows.filter { !$0.channel.isEmpty }, at: self.clock.now)
+            (lastNumber, hasCopies) = (rows.last?.number ?? lastNumber, !followUps.added.isEmpty)
         }
-        await self.submit(followUps)
-        scheduler.add(rows.filter { !$0.channel.isEmpty }, at: self.clock.now)
-        lastNumber = rows.last?.number ?? lastNumber
         for key in inbox.cancelledKeys {
             // A fallback's copy may have been stored just after the cancellation.
             let cancelled = try await self.store.outbox(.escalation(key))
                 .filter { $0.state == .cancelled || $0.fallbackOf != nil }
             scheduler.withdraw(cancelled, at: self.clock.now)
         }
+    }
+
+    private func addressingFollowUps(among rows: [OutboxRow], to channels: Set<String>) async throws -> OutboxChanges {
+        var followUps = OutboxChanges()
+        for incident in Set(rows.filter { $0.channel.isEmpty || $0.fallbackOf != nil }.map(\.message.incident)) {
+            let history = try await self.store.outbox(.incident(incident))
+            // A follow-up that arrived after these rows is addressed in the next pass.
+            let known = history.filter { $0.number <= rows.last?.number ?? 0 }
+            followUps.addressFollowUps(in: known, to: channels, at: self.clock.now)
+        }
+        return followUps
     }
 
     private func publish(_ decisions: OutboxScheduler.Decisions, to observer: (@Sendable (Event) -> Void)?) {
