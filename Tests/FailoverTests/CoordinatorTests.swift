@@ -119,7 +119,7 @@ import Testing
         try await coordinator.put("lock", "new")
         let resumed = try await project.run("resume")
         let timeline = try await project.run("show").output
-        #expect(timeline.contains("write_\(kind.rawValue)") && timeline.contains("back_off"), "\(resumed)\(timeline)")
+        #expect(timeline.contains("write \(kind.rawValue)") && timeline.contains("back off"), "\(resumed)\(timeline)")
         #expect(resumed.runOutcome == (action == "release" ? "succeeded" : "failed"), "\(resumed)")
         #expect(try await coordinator.value("lock") == "new")
         #expect(try await coordinator.value("consumers") == nil)

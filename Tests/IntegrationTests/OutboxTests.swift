@@ -70,8 +70,10 @@ extension IntegrationTests {
             let next = try Running(project.arguments(["serve"]))
             defer { next.signal(SIGKILL) }
             try await waitUntil("the delivery") { try await Self.queue(of: project).isEmpty }
-            let requests = receiver.requests.withLock { $0 }
-            #expect(requests.last?.isAccepted == true && requests[0].key != nil)
+            // If the first daemon has stored the problem, the second also reports its end.
+            let all = receiver.requests.withLock { $0 }
+            let requests = all[...(try #require(all.firstIndex { $0.isAccepted }))]
+            #expect(requests[0].key != nil)
             #expect(requests.allSatisfy { $0.key == requests[0].key && $0.body == requests[0].body })
             #expect(requests[0].body.contains("configuration is invalid"))
         }

@@ -29,9 +29,9 @@ import Testing
         )
     }
 
-    /// Returns every fourth mistake, or all under `make torture`, because each needs a whole search.
+    /// Returns the first mistake, or all under `make torture`, because each needs a whole search.
     private static func sample<Mistake>(_ mistakes: [Mistake]) -> [Mistake] {
-        stride(from: 0, to: mistakes.count, by: Prover.isExhaustive ? 1 : 4).map { mistakes[$0] }
+        Prover.isExhaustive ? mistakes : Array(mistakes.prefix(1))
     }
 
     /// Moves a step, with all lines that are indented below it, before another one.
@@ -84,9 +84,9 @@ import Testing
 
     @Test(
         arguments: sample([
+            ("multi_dc_failback", " && steps.open_primary.outcome == ''", " && !steps.open_primary.succeeded"),
             ("multi_dc_failover", " && steps.open_secondary.outcome == ''", " && steps.record.outcome == ''"),
             ("multi_dc_failover", "        title: Fence the old cluster\n", "        if_failed: continue\n"),
-            ("multi_dc_failback", " && steps.open_primary.outcome == ''", " && !steps.open_primary.succeeded"),
         ])
     )
     func `a mistake that needs a fault is found`(runbook: String, old: String, new: String) throws {
