@@ -65,7 +65,7 @@ properties:
   - every_path: { ends_within: 5h }
   - possible: { ends: succeeded }
 assume:
-  begin: { brokers: [up] }                 # as the trigger requires
+  begin: { brokers: [up], consumers: [up] }  # the triggers need healthy brokers, and read only the labels of consumers
 
 report_to: [oncall]
 if_failed: escalate

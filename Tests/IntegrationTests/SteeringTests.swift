@@ -175,7 +175,7 @@ struct SteeringTests {
         #expect(answer.output.contains(hasFailed ? "is paused" : "cancelled without a rollback"), "\(answer)")
         try site.set("b.wait", false)
         if hasFailed {
-            try await run.says("b succeeded")
+            try await run.says("b: succeeded")
             #expect(try await site.project.run("cancel", id).status == 0)
         }
         #expect(try await run.end().status != 0 && site.ledger == "a b z")

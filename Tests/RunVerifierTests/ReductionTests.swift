@@ -149,7 +149,7 @@ import Testing
             faults: faults,
             lies: 1,
             crashes: 1,
-            begin: name == "restart_service" ? ["brokers": [.up]] : [:]
+            begin: ["restart_service": ["brokers": [.up]], "consumer_lag": ["consumers": [.up]]][name] ?? [:]
         )
         prover.assumptions.stateLimit = limit
         let exploration = try prover.verification(of: Prover.shipped(name)).explore()

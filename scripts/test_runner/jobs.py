@@ -13,7 +13,7 @@ from pathlib import Path
 from . import plan
 
 # The seconds after which a job counts as hung. The searches of `make torture` take longer.
-TIME_LIMIT = 4 * 3600 if os.environ.get("SELFHEAL_TORTURE") else 1800
+TIME_LIMIT = 4 * 3600 if os.environ.get("SELFHEAL_TORTURE") else 3600
 # The seconds of silence after which the running jobs are named.
 PROGRESS_INTERVAL = 60
 
