@@ -28,7 +28,6 @@ targets:
 define:
   hosts: consumers.filter(c, !('group' in c.labels) || c.labels.group == parameters.group)
   cluster_is_healthy: "!brokers.exists(b, has_symptom(b, 'focus') || has_symptom(b, 'hanging_transaction'))"
-  lagging_group_has_hosts: consumers.exists(c, !('group' in c.labels) || c.labels.group == symptom(broker, 'lagging_group'))
   acceptable_lag: >-
     parameters.remaining_percent == 0 ? parameters.most
     : math.greatest(parameters.most, int(steps.lag.results[0].stdout.trim()) * parameters.remaining_percent / 100)
@@ -39,14 +38,18 @@ triggers:
   # The symptom is the age of the oldest unread record, so the run measures against the lag that it finds.
   - title: A consumer group lags on a healthy cluster
     for_each: { as: broker, in: brokers }
-    condition: has_symptom(broker, 'lagging_group') && cluster_is_healthy && lagging_group_has_hosts
+    condition: >-
+      has_symptom(broker, 'lagging_group') && cluster_is_healthy
+      && consumers.exists(c, !('group' in c.labels) || c.labels.group == symptom(broker, 'lagging_group'))
     parameters: &lagging { group: "symptom(broker, 'lagging_group')", most: "0", remaining_percent: "20" }
     for: parameters.lagging_for
     cooldown: 1h
     limit: 6 per 24h
   - title: A group without configured hosts lags on a healthy cluster
     for_each: { as: broker, in: brokers }
-    condition: has_symptom(broker, 'lagging_group') && cluster_is_healthy && !lagging_group_has_hosts
+    condition: >-
+      has_symptom(broker, 'lagging_group') && cluster_is_healthy
+      && !consumers.exists(c, !('group' in c.labels) || c.labels.group == symptom(broker, 'lagging_group'))
     parameters: *lagging
     objection: "''"                        # the run can only read and warn, and the group may be abandoned
     for: parameters.lagging_for

@@ -199,7 +199,7 @@ import WatchSettings
         watching.answer(["problem": .string("connected, but the response timed out")], from: "n1")
         watching.wait(.minutes(11))
         let told = watching.notified.joined(separator: "\n")
-        #expect(told.contains("Unresponsive: n1") && !told.lowercased().contains("unreachable"), "\(told)")
+        #expect(told.contains("n1 is unresponsive") && !told.lowercased().contains("unreachable"), "\(told)")
         #expect(watching.launches.isEmpty)
     }
 }

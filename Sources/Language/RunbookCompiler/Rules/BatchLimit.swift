@@ -28,7 +28,7 @@ enum BatchLimit {
         key: String,
         _ sizes: [Spanned<CountSyntax>]
     ) -> [Diagnostic] {
-        let excess = sizes.enumerated().first { index, size in
+        let excess = sizes.enumerated().reversed().first { index, size in
             let isExceeded = self.isExceeded(by: size.value.count, isFirst: index == 0)
             return NodeTurn(during: .stops).nextViolates(.fewAtOnce, inSameBatch: isExceeded)
         }
