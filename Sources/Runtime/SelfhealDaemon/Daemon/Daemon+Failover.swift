@@ -27,8 +27,10 @@ extension Daemon {
         var hasReportedReturn = false
         /// The cluster that the coordinator named when it was last read.
         var active: String?
-        /// The last time at which a move held the lock.
-        var lockedAt: Instant?
+        /// The last time at which a move held the lock, or its run was still waiting for the new mirror.
+        var movedAt: Instant?
+        /// The unfinished run of this daemon that last held the lock.
+        var mover: String?
         /// The partition counts in the coordinator's copy of the measurement, its time, and the least time until the next.
         var published: (topics: [String: Int], at: Instant, pause: Milliseconds)?
     }
@@ -111,10 +113,13 @@ extension Daemon {
             // Writes to the passive cluster can be seen only while both clusters are read.
             let passive: [Risk.Kind] = found.measurement == nil ? [] : [.passiveWrites]
             self.report(found.risks, among: passive, &watch)
-            if let lock = found.lock {
-                watch.lockedAt = self.now
+            if let run = found.lock ?? watch.mover {
+                watch.movedAt = self.now
+                watch.mover = (try? await self.engine.unfinished())?.first { $0.id == run }?.id
+            }
+            if found.lock != nil {
                 // A run that holds the lock stops and starts mirrors, and reports on its own.
-                let isOwn = (try? await self.engine.unfinished())?.contains { $0.id == lock } ?? false
+                let isOwn = watch.mover != nil
                 self.report(found.risks, among: found.isHandedOver && !isOwn ? [.revivedMirror] : [], &watch)
                 return self.report(isOwn ? [] : found.obstacles, among: [.coordinator], &watch)
             }
@@ -135,7 +140,7 @@ extension Daemon {
             }
             await self.publish(found, to: site, &watch)
             let canary = found.loss == nil ? nil : await site.testWrites(to: direction.target)
-            let isSettling = watch.lockedAt.map { self.now.elapsed(since: $0) < site.settings.staleAfter } == true
+            let isSettling = watch.movedAt.map { self.now.elapsed(since: $0) < site.settings.staleAfter } == true
             let settled = others.filter { !isSettling || !$0.followsMove }
             let risks =
                 found.obstacles + found.risks + [await site.mirrorBack(direction), canary].compactMap { $0 }
