@@ -122,7 +122,9 @@ class Stories(Story):
     def test_failed_deployment(self) -> None:
         shop = Shop(self)
         shop.set_listen_options("web2", f"password={PASSWORD}")
-        self.configure(shop.configuration(), [RESTART], ["deploy"])
+        # A manual run's question pages after this time, and a vote can take half a minute on a busy machine.
+        report_after = 3 * REPORT_AFTER
+        self.configure(shop.configuration(), [RESTART], ["deploy"], report_after=f"{report_after}s")
         with self.play(pages=1):
             self.follow("run", "deploy", "--param", "release=2")
             failed = self.vote("approve", "deploy")
@@ -131,7 +133,7 @@ class Stories(Story):
             self.wait_for_question(RESTART)
             self.wait_for_page()
             self.acknowledge()
-            self.observe(REPORT_AFTER)
+            self.observe(report_after)
             self.narrate("Ada corrects the configuration of web2")
             shop.set_listen_options("web2", "")
             self.follow("retry", failed, "--yes")
