@@ -110,17 +110,7 @@ extension PlanState {
 
     /// The ``displayName``, with an id as separate words.
     package var words: String {
-        self.shownTitle ?? (self.origin == nil ? self.step.text.spaced : self.commandWords ?? self.action.caption)
-    }
-
-    /// The words of a command's generated id, as in `Run webctl drain`, which tell it from the other commands.
-    private var commandWords: String? {
-        guard case .run(let action) = self.action, case .command = action.command, action.file == nil,
-            self.step.text.trimmingPrefix("run").contains(where: \.isLetter)
-        else {
-            return nil
-        }
-        return self.step.text.spaced.capitalizingFirstLetter
+        self.shownTitle ?? (self.origin == nil ? self.step.text.spaced : self.action.caption)
     }
 
     /// Returns its name in the reasons of unknown values; the digests of released runs may cover their ids.
