@@ -114,15 +114,17 @@ import Testing
         #expect(changes.added.map(\.channel) == ["pager"])
     }
 
-    @Test func `a failure does not overtake the answer before it`() {
+    @Test(arguments: [["a"], []]) func `a follow-up keeps its place among the messages`(threads: [String]) {
         var fixture = SchedulerFixture()
-        var rows = ["question", "answer", "failure"].map { fixture.row($0, of: "run", .critical) }
-        (rows[1].channel, rows[1].message.kind) = ("", .approvalClosed)
+        var rows = ["question", "remark", "answer", "failure"].map {
+            fixture.row($0, of: "run", $0 == "remark" ? .info : .critical)
+        }
+        (rows[2].channel, rows[2].message.kind) = ("", .approvalClosed)
         for index in rows.indices { rows[index].number = Int64(index + 1) }
         var changes = OutboxChanges()
-        changes.addressFollowUps(in: rows, to: ["a"], at: fixture.now)
-        fixture.add([rows[0], rows[2]] + changes.added)
+        changes.addressFollowUps(in: rows, to: Set(threads), at: fixture.now)
+        fixture.add([rows[0], rows[1], rows[3]] + changes.added)
         fixture.run(until: 10)
-        #expect(fixture.sentIDs == ["question", "answer", "failure"])
+        #expect(fixture.sentIDs == ["question", "remark", "answer", "failure"])
     }
 }

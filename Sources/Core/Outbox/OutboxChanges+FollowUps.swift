@@ -31,7 +31,7 @@ extension OutboxChanges {
                     recipients: row.recipients
                 )
                 copy.id += " after \(row.number)"
-                copy.follows = row.number
+                copy.follows = max(row.number, followUp.number)
                 self.added.append(copy)
             }
             if followUp.message.kind == .resolved {

@@ -56,7 +56,7 @@ package struct OutboxRow: Hashable, Sendable, Codable {
     package var level: Int?
     /// The channel that failed, if this is a copy for its fallback.
     package var fallbackOf: String?
-    /// For the copy of a follow-up, the number of the last message before it; later ones may be stored before the copy.
+    /// For the copy of a follow-up, the number of the last row before it; later ones may be stored before the copy.
     var follows: Int64?
 
     package var state = State.pending
