@@ -133,9 +133,9 @@ import Testing
         let run = try #require(try await service.engine.unfinished().first).id
         let store = try SQLiteStore.open(directory: "\(directory)/store", mode: .readOnly)
         // The report can arrive before the run has journaled the result.
-        let kinds: [String] = try await Service.wait("the second record") {
+        let kinds: [String] = try await Service.wait("the third record") {
             let records = try await store.records(of: run, from: 1)
-            return records.count > 1 ? records.map(\.kind) : nil
+            return records.count > 2 ? records.map(\.kind) : nil
         }
         #expect(kinds == ["run.started", "gate.forecasted", "notice.told"])
         await store.close()
