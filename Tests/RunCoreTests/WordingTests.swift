@@ -33,4 +33,15 @@ import Testing
         let subject = isFirstRelease ? "'steps.look.results[0].serving'" : "the condition"
         #expect(effects.first?.contains("\(subject) \(phrase): ") == true, "\(effects)")
     }
+
+    @Test(arguments: [
+        ("/usr/bin/webctl, drain, now", "Run webctl drain"), ("login, password=hunter", "Run login"),
+        ("psql, 'postgres://app:hunter@db/shop'", "Run psql"), ("mysql, -phunter", "Run mysql"),
+    ])
+    func `an unnamed command is called by its program, without credentials`(command: String, name: String) throws {
+        let run = try Transcript(
+            "runbook: names\nsteps: [{ run: { local: true, command: [\(command)], effect: reads } }]"
+        )
+        #expect(run.binding.plan.states.first?.state.words == name)
+    }
 }

@@ -110,7 +110,8 @@ extension PlanState {
 
     /// The ``displayName``, with an id as separate words.
     package var words: String {
-        self.shownTitle ?? (self.origin == nil ? self.step.text.spaced : self.action.caption)
+        self.shownTitle
+            ?? (self.origin == nil ? self.step.text.spaced : self.action.programCaption ?? self.action.caption)
     }
 
     /// Returns its name in the reasons of unknown values; the digests of released runs may cover their ids.
@@ -155,6 +156,26 @@ extension PlanState {
 }
 
 extension PlanAction {
+    /// A command's program and subcommand, as in `Run webctl drain`; its other arguments may be credentials.
+    fileprivate var programCaption: String? {
+        guard case .run(let action) = self, action.file == nil else {
+            return nil
+        }
+        var words = action.scriptFile.map { [$0.path] + $0.arguments.map(\.text) } ?? []
+        if case .command(let templates) = action.command {
+            words = templates.map(\.text)
+        }
+        guard let program = words.first?.split(separator: "/").last,
+            program.allSatisfy({ $0.isLetter || $0.isNumber || "._-".contains($0) })
+        else {
+            return nil
+        }
+        let subcommand = words.dropFirst().prefix(1).filter { word in
+            word.first?.isLowercase == true && word.allSatisfy { $0.isLowercase || $0 == "-" }
+        }
+        return (["Run", String(program)] + subcommand).joined(separator: " ")
+    }
+
     /// The name of a step that has neither a title nor an id.
     fileprivate var caption: String {
         switch self {
