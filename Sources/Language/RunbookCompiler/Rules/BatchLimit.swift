@@ -29,8 +29,7 @@ enum BatchLimit {
         _ sizes: [Spanned<CountSyntax>]
     ) -> [Diagnostic] {
         let excess = sizes.enumerated().reversed().first { index, size in
-            let isExceeded = self.isExceeded(by: size.value.count, isFirst: index == 0)
-            return NodeTurn(during: .stops).nextViolates(.fewAtOnce, inSameBatch: isExceeded)
+            self.isExceeded(by: size.value.count, isFirst: index == 0)
         }
         let message = "'\(step.name.value)' takes \(self.nodes) down at the same time"
         return excess.map { [.advice(code, message, at: $1.span, help: "write \(key): \(self.remedy)")] } ?? []
@@ -41,7 +40,7 @@ enum BatchLimit {
         // With enough nodes, any percentage exceeds one.
         case (.oneMember, _): count.resolved(of: TargetCount.limit) > 1
         case (.allButOne(let role), .percent) where role.isFiltered: false
-        case (.allButOne(let role), _): isFirst && role.size > 1 && count.resolved(of: role.size) >= role.size
+        case (.allButOne(let role), _): isFirst && TakedownRule.isTooMany(count.resolved(of: role.size), of: role.size)
         }
     }
 

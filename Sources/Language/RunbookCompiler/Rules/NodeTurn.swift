@@ -29,10 +29,9 @@ struct NodeTurn: Equatable {
         return turn
     }
 
-    /// Whether it violates a rule to take down the next node now, after the first or in the same batch.
-    func nextViolates(_ rule: SharedRule, inSameBatch: Bool = false) -> Bool {
-        let width = inSameBatch ? 2 : 1
+    /// Whether it violates a rule to take down the next node now.
+    func nextViolates(_ rule: SharedRule) -> Bool {
         let role = Self.node | Self.next
-        return self.rule.violation(takingDown: Self.next, of: role, isWholeRole: true, width: width)?.rule == rule
+        return self.rule.violation(takingDown: Self.next, of: role, isWholeRole: true, width: 1)?.rule == rule
     }
 }

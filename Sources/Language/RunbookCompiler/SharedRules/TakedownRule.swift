@@ -63,6 +63,11 @@ package struct TakedownRule: Hashable, Sendable {
         self.stopped &= ~nodes
     }
 
+    /// Whether a role loses its service with this many nodes down; one with a single node cannot be rolled.
+    static func isTooMany(_ down: Int, of size: Int) -> Bool {
+        size > 1 && down >= size
+    }
+
     /// Judges the takedown of a node by a step that is written to take down `width` nodes of its group at once.
     package func violation(
         takingDown node: Nodes,
@@ -74,7 +79,7 @@ package struct TakedownRule: Hashable, Sendable {
         guard group & node != 0, others != 0 else {
             return nil
         }
-        let isTotal = isWholeRole && others | node == group
+        let isTotal = isWholeRole && Self.isTooMany((others | node).nonzeroBitCount, of: group.nonzeroBitCount)
         guard width() > others.nonzeroBitCount else {
             return Violation(rule: .backBeforeNext, others: others, isTotal: isTotal)
         }
