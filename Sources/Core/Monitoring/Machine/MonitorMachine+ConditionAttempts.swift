@@ -181,11 +181,7 @@ extension MonitorMachine {
             .unfixed,
             "run \(last.run) \(ending), and the trigger has not cleared; see 'selfheal show \(last.run)'"
         )
-        let isDiagnosis =
-            last.outcome == .escalated && !last.hasActed && problem.nodes.isEmpty && runbook.plan.severity != .critical
-            && self.runs.last { $0.run == last.run }?.remarks.lastPage != nil
-        // After a denial, or a run that has only read and reported, an outage pages by its own rules.
-        if last.isDismissed != true, !isDiagnosis {
+        if last.shouldHaveHelped(isUrgent: !problem.nodes.isEmpty || runbook.plan.severity == .critical) {
             let event = IncidentEvent.unhelped(
                 last,
                 runbook: runbook.name,

@@ -163,6 +163,7 @@ extension ProblemMachine {
                     String(Briefing(String($0.prefix(500))).line.droppingFullStop)
                 } : nil,
             isDismissed: remarks.isDismissed(outcome) ? true : nil,
+            isDiagnosis: outcome == .escalated && !remarks.hasActed && remarks.lastPage != nil ? true : nil,
             isRepeat: known.isEmpty ? nil : true
         )
         self.open[key]?.work.ended = known.suffix(Self.endedRunLimit - 1) + [ended]

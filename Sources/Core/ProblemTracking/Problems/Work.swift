@@ -21,12 +21,19 @@ package struct Work: Hashable, Sendable {
         package internal(set) var error: String?
         /// Whether a person has ended it without harm; `nil` means `false`.
         package internal(set) var isDismissed: Bool?
+        /// Whether it has only read, and then reported its findings; `nil` means `false`.
+        var isDiagnosis: Bool?
         /// Whether its problem had an earlier run; `nil` means `false`.
         var isRepeat: Bool?
 
         /// Whether it may have left a change half done.
         package var hasFailedHalfway: Bool {
             self.hasActed && self.hasFailed
+        }
+
+        /// Whether it should have ended its condition; a diagnosis is enough for one that is not urgent.
+        package func shouldHaveHelped(isUrgent: Bool) -> Bool {
+            self.isDismissed != true && (isUrgent || self.isDiagnosis != true)
         }
 
         var hasFailed: Bool {
@@ -48,6 +55,7 @@ package struct Work: Hashable, Sendable {
             case leftBehind = "left_behind"
             case error = "error"
             case isDismissed = "is_dismissed"
+            case isDiagnosis = "is_diagnosis"
             case isRepeat = "is_repeat"
         }
     }
