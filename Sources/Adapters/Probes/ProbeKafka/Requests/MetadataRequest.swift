@@ -126,8 +126,10 @@ struct MetadataRequest: KafkaRequest {
         let name = try reader.readNullableString() ?? ""
         let id = version >= 10 ? try reader.readUUID() : nil
         _ = try reader.readBool()  // internal
+        let count = try reader.readCount(ofAtLeast: 18) ?? 0
         var partitions: [Partition] = []
-        for _ in 0..<(try reader.readCount(ofAtLeast: 18) ?? 0) {
+        partitions.reserveCapacity(count)
+        for _ in 0..<count {
             partitions.append(try self.partition(from: &reader, version))
         }
         if version >= 8 { _ = try reader.readInt32() }
@@ -162,7 +164,9 @@ struct MetadataRequest: KafkaRequest {
         )
         if self.keepsReplicas || partition.isDegraded {
             partition.replicaIDs = try lists.readBrokerIDs()
-            partition.inSyncIDs = try lists.readBrokerIDs()
+            let inSyncIDs = try lists.readBrokerIDs()
+            // Equal lists share their storage.
+            partition.inSyncIDs = inSyncIDs == partition.replicaIDs ? partition.replicaIDs : inSyncIDs
         }
         return partition
     }
@@ -187,8 +191,12 @@ struct MetadataRequest: KafkaRequest {
 
 extension KafkaReader {
     mutating func readBrokerIDs() throws(KafkaWireError) -> [Int32] {
+        guard let count = try self.readCount(ofAtLeast: 4), count > 0 else {
+            return []
+        }
         var ids: [Int32] = []
-        for _ in 0..<(try self.readCount(ofAtLeast: 4) ?? 0) {
+        ids.reserveCapacity(count)
+        for _ in 0..<count {
             ids.append(try self.readInt32())
         }
         return ids

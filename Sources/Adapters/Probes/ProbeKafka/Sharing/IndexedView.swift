@@ -21,6 +21,7 @@ package struct IndexedView: Sendable {
     private let common: [Position]
     /// The other partitions, by the brokers that have them.
     private let own: [Int32: [Position]]
+    private let failedTopics: [MetadataRequest.Topic]
 
     init(_ view: ClusterView) {
         var (common, own, isDegraded): ([Position], [Int32: [Position]], Bool) = ([], [:], false)
@@ -38,6 +39,7 @@ package struct IndexedView: Sendable {
             }
         }
         (self.view, self.digest, self.isDegraded, self.common, self.own) = (view, view.digest, isDegraded, common, own)
+        self.failedTopics = view.topics.filter { $0.error != .none }
     }
 
     /// The brokers that are listed or have replicas.
@@ -47,7 +49,7 @@ package struct IndexedView: Sendable {
     func part(of member: Int32?) -> ClusterView {
         var part = self.view
         part.wholeDigest = self.digest
-        part.topics = self.view.topics.filter { $0.error != .none }
+        part.topics = self.failedTopics
         var last: Int32?
         for position in (self.common + (member.flatMap { self.own[$0] } ?? [])).sorted() {
             let topic = self.view.topics[Int(position.topic)]
