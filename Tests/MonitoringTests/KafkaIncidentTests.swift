@@ -103,4 +103,30 @@ import WatchSettings
         site.fixture.wait(.minutes(30))
         #expect(!site.fixture.notices.contains { $0.severity == .critical }, "\(site.fixture.notified)")
     }
+
+    @Test func `two crashes within a minute are one incident, also if a trigger sees the first before the monitor`()
+        throws
+    {
+        var site = try KafkaSite(every: .seconds(3)) { ($0.repairsUnattended, $0.downAfter) = (true, 3) }
+        site.fixture.wait(.seconds(30))
+        site.show(down: ["c1"], as: .crashed)
+        site.fixture.wait(.seconds(35))
+        site.show(down: ["c1", "c2"], as: .crashed)
+        site.fixture.wait(.minutes(3))
+        let pages = site.fixture.notices.filter { $0.severity == .critical }
+        #expect(Set(pages.map(\.incident)).count == 1, "\(site.fixture.notified)")
+    }
+
+    @Test func `the question about a running broker states its finding once`() throws {
+        var site = try KafkaSite { $0.repairsUnattended = true }
+        site.show(["b1": ["sick_leader"], "b2": ["lagging_follower"]])
+        site.fixture.wait(.minutes(5))
+        guard case .approve(let gate)? = site.fixture.launches.first?.plan[Plan.main].states[0].action else {
+            Issue.record("nobody is asked")
+            return
+        }
+        let text = gate.message.text
+        #expect(text.ranges(of: "b1 has dropped its followers").count <= 1 && text.contains("b1"), "\(text)")
+        #expect(!text.contains("reports repair"), "\(text)")
+    }
 }

@@ -156,7 +156,7 @@ extension MonitorMachine {
         if let why {
             var summary = reason
             if case .condition(let firing) = asker {
-                summary = self.summary(of: firing, of: runbook) ?? reason
+                summary = self.summary(of: firing, of: runbook) ?? self.problems.open[key]?.summary ?? reason
             }
             guard !self.settings.entryApprovers.isEmpty else {
                 let obstacle =

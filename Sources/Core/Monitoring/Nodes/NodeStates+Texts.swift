@@ -27,7 +27,10 @@ extension NodeStates {
 
     /// Returns a sentence, without its period, with the first findings or else the service manager's first cause.
     func cause(among nodes: [NodeName]) -> String? {
-        let findings = nodes.compactMap { self[$0].finding?.printable }.prefix(Self.findingsListed)
+        var seen: Set<String> = []
+        let findings = nodes.compactMap { self[$0].finding?.printable }.filter { seen.insert($0).inserted }.prefix(
+            Self.findingsListed
+        )
         guard findings.isEmpty else {
             return "Cause: \(findings.joined(separator: "; "))"
         }

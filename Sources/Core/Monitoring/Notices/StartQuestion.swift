@@ -24,7 +24,8 @@ struct StartQuestion {
     var text: String {
         let need = self.objection.map { "Approval is needed because \($0)." }
         let isRisk = self.objection.map(ProblemPhrase.dataRisk.begins) == true
-        let action = [isRisk ? nil : need, "Start '\(self.runbook)'?"].compactMap { $0 }.joined(separator: " ")
+        let isStated = isRisk || self.objection.map { self.situation.contains($0) } == true
+        let action = [isStated ? nil : need, "Start '\(self.runbook)'?"].compactMap { $0 }.joined(separator: " ")
         guard !isRisk else {
             // The gravest risk comes first.
             return Briefing(risk: need, action: Briefing(self.situation, action: action).line).line
@@ -36,7 +37,7 @@ struct StartQuestion {
     /// Shortens the cause in the middle, because it begins with its node and ends with the log's error.
     private func cause(within room: Int) -> String? {
         guard let cause = self.cause.map(Self.withoutRoutineLog),
-            self.objection?.contains(cause.trimmingPrefix("Cause: ")) != true
+            !(self.situation + (self.objection ?? "")).contains(cause.trimmingPrefix("Cause: "))
         else {
             return nil
         }

@@ -525,8 +525,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         guard isOver, self.evaluatedAt != nil, !self.plan.triggers.isEmpty else {
             return nil
         }
-        return
-            "its condition is no longer true\(subject == nil ? self.conditions.valuesText(of: 0) : " for these parameters")"
+        return "its condition is no longer true\(subject == nil ? "" : " for these parameters")"
     }
 }
 

@@ -47,6 +47,9 @@ extension ProblemMachine {
         let attempts = self.attemptsByTarget[node.name, default: []].compactMap { self.open[$0] }
             .filter { !isExcused && $0.nodes.isEmpty && since <= $0.since + Self.groupingWindow }
             .sorted { $0.key.text < $1.key.text }
+        if let first = attempts.first, !first.isReported, !self.isEscalating(first.incident) {
+            self.currentIncident(of: Problem.Key(.node, ""), orElse: first.incident)
+        }
         self.observeOutage(
             key,
             of: .node(identity: node.identity),

@@ -191,14 +191,19 @@ package struct ProblemMachine: Hashable, Sendable {
         }
         // A symptom that begins with the failure of a node is most likely a part of it.
         let kind = Problem.Key(key.source == .symptom ? .node : key.source, runbook: key.runbook, "")
+        return self.currentIncident(of: kind, orElse: self.newIncident(for: key))
+    }
+
+    /// Returns the incident that new problems of a kind join, which from now on is `new` if there was none.
+    @discardableResult
+    mutating func currentIncident(of kind: Problem.Key, orElse new: String) -> String {
         if let known = self.latest[kind], self.incidentSizes[known.key] != nil,
             self.now.elapsed(since: known.since) <= Self.groupingWindow
         {
             return known.key
         }
-        let incident = Incident(key: self.newIncident(for: key), since: self.now)
-        self.latest[kind] = incident
-        return incident.key
+        self.latest[kind] = Incident(key: new, since: self.now)
+        return new
     }
 
     private func newIncident(for key: Problem.Key) -> String {
