@@ -325,9 +325,10 @@ class Reassignment(Fault):
     TOPIC = "archive"
     victims = 0
     megabytes: ClassVar[int]
+    topic_settings: ClassVar[tuple[str, ...]] = ()
 
     def prepare(self) -> None:
-        self.lab.create_topic(self.TOPIC, [self.victim, self.second])
+        self.lab.create_topic(self.TOPIC, [self.victim, self.second], *self.topic_settings)
         self.lab.write(self.TOPIC, self.megabytes * 10, 100_000)
 
     def move_to(self, broker: int, bytes_per_second: int) -> None:

@@ -114,6 +114,8 @@ class Administration(Reassignment):
     is_harmless = True
     longest_write_pause = 30
     megabytes = 8
+    # The topic has two replicas, and would otherwise refuse writes during the roll.
+    topic_settings = ("min.insync.replicas=1",)
     NEW_TOPIC = "returns"
 
     def inject(self) -> None:

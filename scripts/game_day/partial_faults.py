@@ -27,6 +27,11 @@ class SickLeader(Fault):
         self.needs_approval[self.host] = time.time()
         self.lab.site.hosts[self.host].block(REPLICATION_PORT)
 
+    def needs_manual_repair(self) -> bool:
+        """Before Kafka 4, only the last in-sync replica can lead again, so its restart cannot get around the fault."""
+        is_restarted = any(each.began >= self.began and each.outcome == "succeeded" for each in self.daemon.runs())
+        return is_restarted and self.lab.distribution.version < "4"
+
     def repair(self) -> None:
         self.lab.site.hosts[self.host].unblock()
 
@@ -73,9 +78,16 @@ class CleanStop(Fault):
     runbooks = STARTS
     cause = r"was stopped|stopped (cleanly|on purpose|by)|clean stop|stop was requested"
 
+    def prepare(self) -> None:
+        """Enables the unit, because systemd forgets the stop of one that is not enabled."""
+        self.lab.site.hosts[self.host].run("systemctl", "add-wants", "multi-user.target", "kafka")
+
     def inject(self) -> None:
         self.needs_approval[self.host] = time.time()
         self.lab.broker(self.victim, "stop")
+
+    def clean_up(self) -> None:
+        self.lab.site.hosts[self.host].run("systemctl", "disable", "kafka")
 
 
 class SecondCrash(TwoStepFault):
