@@ -29,16 +29,25 @@ extension MonitorMachine {
             behind: firing.trigger,
             on: firing.node.flatMap { self.inventory[$0] }
         )
-        let values = nodes.isEmpty ? runbook.conditions.valuesText(of: firing.place) : ""
         let summary =
             nodes.isEmpty
-            ? ProblemMachine.headline(of: symptoms)
-                ?? (firing.trigger.title.flatMap { values.isEmpty ? nil : $0 }
-                    ?? "The trigger is true\(firing.parameterText)") + values
+            ? ProblemMachine.headline(of: symptoms) ?? self.text(of: firing, of: runbook, naming: named)
             : self.nodes.troubles(among: nodes).droppingFinalPeriod
         let attempt = Attempt(.condition(since: firing.since), targets: named, symptoms: symptoms.map(\.key))
         self.problems.observe(attempt, as: key, runbook.plan.severity, summary, on: nodes, since: firing.since)
         return key
+    }
+
+    /// Describes a firing that no outage explains, by the nodes with a finding or else by its condition's values.
+    private func text(of firing: WatchedRunbook.Firing, of runbook: WatchedRunbook, naming named: [NodeName]) -> String
+    {
+        let subjects = named.isEmpty && runbook.plan.isForMassFailure ? runbook.scope.sorted() : named
+        let found = subjects.filter { self.nodes[$0].finding != nil }
+        let values = runbook.conditions.valuesText(of: firing.place)
+        guard let title = firing.trigger.title, !values.isEmpty else {
+            return "The trigger is true\(firing.parameterText)\(values)"
+        }
+        return title + (found.isEmpty ? values : ": \(found.abbreviatedList)")
     }
 
     private static let summaryLimit = 200
