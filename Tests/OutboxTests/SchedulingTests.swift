@@ -123,7 +123,7 @@ import Testing
         for index in rows.indices { rows[index].number = Int64(index + 1) }
         var changes = OutboxChanges()
         changes.addressFollowUps(in: rows, to: Set(threads), at: fixture.now)
-        fixture.add([rows[0], rows[1], rows[3]] + changes.added)
+        fixture.scheduler.add([rows[0], rows[1], rows[3]] + changes.added, at: fixture.now)
         fixture.run(until: 10)
         #expect(fixture.sentIDs == ["question", "remark", "answer", "failure"])
     }
