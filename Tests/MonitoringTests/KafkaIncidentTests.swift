@@ -122,7 +122,7 @@ import WatchSettings
         site.show(["b1": ["sick_leader"], "b2": ["lagging_follower"]])
         site.fixture.wait(.minutes(5))
         guard case .approve(let gate)? = site.fixture.launches.first?.plan[Plan.main].states[0].action else {
-            Issue.record("nobody is asked")
+            Issue.record("the run has no entry gate")
             return
         }
         let text = gate.message.text
