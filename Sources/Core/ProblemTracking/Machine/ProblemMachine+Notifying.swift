@@ -233,10 +233,16 @@ extension ProblemMachine {
         let all = self.open.values.filter {
             self.usedIncidents.contains($0.incident) || !$0.work.runs.isEmpty || $0.outage != nil
         }
-        .map { (problem: $0, name: $0.key.text) }
-        .sorted { ($0.problem.since, $0.name) < ($1.problem.since, $1.name) }.map(\.problem)
-        var seen: Set<String> = []
-        let isEssential = all.map { seen.insert($0.incident).inserted || !$0.work.runs.isEmpty }
-        return zip(all, isEssential).filter(\.1).map(\.0) + zip(all, isEssential).filter { !$0.1 }.map(\.0)
+        // A problem is costly to copy, and every start of a run comes here, so only the indices are sorted.
+        let ranks = all.map { ($0.since, $0.key.text) }
+        var (seen, essential, others): (Set<String>, [Int], [Int]) = ([], [], [])
+        for index in all.indices.sorted(by: { ranks[$0] < ranks[$1] }) {
+            if seen.insert(all[index].incident).inserted || !all[index].work.runs.isEmpty {
+                essential.append(index)
+            } else {
+                others.append(index)
+            }
+        }
+        return (essential + others).map { all[$0] }
     }
 }

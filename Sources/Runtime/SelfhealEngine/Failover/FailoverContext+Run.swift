@@ -32,12 +32,11 @@ extension FailoverContext {
         let (primary, secondary) = configuration.failoverPair(
             or: (isReversed ? pair?.forward : nil) ?? binding.parameters
         )
-        self.init(
-            settings: Result { () throws(FailoverSettings.Invalid) in
+        self.init(holder: binding.failoverLockHolder.text) {
+            Result { () throws(FailoverSettings.Invalid) in
                 try FailoverSettings(values, primary: primary, secondary: secondary)
-            },
-            holder: binding.failoverLockHolder.text
-        )
+            }
+        }
         self.inheritsLock = binding.failoverLockHolder != binding.run
         self.usesSitePrograms = configuration.usesSitePrograms
         self.measurement = { source in

@@ -10,7 +10,8 @@ import SystemIO
 
 /// The inputs of the failover's probes and commands that the inventory does not have.
 package struct FailoverContext: Sendable {
-    package var settings: Result<FailoverSettings, FailoverSettings.Invalid>
+    /// Parses the settings, which most runs never need.
+    let settings: @Sendable () -> Result<FailoverSettings, FailoverSettings.Invalid>
     /// The name under which the lock is taken, or `nil` for a caller that only reads.
     package var holder: String?
     /// Whether the caller is a retry that skips taking the lock, because the holder took it.
@@ -24,7 +25,10 @@ package struct FailoverContext: Sendable {
     let member = Coordinator.Member()
     let listeners = KnownListeners()
 
-    package init(settings: Result<FailoverSettings, FailoverSettings.Invalid>, holder: String?) {
+    package init(
+        holder: String?,
+        settings: @escaping @Sendable () -> Result<FailoverSettings, FailoverSettings.Invalid>
+    ) {
         self.settings = settings
         self.holder = holder
     }
@@ -56,7 +60,7 @@ package struct FailoverSite: Sendable {
         guard let context = runner.failover else {
             throw FailoverProblem("it is available only in a runbook; use 'selfheal failover status'")
         }
-        (self.context, self.settings) = (context, try context.settings.mapError { FailoverProblem($0.message) }.get())
+        (self.context, self.settings) = (context, try context.settings().mapError { FailoverProblem($0.message) }.get())
         (self.runner, self.inventory, self.timeout) = (runner, inventory, timeout)
     }
 
