@@ -117,6 +117,18 @@ import WatchSettings
         #expect(Set(pages.map(\.incident)).count == 1, "\(site.fixture.notified)")
     }
 
+    @Test(arguments: [false, true])
+    func `brokers that crash together share the incident of their trigger`(isUnattended: Bool) throws {
+        var site = try KafkaSite(every: .seconds(3)) { ($0.repairsUnattended, $0.downAfter) = (isUnattended, 3) }
+        site.fixture.wait(.seconds(30))
+        site.show(down: ["b1", "b2", "b3"], as: .crashed)
+        site.fixture.wait(.minutes(13))
+        #expect(site.fixture.launches.map(\.plan.runbook) == ["cascade_failure"])
+        #expect(site.fixture.notices.contains { $0.severity == .critical })
+        let incidents = site.fixture.notices.map(\.incident) + site.fixture.launches.map(\.incident)
+        #expect(Set(incidents).count == 1, "\(site.fixture.notified)")
+    }
+
     @Test func `the question about a running broker states its finding once`() throws {
         var site = try KafkaSite { $0.repairsUnattended = true }
         site.show(["b1": ["sick_leader"], "b2": ["lagging_follower"]])

@@ -29,20 +29,21 @@ extension MonitorMachine {
             behind: firing.trigger,
             on: firing.node.flatMap { self.inventory[$0] }
         )
+        let subjects = named.isEmpty && runbook.plan.isForMassFailure ? runbook.scope.sorted() : named
+        let found = subjects.filter { self.nodes[$0].finding != nil }
         let summary =
             nodes.isEmpty
-            ? ProblemMachine.headline(of: symptoms) ?? self.text(of: firing, of: runbook, naming: named)
+            ? ProblemMachine.headline(of: symptoms) ?? self.text(of: firing, of: runbook, naming: found)
             : self.nodes.troubles(among: nodes).droppingFinalPeriod
-        let attempt = Attempt(.condition(since: firing.since), targets: named, symptoms: symptoms.map(\.key))
+        let targets = named.isEmpty ? found.filter { !self.isFailing($0) } : named
+        let attempt = Attempt(.condition(since: firing.since), targets: targets, symptoms: symptoms.map(\.key))
         self.problems.observe(attempt, as: key, runbook.plan.severity, summary, on: nodes, since: firing.since)
         return key
     }
 
     /// Describes a firing that no outage explains, by the nodes with a finding or else by its condition's values.
-    private func text(of firing: WatchedRunbook.Firing, of runbook: WatchedRunbook, naming named: [NodeName]) -> String
+    private func text(of firing: WatchedRunbook.Firing, of runbook: WatchedRunbook, naming found: [NodeName]) -> String
     {
-        let subjects = named.isEmpty && runbook.plan.isForMassFailure ? runbook.scope.sorted() : named
-        let found = subjects.filter { self.nodes[$0].finding != nil }
         let values = runbook.conditions.valuesText(of: firing.place)
         guard let title = firing.trigger.title, !values.isEmpty else {
             return "The trigger is true\(firing.parameterText)\(values)"

@@ -30,7 +30,8 @@ extension ProblemMachine {
     ) {
         // A condition on a whole role is not about a node that was reported long before it fired.
         let outages = nodes.compactMap { self.open[Problem.Key(node: $0)] }.filter {
-            !attempt.targets.isEmpty || !$0.isReported || since <= $0.since + Self.groupingWindow
+            !$0.isReported || since <= $0.since + Self.groupingWindow
+                || $0.nodes.contains(where: attempt.targets.contains)
         }
         let latest = outages.max { ($0.since, $0.key.subject) < ($1.since, $1.key.subject) }
         let incidents = [incident, latest?.incident] + attempt.symptoms.map { self.open[$0]?.incident }

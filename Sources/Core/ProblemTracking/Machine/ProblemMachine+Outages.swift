@@ -45,7 +45,7 @@ extension ProblemMachine {
         }
         // A trigger on a symptom, or an alert, may have been the first to notice the same failure.
         let attempts = self.attemptsByTarget[node.name, default: []].compactMap { self.open[$0] }
-            .filter { !isExcused && $0.nodes.isEmpty && since <= $0.since + Self.groupingWindow }
+            .filter { !isExcused && !$0.nodes.contains(node.name) && since <= $0.since + Self.groupingWindow }
             .sorted { $0.key.text < $1.key.text }
         if let first = attempts.first, !first.isReported, !self.isEscalating(first.incident) {
             self.currentIncident(of: Problem.Key(.node, ""), orElse: first.incident)
@@ -60,7 +60,7 @@ extension ProblemMachine {
         )
         self.open[key]?.nodes = [node.name]
         for attempt in attempts {
-            self.open[attempt.key]?.nodes = [node.name]
+            self.open[attempt.key]?.nodes = (attempt.nodes + [node.name]).sorted()
         }
         for symptom in self.symptomOutages(of: node) where symptom.outage?.report == .unreported {
             self.resolve(symptom.key, "\(node.name) is no longer up", isRecovery: false)

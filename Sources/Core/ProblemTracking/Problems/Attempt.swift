@@ -44,7 +44,7 @@ package struct Attempt: Hashable, Sendable {
     }
 
     package internal(set) var trigger: Trigger
-    /// The nodes that its parameters name, whether or not their monitors have seen them fail.
+    /// The nodes that its parameters or the findings of a mass failure name, even before their monitors see them fail.
     let targets: [NodeName]
     /// The outages of the symptoms for which its condition has fired.
     let symptoms: [Problem.Key]
