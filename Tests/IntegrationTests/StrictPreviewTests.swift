@@ -76,8 +76,7 @@ import Testing
         """,
     ]
 
-    @Test(arguments: twoAtOnce, [2, 3])
-    func `both commands compare a batch with the configured nodes`(text: String, size: Int) async throws {
+    private static func project(_ text: String, size: Int) throws -> Project {
         let nodes = (1...size).map { "{ name: web\($0), host: 127.0.0.\($0), port: 80, roles: [web] }" }
         let project = try Self.project(text)
         let site = """
@@ -87,6 +86,32 @@ import Testing
             notifications: { channels: { oncall: { kind: webhook, url: "http://127.0.0.1:1" } } }
             """
         _ = try Selfheal.write(site, "selfheal.yaml", in: project.directory)
+        return project
+    }
+
+    private static let threeAtOnce =
+        twoAtOnce.map { $0.replacing(": 2", with: ": 3") } + [
+            "parameters: { width: { type: int, default: 3 } }\n" + allAtOnce.replacing("100%", with: "parameters.width")
+        ]
+
+    @Test(arguments: threeAtOnce, [1, 3, 10])
+    func `the CI steps compare a batch with the nodes of the project`(text: String, size: Int) async throws {
+        let project = try Self.project(text, size: size)
+        let check = try await Selfheal.run("check", "--strict", project.directory)
+        let verify = try await Selfheal.run("verify", "--strict", "\(project.directory)/it.yaml")
+        #expect([check, verify].allSatisfy { $0.status == (size == 3 ? 1 : 0) }, "\(check) \(verify)")
+    }
+
+    @Test func `small batches are no excuse for a roll that returns no node`() async throws {
+        let text = Self.roll(Self.drain).replacing("in: web", with: "in: web, serial: 3")
+        let project = try Self.project(text, size: 10)
+        let verify = try await Selfheal.run("verify", "--strict", "\(project.directory)/it.yaml")
+        #expect(verify.status == 1 && verify.output.contains("! all nodes of a role"), "\(verify)")
+    }
+
+    @Test(arguments: twoAtOnce, [2, 3])
+    func `both commands compare a batch with the configured nodes`(text: String, size: Int) async throws {
+        let project = try Self.project(text, size: size)
         let (runbook, configuration) = ("\(project.directory)/it.yaml", "\(project.directory)/selfheal.yaml")
         let check = try await Selfheal.run("check", "--strict", project.directory)
         let verify = try await Selfheal.run("verify", "--strict", runbook, "--config", configuration)

@@ -4,14 +4,14 @@
 package import RunPlan
 import RunVocabulary
 
-/// The facts about a site's roles that lint rules use.
+/// The facts about a site's roles that `check` and `verify` use.
 package struct ConfiguredRoles: Sendable {
     /// The number of nodes that `check` and `verify` give a role without a configuration.
     package static let assumedSize = 3
 
     var traits: [RoleTraits] = []
     /// The size of each role in the smallest cluster in which it can be rolled.
-    private(set) var sizes: [String: Int] = [:]
+    package private(set) var sizes: [String: Int] = [:]
 
     package init() {}
 

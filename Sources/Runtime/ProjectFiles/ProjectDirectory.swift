@@ -3,7 +3,9 @@
 
 import Glibc
 import RunVocabulary
+import RunbookCompiler
 import RunbookEditor
+import RunbookLanguage
 import RunbookSource
 import RunbookYAML
 package import SelfhealConfiguration
@@ -73,6 +75,18 @@ package struct ProjectDirectory: Sendable {
         return directories.first { directory in
             [self.configurationName, ".git"].contains { TextFile.exists("\(directory)/\($0)") }
         } ?? directories.first
+    }
+
+    /// Returns the sizes of the roles in a runbook's project, as a check of that project sees them.
+    package static func roleSizes(for runbook: String, _ sources: ConfigurationSources) -> [String: Int] {
+        guard BuiltinPath.name(in: runbook) == nil, let root = self.root(of: runbook),
+            let loaded = RunbookFile.loadToCheck("\(root)/\(self.configurationName)", sources, asProject: true)
+                .configuration,
+            let inventory = loaded.configuration?.inventory
+        else {
+            return [:]
+        }
+        return ConfiguredRoles(inventory, isComplete: loaded.assumedNodes == 0).sizes
     }
 
     /// Returns whether a path leads to an environment file at the top of a runbook's project.

@@ -28,6 +28,8 @@ package struct Assumptions: Hashable, Sendable {
     /// The values that the user chose, as `parameters.NAME` and `settings.NAME`, even if they equal the defaults.
     package var givenValues: Set<String> = []
     package var waivers = Waivers()
+    /// The number of nodes that each role has at the site, which may differ from the model's.
+    package var roleSizes: [String: Int] = [:]
     /// Whether the nodes come from a configuration, so that their labels and ports are the real ones.
     package var isConfigured = false
     /// Whether the data that the model lacks is opaque, so that conditions over it are guessed.

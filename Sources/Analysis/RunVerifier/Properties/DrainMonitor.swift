@@ -90,7 +90,8 @@ struct DrainMonitor: Sendable {
                     isWholeRole: group.isWhole,
                     width: .max
                 ),
-                !rules.waives(violation.rule, in: steps)
+                !rules.waives(violation.rule, in: steps),
+                !rules.batches.exceedOnlyModel(steps, in: group, isDrain: true)
             else {
                 continue
             }

@@ -120,7 +120,9 @@ struct OutageMonitor: Sendable {
                 isWholeRole: group.isWhole,
                 width: rules.width(of: steps, in: group)
             )
-            guard let violation, !rules.waives(violation.rule, in: steps) else {
+            guard let violation, !rules.waives(violation.rule, in: steps),
+                !rules.batches.exceedOnlyModel(steps, in: group, isDrain: false)
+            else {
                 return []
             }
             let wait =

@@ -18,6 +18,7 @@ struct OutageRules: Sendable {
 
     let model: ClusterModel
     let groups: [Group]
+    let batches: RollingBatches
     /// The nodes that may be down together, because the runbook says so or limits them with `at_most`.
     let mayOverlap: UInt16
     let mayStayStopped: UInt16
@@ -48,8 +49,10 @@ struct OutageRules: Sendable {
         _ preview: PlanPreview,
         _ model: ClusterModel,
         selections: [String: UInt16],
+        batches: RollingBatches,
         waivers: Waivers
     ) {
+        self.batches = batches
         self.waived = SharedRule.allCases.reduce(into: [:]) { $0[$1] = places.steps(waiving: $1, waivers) }
         let plan = places.plan
         func targets(of effect: EffectClass) -> UInt16 {

@@ -62,6 +62,7 @@ final class SearchSetting: Sendable {
             PlanPreview(of: binding),
             rules,
             selections: self.selections,
+            batches: RollingBatches(binding, roleSizes: assumptions.roleSizes),
             waivers: assumptions.waivers
         )
         let properties = PropertyRules(binding.plan, outages: outages, assumptions)

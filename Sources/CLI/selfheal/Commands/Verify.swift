@@ -144,6 +144,9 @@ struct Verify: ParsableCommand {
         assumptions.isConfigured = configuration != nil
         assumptions.givenValues = self.givenValues(plan)
         assumptions.waivers = Waivers(in: runbook.files)
+        assumptions.roleSizes =
+            try configuration.map { ConfiguredRoles($0.inventory, isComplete: true).sizes }
+            ?? ProjectDirectory.roleSizes(for: self.file, ConfigurationLayersOption.parse([]).sources)
         let clock = ContinuousClock()
         let began = clock.now
         let report: VerificationReport
@@ -182,7 +185,7 @@ struct Verify: ParsableCommand {
 
     /// Loads the configuration named by `--config`.
     ///
-    /// `SELFHEAL_CONFIG` and the default file are not read.
+    /// `SELFHEAL_CONFIG` and the default file do not replace it.
     private func configuration() throws -> SelfhealConfiguration? {
         guard let path = self.config else {
             if self.cluster.name != nil {

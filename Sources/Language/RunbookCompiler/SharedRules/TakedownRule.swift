@@ -64,7 +64,7 @@ package struct TakedownRule: Hashable, Sendable {
     }
 
     /// Whether a role loses its service with this many nodes down; one with a single node cannot be rolled.
-    static func isTooMany(_ down: Int, of size: Int) -> Bool {
+    package static func isTooMany(_ down: Int, of size: Int) -> Bool {
         size > 1 && down >= size
     }
 

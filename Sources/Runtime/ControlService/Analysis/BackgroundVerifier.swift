@@ -6,6 +6,7 @@ import RunCore
 import RunPlan
 import RunVerifier
 import RunVocabulary
+import RunbookCompiler
 
 /// Verifies runbooks on request, one at a time and within limits, and caches the verdicts.
 actor BackgroundVerifier {
@@ -73,6 +74,7 @@ actor BackgroundVerifier {
         let plan = (try? input.plan.summarizingCalls()) ?? input.plan
         var assumptions = Assumptions(input.plan.assumptions)
         assumptions.waivers = input.waivers
+        assumptions.roleSizes = ConfiguredRoles(input.inventory, isComplete: true).sizes
         assumptions.isConfigured = true
         assumptions.stateLimit = self.stateLimit
         assumptions.givenValues = Set(

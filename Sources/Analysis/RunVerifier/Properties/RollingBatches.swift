@@ -1,0 +1,67 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+import RunbookCompiler
+
+/// Compares batches with the site's roles, because a batch that covers the model may be a small part of the site.
+struct RollingBatches: Sendable {
+    private let roleSizes: [String: Int]
+    /// The first batch of each step that has batches.
+    private var counts: [StepName: TargetCount] = [:]
+    /// Those that start, and those that return, the nodes of one batch before they begin the next.
+    private var starting: Set<StepName> = []
+    private var returning: Set<StepName> = []
+
+    init(_ binding: RunBinding, roleSizes: [String: Int]) {
+        self.roleSizes = roleSizes
+        for (_, state) in binding.plan.states {
+            switch state.action {
+            case .run(let run):
+                self.counts[state.step] =
+                    run.batch.ramp?.first ?? run.batch.computedSize.map(binding.count) ?? run.batch.size
+            case .forEach(let loop): self.counts[state.step] = loop.computedSerial.map(binding.count) ?? loop.serial
+            default: continue
+            }
+            if binding.plan.holds(in: state, { [.starts, .restarts].contains($0.action.acting?.effect) }) {
+                self.starting.insert(state.step)
+            }
+            if binding.plan.holds(in: state, { $0.returns != nil }) {
+                self.returning.insert(state.step)
+            }
+        }
+    }
+
+    /// Whether these nested steps roll through a role in batches that are too large only for the model.
+    func exceedOnlyModel(_ steps: [StepName], in group: OutageRules.Group, isDrain: Bool) -> Bool {
+        let rolling = isDrain ? self.returning : self.starting
+        guard let size = self.roleSizes[group.role],
+            steps.contains(where: { rolling.contains($0) && self.counts[$0] != .number(1) })
+        else {
+            return false
+        }
+        func isTooMany(of size: Int) -> Bool {
+            let width = steps.compactMap { self.counts[$0] }.reduce(1) { min(size, $0 * $1.resolved(of: size)) }
+            return TakedownRule.isTooMany(width, of: size)
+        }
+        return isTooMany(of: group.nodes.nonzeroBitCount) && !isTooMany(of: size)
+    }
+}
+
+extension RunBinding {
+    /// Returns the value of a count that is just one parameter or setting; any other may be all nodes.
+    fileprivate func count(_ expression: Expression) -> TargetCount {
+        guard case .select(let field) = expression.cel.root.kind, case .global(let root) = field.operand.kind else {
+            return .percent(100)
+        }
+        let value: Fact? =
+            switch root {
+            case "parameters": self.parameters[field.field]
+            case "settings": self.plan.allSettings.first { $0.setting.name == field.field }?.setting.value
+            default: nil
+            }
+        return value.flatMap { TargetCount(text: $0.text, least: 1) } ?? .percent(100)
+    }
+}
