@@ -102,8 +102,14 @@ import Testing
         #expect([check, verify].allSatisfy { $0.status == (size == 3 ? 1 : 0) }, "\(check) \(verify)")
     }
 
-    @Test func `small batches are no excuse for a roll that returns no node`() async throws {
-        let text = Self.roll(Self.drain).replacing("in: web", with: "in: web, serial: 3")
+    private static let unfinishedBatches = [
+        roll(drain).replacing("in: web", with: "in: web, serial: 3"),
+        roll(restart).replacing("in: web", with: "in: web, serial: 3"),
+        "report_to: [oncall]\nsteps: [{ run: { targets: web, service: web, do: restart, batch: { size: 3 } } }]",
+    ]
+
+    @Test(arguments: unfinishedBatches)
+    func `small batches fail if their nodes are not back before the next`(text: String) async throws {
         let project = try Self.project(text, size: 10)
         let verify = try await Selfheal.run("verify", "--strict", "\(project.directory)/it.yaml")
         #expect(verify.status == 1 && verify.output.contains("! all nodes of a role"), "\(verify)")

@@ -8,15 +8,19 @@ import RunbookCompiler
 
 /// Compares batches with the site's roles, because a batch that covers the model may be a small part of the site.
 struct RollingBatches: Sendable {
+    /// Brokers and quorums are left out, because they go one at a time however many there are.
     private let roleSizes: [String: Int]
     /// The first batch of each step that has batches.
     private var counts: [StepName: TargetCount] = [:]
-    /// Those that start, and those that return, the nodes of one batch before they begin the next.
+    /// Those that start and check, and those that return, the nodes of one batch before they begin the next.
     private var starting: Set<StepName> = []
     private var returning: Set<StepName> = []
 
     init(_ binding: RunBinding, roleSizes: [String: Int]) {
-        self.roleSizes = roleSizes
+        let members = binding.inventory.nodes.filter {
+            $0.has(.kafkaBroker) || !binding.inventory.quorums(of: $0).isEmpty
+        }
+        self.roleSizes = roleSizes.filter { role, _ in !members.contains { $0.roles.contains(role) } }
         for (_, state) in binding.plan.states {
             switch state.action {
             case .run(let run):
@@ -25,7 +29,9 @@ struct RollingBatches: Sendable {
             case .forEach(let loop): self.counts[state.step] = loop.computedSerial.map(binding.count) ?? loop.serial
             default: continue
             }
-            if binding.plan.holds(in: state, { [.starts, .restarts].contains($0.action.acting?.effect) }) {
+            if binding.plan.holds(in: state, { [.starts, .restarts].contains($0.action.acting?.effect) }),
+                binding.plan.holds(in: state, { $0.returnEvidence != nil || $0.action.verb == "wait" })
+            {
                 self.starting.insert(state.step)
             }
             if binding.plan.holds(in: state, { $0.returns != nil }) {
