@@ -9,6 +9,11 @@ import Testing
 
 /// Tests hosts whose disk cannot store a receipt.
 @Suite struct ReceiptDiskTests {
+    @Test(arguments: [("Permission denied", true), ("No space left on device", false)])
+    func `only a missing permission suggests another directory`(error: String, hasHint: Bool) {
+        #expect(ReceiptRefusal.storeUnwritable("mkdir: \(error)").description.contains("'become.receipts'") == hasHint)
+    }
+
     @Test func `a directory that cannot be created is refused with the system's error`() async throws {
         let host = try await TargetHost()
         try "in the way".write(toFile: host.file(".selfheal"), atomically: true, encoding: .utf8)

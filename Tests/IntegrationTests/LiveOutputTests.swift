@@ -133,4 +133,14 @@ import Testing
         #expect(end.status == 1, "\(end)")
         #expect(end.complaint.contains("true on alpha: not sent: the receipt could not be written"), "\(end)")
     }
+
+    @Test func `show says that long output was cut`() async throws {
+        let project = try Project([
+            "it.yaml": "runbook: it\nsteps: [{ run: { local: true, command: [seq, '20000'], effect: reads } }]\n",
+            "selfheal.yaml": "cluster: { nodes: [{ name: one, host: 127.0.0.1 }] }\n",
+        ])
+        #expect(try await project.run("run", "it.yaml").status == 0)
+        let shown = try await project.run("show")
+        #expect(shown.output.contains("the output was cut") && !shown.output.contains("lines omitted"), "\(shown)")
+    }
 }
