@@ -113,6 +113,13 @@ import Testing
         let project = try Self.project(text, size: 10)
         let verify = try await Selfheal.run("verify", "--strict", "\(project.directory)/it.yaml")
         #expect(verify.status == 1 && verify.output.contains("! all nodes of a role"), "\(verify)")
+        #expect(!verify.output.contains("set 'batch'"), "\(verify)")
+    }
+
+    @Test func `a ramp may be wider than its share of the model`() async throws {
+        let project = try Self.project(Self.twoAtOnce[2].replacing("size: 2", with: "ramp: [1, 3], size: 50%"), size: 8)
+        let verify = try await Selfheal.run("verify", "--strict", "\(project.directory)/it.yaml")
+        #expect(verify.status == 0, "\(verify)")
     }
 
     @Test(arguments: twoAtOnce, [2, 3])

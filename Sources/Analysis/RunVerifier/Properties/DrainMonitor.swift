@@ -91,13 +91,15 @@ struct DrainMonitor: Sendable {
                     width: .max
                 ),
                 !rules.waives(violation.rule, in: steps),
-                !rules.batches.exceedOnlyModel(steps, in: group, isDrain: true)
+                !rules.batches.excuse(steps, in: group, isDrain: true)
             else {
                 continue
             }
             let text =
                 "\(step) drains \(rules.list(drained)), and no node of the role '\(group.role)' is left in service"
-            let isOneBatch = rules.width(of: steps, in: group) == group.nodes.nonzeroBitCount
+            let isOneBatch =
+                rules.width(of: steps, in: group) == group.nodes.nonzeroBitCount
+                && !rules.batches.exceedOnlyModel(steps, in: group)
             let remedy = isOneBatch ? OutageRules.smallerBatch : "return each node before the next is drained"
             let help = "\(remedy); \(rules.declaration("full_stop", for: group.nodes))"
             findings.append(rules.finding(.allNodesDown, at: act.step, text, help: help))

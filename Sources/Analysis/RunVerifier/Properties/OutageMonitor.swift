@@ -121,12 +121,12 @@ struct OutageMonitor: Sendable {
                 width: rules.width(of: steps, in: group)
             )
             guard let violation, !rules.waives(violation.rule, in: steps),
-                !rules.batches.exceedOnlyModel(steps, in: group, isDrain: false)
+                !rules.batches.excuse(steps, in: group, isDrain: false)
             else {
                 return []
             }
             let wait =
-                violation.rule == .fewAtOnce
+                violation.rule == .fewAtOnce && !rules.batches.exceedOnlyModel(steps, in: group)
                 ? OutageRules.smallerBatch
                 : "start each node and wait for it before the next; a wait that does not mention the node needs 'means_up'"
             let help = "\(wait); \(rules.declaration("full_stop", for: group.nodes))"

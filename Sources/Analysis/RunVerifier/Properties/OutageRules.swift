@@ -40,8 +40,8 @@ struct OutageRules: Sendable {
     let takingDown: [StateID]
     /// The states whose `wait` or `verify` may or may not show a node to be back.
     let waiting: [StateID]
-    /// The batch size or `serial` of each step that has one; `nil` inside if it is computed.
-    private let widths: [StepName: TargetCount?]
+    /// The batch sizes or `serial` of each step that has them; a computed one counts as all nodes.
+    private let widths: [StepName: [TargetCount]]
     private let selections: [(name: String, nodes: UInt16)]
 
     init(
@@ -86,12 +86,14 @@ struct OutageRules: Sendable {
             $0.state.action.acting?.effect.takesDown == true || $0.state.returns != nil
         }.map(\.id)
         self.waiting = plan.states.filter(\.state.waitsForOneServer).map(\.id)
-        var (evidence, widths): ([StepName: ReturnEvidence], [StepName: TargetCount?]) = ([:], [:])
+        var (evidence, widths): ([StepName: ReturnEvidence], [StepName: [TargetCount]]) = ([:], [:])
         for (_, state) in plan.states {
             switch state.action {
             case .run(let action):
-                widths[state.step] = .some(action.batch.computedSize == nil ? action.batch.size : nil)
-            case .forEach(let action): widths[state.step] = .some(action.computedSerial == nil ? action.serial : nil)
+                widths[state.step] =
+                    (action.batch.ramp ?? []) + [action.batch.computedSize == nil ? action.batch.size : .percent(100)]
+            case .forEach(let action):
+                widths[state.step] = [action.computedSerial == nil ? action.serial : .percent(100)]
             default: break
             }
             evidence[state.step] = state.returnEvidence ?? evidence[state.step]
@@ -135,7 +137,8 @@ struct OutageRules: Sendable {
     /// Returns the number of nodes of a group that a step, inside these steps, is written to take down at once.
     func width(of steps: [StepName], in group: Group) -> Int {
         let size = group.nodes.nonzeroBitCount
-        return steps.compactMap { self.widths[$0] }.reduce(1) { min(size, $0 * ($1?.resolved(of: size) ?? size)) }
+        let widest = steps.compactMap { step in self.widths[step]?.map { $0.resolved(of: size) }.max() }
+        return widest.reduce(1) { min(size, $0 * $1) }
     }
 
     static let smallerBatch =

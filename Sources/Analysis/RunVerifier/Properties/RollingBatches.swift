@@ -40,12 +40,16 @@ struct RollingBatches: Sendable {
         }
     }
 
-    /// Whether these nested steps roll through a role in batches that are too large only for the model.
-    func exceedOnlyModel(_ steps: [StepName], in group: OutageRules.Group, isDrain: Bool) -> Bool {
+    /// Whether these nested steps bring each batch back before the next, which the model is too small to show.
+    func excuse(_ steps: [StepName], in group: OutageRules.Group, isDrain: Bool) -> Bool {
         let rolling = isDrain ? self.returning : self.starting
-        guard let size = self.roleSizes[group.role],
-            steps.contains(where: { rolling.contains($0) && self.counts[$0] != .number(1) })
-        else {
+        return self.exceedOnlyModel(steps, in: group)
+            && steps.contains { rolling.contains($0) && self.counts[$0] != .number(1) }
+    }
+
+    /// Whether the batches of these nested steps are too large for the model, but not for the site.
+    func exceedOnlyModel(_ steps: [StepName], in group: OutageRules.Group) -> Bool {
+        guard let size = self.roleSizes[group.role] else {
             return false
         }
         func isTooMany(of size: Int) -> Bool {
