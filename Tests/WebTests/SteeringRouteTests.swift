@@ -32,6 +32,21 @@ import Testing
         )
     }
 
+    @Test func `a runbook can start again as soon as its run shows an outcome`() async throws {
+        let site = try Self.site()
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let token = try await site.token(for: "lin")
+        for _ in 1...15 {
+            let reply = try await site.call("/runbooks/clean/start", [:], as: token).json
+            let run = try #require(reply["run"]?.stringValue, "\(reply)")
+            try await waitUntil("the failure") {
+                try await site.call("/runs/\(run)", as: token).json["summary"]?["outcome"] == "failed"
+            }
+        }
+        #expect(Self.ledger(of: site).count == 30)
+    }
+
     @Test func `a remote caller steps through a run, and retries it`() async throws {
         let site = try Self.site()
         let daemon = try await site.serve()

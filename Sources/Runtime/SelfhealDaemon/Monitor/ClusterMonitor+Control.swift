@@ -73,7 +73,7 @@ extension ClusterMonitor: AttachedMonitor {
     }
 
     func submit(_ run: ManualRun) -> Bool {
-        if case .enqueued = self.inbox.yield(.manualRun(run)) { true } else { false }
+        if case .enqueued = self.inbox.yield(.manualRun(run, waits: Self.cleanupWaits)) { true } else { false }
     }
 
     /// Returns the reply of the monitor's task, or `fallback` if the task has ended and will not reply.

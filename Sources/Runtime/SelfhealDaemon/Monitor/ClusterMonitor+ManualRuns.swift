@@ -9,12 +9,33 @@ import RunCore
 import RunPlan
 import RunPorts
 import RunReports
+import RunStorage
 import RunVocabulary
 import SelfhealEngine
 import Synchronization
 
 /// Executes manual runs.
 extension ClusterMonitor {
+    static let cleanupWaits = 100
+    private static let cleanupPause = Duration.milliseconds(50)
+
+    /// Submits a run again, after a pause if one of the `others` has already ended in the store.
+    ///
+    /// Callers see that end before the monitor does, which waits for the release of locks and the removal of receipts.
+    func resubmit(_ run: ManualRun, behind others: [RunID], waits: Int) async {
+        let unfinished = (try? await self.engine.unfinished())?.map(\.id)
+        let isCleaningUp = others.contains { unfinished?.contains($0.text) == false }
+        if isCleaningUp {
+            try? await Task.sleep(for: Self.cleanupPause, clock: .continuous)
+        }
+        guard case .enqueued = self.inbox.yield(.manualRun(run, waits: isCleaningUp ? waits - 1 : 0)) else {
+            run.follower.end(
+                .refused(ControlFailure(.unavailable, "the daemon is shutting down; try again after its restart"))
+            )
+            return
+        }
+    }
+
     func execute(_ manualRun: ManualRun) async {
         let run = manualRun.binding.run
         let runbook = manualRun.binding.plan.runbook

@@ -37,7 +37,8 @@ struct ClusterMonitor: Reporter {
         /// A trigger has started this run.
         indirect case diagnose(RunBinding)
         /// An operator requests this run.
-        case manualRun(ManualRun)
+        /// It may wait this many more times for earlier runs that are only cleaning up.
+        case manualRun(ManualRun, waits: Int)
         /// The engine has a new configuration, and the watched runbooks have been replaced.
         case reload
         /// The reason that each runbook's locks are unavailable.
@@ -177,7 +178,12 @@ struct ClusterMonitor: Reporter {
             handle(.began(at: self.now), &work)
             for await input in self.inputs {
                 switch input {
-                case .manualRun(let run):
+                case .manualRun(let run, let waits):
+                    let others = machine.unended(of: run.binding.plan.runbook).map(\.run)
+                    guard others.isEmpty || run.isAnyway || waits == 0 else {
+                        work.addTask { await self.resubmit(run, behind: others, waits: waits) }
+                        continue
+                    }
                     self.manualRuns.add(run)
                     handle(run.event(at: self.now), &work)
                 case .event(let event): handle(event, &work)
