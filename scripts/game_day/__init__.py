@@ -1,1 +1,1 @@
-"""The night of faults on real Kafka, which scripts/game-day plays (docs/night.md)."""
+"""The night of faults on real Kafka, which scripts/game-day plays (docs/kafka-fault-tests.md)."""

@@ -12,7 +12,7 @@ from host_lab.support import run
 from .timers import SHORTENED, Timers
 
 # Only cooldowns, the windows of rate limits, the hour, and waits of five minutes or more are shortened, for all faults
-# alike. docs/night.md repeats these values.
+# alike. docs/kafka-fault-tests.md repeats these values.
 HOUR = f"{SHORTENED.hour}s"
 COOLDOWN = "30s"
 WATCH: dict[str, object] = {
