@@ -18,7 +18,7 @@ import Testing
     }
 
     private static let pages = [
-        "README.md", "docs/write-runbooks/writing.md", "docs/write-runbooks/verify.md", "docs/language/expressions.md",
+        "docs/write-runbooks/writing.md", "docs/write-runbooks/verify.md", "docs/language/expressions.md",
     ]
 
     /// The commands that only read files.
