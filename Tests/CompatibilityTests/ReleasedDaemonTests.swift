@@ -16,7 +16,7 @@ import Testing
         case backup
     }
 
-    @Test(arguments: Origin.allCases, [ReleasedStore.Release.second, .third, .fourth])
+    @Test(arguments: Origin.allCases, [ReleasedStore.Release.second, .third, .fourth, .fifth])
     func `the daemon continues where the release stopped`(origin: Origin, release: ReleasedStore.Release) async throws {
         let fixture = try await ReleasedStore(
             origin == .postgres ? "postgres_daemon" : "sqlite_daemon",
@@ -64,7 +64,6 @@ import Testing
             )
         }
 
-        // A restored store is frozen.
         let daemon = try fixture.start(
             ["serve", "\(fixture.fixtures)/runbooks/alerted.yaml", "--format", "json"] + options,
             environment: environment
@@ -83,7 +82,10 @@ import Testing
                 #expect(status.output.contains(problem), "\(status)")
             }
         }
-        _ = try await fixture.start(["unfreeze"] + options, environment: environment).end()
+        // A restored store is frozen.
+        if origin == .backup {
+            _ = try await fixture.start(["unfreeze"], environment: environment).end()
+        }
         environment["SELFHEAL_TOKEN"] = try fixture.reportedText("token").trimmingCharacters(in: .newlines)
         let vote = try await fixture.start(
             ["approve", run, "ask", "--server", "http://\(fixture.listen)"],
@@ -103,7 +105,9 @@ import Testing
         let export = try await selfheal("audit", "export")
         #expect(export.split(separator: "\n").starts(with: released))
         let key = try fixture.reportedText("audit.key").trimmingCharacters(in: .newlines)
-        for file in ["\(reported)/audit.jsonl", try Selfheal.write(export, "export.jsonl", in: fixture.directory)] {
+        let exported = try Selfheal.write(export, "export.jsonl", in: fixture.directory)
+        // The backup comes with the same released export as the SQLite store.
+        for file in origin == .backup ? [exported] : [exported, "\(reported)/audit.jsonl"] {
             try await fixture.selfheal("audit", "verify", file, "--key", key)
         }
     }
@@ -112,10 +116,11 @@ import Testing
         let fixture = try await ReleasedStore("frozen", of: .second)
         let daemon = try fixture.start(["serve", "\(fixture.fixtures)/runbooks/alerted.yaml"])
         defer { daemon.signal(SIGKILL) }
+        try await daemon.writes("listening on")
         let url = "http://\(fixture.listen)/api/v1/openapi.json"
         let words = ["-fsS", "--noproxy", "*", "--retry", "100", "--retry-delay", "1", "--retry-all-errors", url]
         let current = try JSON(parsing: try await Running(words, program: "/usr/bin/curl").end().output)
-        for release in [ReleasedStore.Release.second, .third, .fourth] {
+        for release in [ReleasedStore.Release.second, .third, .fourth, .fifth] {
             let old = try JSON(parsing: String(contentsOfFile: "\(release.fixtures)/openapi.json", encoding: .utf8))
             for part in ["paths", "components"] {
                 #expect(try #require(old[part]).differences(in: current[part], at: part, allowsNewElements: true) == [])

@@ -21,7 +21,7 @@ import Testing
         #expect(missing == [], "These were released. Keep them working, and add the new name as an alias.")
     }
 
-    @Test(arguments: [ReleasedStore.Release.third, .fourth])
+    @Test(arguments: [ReleasedStore.Release.third, .fourth, .fifth])
     func `a released Kafka project works with the current built-in runbooks`(
         release: ReleasedStore.Release
     ) async throws {
@@ -32,8 +32,9 @@ import Testing
         #expect((check.output + check.complaint).contains("6 nodes, no errors"), "\(check)")
     }
 
-    @Test func `the released team project still passes its checks and tests`() async throws {
-        let fixture = try await ReleasedStore("frozen", of: .fourth)
+    @Test(arguments: [ReleasedStore.Release.fourth, .fifth])
+    func `the released team project still passes its checks and tests`(release: ReleasedStore.Release) async throws {
+        let fixture = try await ReleasedStore("frozen", of: release)
         try await fixture.unpack("team-project")
         let project = "\(fixture.directory)/examples/team"
         let configuration = "--config=\(project)/selfheal.yaml"
@@ -43,7 +44,7 @@ import Testing
     }
 
     /// The tests of the later releases are left out for speed, because the current runbooks have nearly the same ones.
-    @Test(arguments: [(ReleasedStore.Release.second, "test"), (.third, "check"), (.fourth, "check")])
+    @Test(arguments: [(ReleasedStore.Release.second, "test"), (.third, "check"), (.fourth, "check"), (.fifth, "check")])
     func `the released runbooks still pass`(release: ReleasedStore.Release, command: String) async throws {
         let fixture = try await ReleasedStore("frozen", of: release)
         try await fixture.unpack("builtin-runbooks")

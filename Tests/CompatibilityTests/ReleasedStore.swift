@@ -21,11 +21,12 @@ final class ReleasedStore: Sendable {
         case second = "0e9e6711"
         case third = "5a0b4fb5"
         case fourth = "9406f5c0"
+        case fifth = "7795d37f"
 
         var fixtures: String { "\(Selfheal.repository)/Tests/CompatibilityTests/Fixtures/\(self.rawValue)" }
     }
 
-    /// The stores that contain a run, except those of ``ReleasedDaemonTests``.
+    /// The stores that contain a run, except those of a daemon, which have their own suites.
     static func withRuns() throws -> [(String, Release)] {
         try Release.allCases.flatMap { release in
             let files = try FileManager.default.contentsOfDirectory(atPath: "\(release.fixtures)/stores")
@@ -49,18 +50,27 @@ final class ReleasedStore: Sendable {
         let words = ["-xzf", "\(self.fixtures)/stores/\(name).tar.gz", "-C", self.directory, "--no-same-owner"]
         let tar = try await Running(["tar"] + words, program: "/usr/bin/env").end()
         try #require(tar.status == 0, "\(tar)")
-        self.clock = setsClockBack ? ["LD_PRELOAD": try await Self.buildClock(in: self.directory, release)] : [:]
+        self.clock = try await setsClockBack ? Self.installClock(in: self.directory) : [:]
     }
 
-    /// Compiles the library that sets the clock back, and returns its path.
-    private static func buildClock(in directory: String, _ release: Release) async throws -> String {
+    /// The library that sets the clock back, which is compiled once for all tests.
+    private static let clockLibrary = Task<Data, any Error> {
+        let library = "/tmp/selfheal-clock-\(UUID().uuidString.prefix(8)).so"
+        defer { try? FileManager.default.removeItem(atPath: library) }
+        let source = "\(Selfheal.repository)/Tests/CompatibilityTests/Fixtures/clock.c"
+        let compiler = try await Running(["-shared", "-fPIC", "-o", library, source], program: "/usr/bin/gcc").end()
+        try #require(compiler.status == 0, "\(compiler)")
+        return try Data(contentsOf: URL(fileURLWithPath: library))
+    }
+
+    /// Copies the library that sets the clock back, and returns the variables that load it.
+    private static func installClock(in directory: String) async throws -> [String: String] {
+        let library = "\(directory)/clock.so"
+        let bytes = try await ReleasedStore.clockLibrary.value
+        try bytes.write(to: URL(fileURLWithPath: library))
         let attributes = try FileManager.default.attributesOfItem(atPath: "\(directory)/reported/runs.json")
         let offset = Int(try #require(attributes[.modificationDate] as? Date).timeIntervalSinceNow) + 120
-        let library = "\(directory)/clock.so"
-        let words = ["-shared", "-fPIC", "-DOFFSET=\(offset)", "-o", library, "\(release.fixtures)/../clock.c"]
-        let compiler = try await Running(words, program: "/usr/bin/gcc").end()
-        try #require(compiler.status == 0, "\(compiler)")
-        return library
+        return ["LD_PRELOAD": library, "CLOCK_OFFSET": "\(offset)"]
     }
 
     deinit {

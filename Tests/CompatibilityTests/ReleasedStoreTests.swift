@@ -63,7 +63,7 @@ import Testing
 
     @Test(arguments: [
         ("half_approved", ReleasedStore.Release.first), ("stale_vote", .first), ("half_approved", .second),
-        ("half_approved", .third), ("half_approved", .fourth),
+        ("half_approved", .third), ("half_approved", .fourth), ("half_approved", .fifth),
     ])
     func `a half-approved run finishes with the second vote only`(
         name: String,
@@ -148,6 +148,15 @@ import Testing
         (.fourth, "retry_question", ["resume", "--skip"], 0, "install, announce"),
         (.fourth, "paused_in_hook", ["resume"], 0, restOfRoll),
         (.fourth, "failed_in_hook", ["retry", "--yes"], 0, "install kafka1, \(restOfRoll)"),
+        (.fifth, "paused", ["resume"], 0, "announce"),
+        (.fifth, "mid_rollback", ["resume"], 1, "unsilence"),
+        (.fifth, "failed", ["retry", "--yes"], 0, "install, announce"),
+        (.fifth, "retry_question", ["resume"], 0, "fetch 2, install, announce"),
+        (.fifth, "retry_question", ["resume", "--skip"], 0, "install, announce"),
+        (.fifth, "paused_in_hook", ["resume"], 0, restOfRoll),
+        (.fifth, "failed_in_hook", ["retry", "--yes"], 0, "install kafka1, \(restOfRoll)"),
+        (.fifth, "mid_roll", ["resume"], 0, "undrain kafka1, drain kafka2, install kafka2, undrain kafka2, accept"),
+        (.fifth, "mid_roll_rollback", ["resume"], 1, "undrain kafka2, drain kafka1, restore kafka1, undrain kafka1"),
     ]
 
     @Test(arguments: continuations)
@@ -173,6 +182,14 @@ import Testing
         let run = RunID(String(outcome.output.prefix { $0 != " " }))
         let binding = try await fixture.withStore { try await $0.binding(of: run) }
         #expect(binding.ruleVersion == .fourth)
+    }
+
+    @Test func `a roll that was killed with a drained node can be rolled back under its own rules`() async throws {
+        let fixture = try await ReleasedStore("mid_roll", of: .fifth)
+        try await fixture.selfheal("cancel", fixture.run, "--undo")
+        try await fixture.selfheal("resume", fixture.run, status: 1)
+        #expect(fixture.ledger == "restore kafka1\nundrain kafka1\n")
+        #expect(try await fixture.journal().binding.ruleVersion == .fourth)
     }
 
     @Test func `settings keep the keys that the release used`() async throws {
