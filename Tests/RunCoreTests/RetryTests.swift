@@ -201,7 +201,7 @@ import Testing
     @Test func `a stop is skipped while the node is observed to be stopped`() throws {
         var retry = try Self.wipeFailed().retry()
         try retry.observed(serving(down: ["b1"]))
-        #expect(retry.question.contains("the service may have run since"))
+        #expect(retry.question.contains("the service may have started since"))
         try retry.unpause(.skip)
         #expect(try retry.observed(serving(down: ["b1"])) == ["act wipe on b1"])
         #expect(retry.machine.leftovers.stopped.map(\.node) == ["b1"])

@@ -120,7 +120,7 @@ extension RetryPlan {
                 lasting += command.effect == .stops ? [command] : []
             } else if command.state.isCompleted, !command.isStop, command.effect != .starts {
                 doubt = lasting.first { isLinked($0) && $0.encloses(command, ended: ended) }.map {
-                    "it ran inside the stop \($0.lane.text), and the service may have run since"
+                    "it ran while the service was stopped (\($0.lane.text)), and the service may have started since"
                 }
             } else if command.state == .failed, self.endsPrefix(command) {
                 doubt = commands[index...].first { $0.state.isCompleted && isLinked($0) }.map {

@@ -112,7 +112,7 @@ struct CredentialService: Sendable {
             let code = try await self.issue(.link, to: holder, for: Self.linkLifetime, by: principal.name).secret
             return .credential(
                 Secret("\(http.baseURL)/login?code=\(code.reveal())"),
-                note: "this link signs in \(holder.name) once, within \(Self.linkLifetime)\(Self.caveat(holder))"
+                note: "this link for \(holder.name) works once, within \(Self.linkLifetime)\(Self.caveat(holder))"
             )
         case .listTokens:
             let now = self.now
