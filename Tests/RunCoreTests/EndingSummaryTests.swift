@@ -70,7 +70,7 @@ import Testing
         #expect(last == "the run ends as succeeded\(isReported ? ", but" : ":") a failure on zk1 was tolerated")
     }
 
-    @Test(arguments: [(RunBinding.RuleVersion.fourth, "'Rotate the keys'"), (.third, "rotate")])
+    @Test(arguments: [(RunBinding.RuleVersion.newest, "'Rotate the keys'"), (.third, "rotate")])
     func `a step that was not undone is named by its title`(rules: RunBinding.RuleVersion, name: String) throws {
         let step = "{ title: Rotate the keys, \(Self.rotate), undo: { run: { command: [back], effect: changes } } }"
         for handler in ["", "on_failure: undo"] {

@@ -31,7 +31,7 @@ import Testing
     }
 
     /// Returns a run that has finished both brokers, and whose last step has failed.
-    private static func failed(_ steps: [String], rules: RunBinding.RuleVersion = .fourth) throws -> Transcript {
+    private static func failed(_ steps: [String], rules: RunBinding.RuleVersion = .newest) throws -> Transcript {
         let text = runbook(self.loop(steps) + "  - run: { local: true, command: [smoke], effect: reads }")
         var binding = try Transcript(text + "on_failure: undo").binding
         binding.ruleVersion = rules

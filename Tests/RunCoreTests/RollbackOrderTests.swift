@@ -27,7 +27,7 @@ import Testing
     private static let reversed = ["unstop", "undrain", "unsave", "unlock", "unmute"]
 
     /// Returns a run that is about to send `install`.
-    private static func run(_ nesting: String, rules: RunBinding.RuleVersion = .fourth) throws -> Transcript {
+    private static func run(_ nesting: String, rules: RunBinding.RuleVersion = .newest) throws -> Transcript {
         let endings = ["plain": "", "undoing": "on_failure: undo", "escalating": "if_failed: escalate"]
         var binding = try Transcript(
             runbook("  [\(step("mute", "cleanup")), \(step("lock", "undo")), { \(nesting) }]") + "on_failure: undo",

@@ -116,7 +116,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (RunBinding.RuleVersion.fourth, "Access denied"), (.third, "Access denied"), (.second, "See the logs."),
+        (RunBinding.RuleVersion.newest, "Access denied"), (.third, "Access denied"), (.second, "See the logs."),
     ])
     func `a failure quotes its cause, and an earlier run its last line`(
         version: RunBinding.RuleVersion,

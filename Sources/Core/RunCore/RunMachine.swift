@@ -116,7 +116,8 @@ package struct RunMachine: Hashable, Sendable {
         switch (self.stage, event) {
         // These precede the start of a triggered run that has waited for a lock.
         case (.ready, .resumed) where self.binding.triggerFacts != nil: break
-        case (.ready, .triggerCleared) where self.binding.followsFourthRules: self.context.isTriggerResolved = true
+        case (.ready, .triggerCleared) where self.binding.follows(.noticesResolutionBeforeStart):
+            self.context.isTriggerResolved = true
         case (.ready, _) where self.context.isTriggerResolved && self.context.dependsOnTrigger:
             self.endUnstarted(as: .cancelled, reason: "its trigger resolved before it could start")
         case (.ready, .started):
@@ -271,8 +272,8 @@ package struct RunMachine: Hashable, Sendable {
         guard !runbook.awaitsReturns else {
             return self.context.track(.lastWaitCancelled(by: person))
         }
-        let isThird = self.binding.followsThirdRules
-        guard !runbook.isCancelled || isThird && self.context.isRollingBack && !undoing else {
+        let stopsRollback = self.binding.follows(.stopsRollbackOnCancel) && self.context.isRollingBack && !undoing
+        guard !runbook.isCancelled || stopsRollback else {
             self.context.note(.ignored(.notWaitedFor("the run is already being cancelled")))
             return
         }
@@ -280,7 +281,8 @@ package struct RunMachine: Hashable, Sendable {
             self.context.note(.ignored(.notWaitedFor("the run is finishing: only 'finally' is left")))
             return
         }
-        self.context.isRollingBack = undoing && (runbook.isInMain || isThird && runbook.isUndoing)
+        let continuesRollback = self.binding.follows(.continuesRollbackOnUndo) && runbook.isUndoing
+        self.context.isRollingBack = undoing && (runbook.isInMain || continuesRollback)
 
         var reason =
             "cancelled \(self.context.isRollingBack ? "with an undo " : "")by \(person)"
@@ -385,7 +387,7 @@ extension RunMachine {
             let rollback = self.context.isRollingBack ? "with" : "without"
             return .refuse(because: "it is already ending, after a cancel \(rollback) an undo")
         }
-        guard runbook.isInMain || runbook.isUndoing && self.binding.followsThirdRules else {
+        guard runbook.isInMain || runbook.isUndoing && self.binding.follows(.continuesRollbackOnUndo) else {
             return .pause(because: "it has already failed, and a cancel would interrupt its 'on_failure'")
         }
         let plan = self.context.plan

@@ -17,13 +17,19 @@ package struct RunBinding: Hashable, Sendable, Codable {
     /// A revision of the state machine's decisions.
     ///
     /// A journal holds events and not decisions, so a run replays correctly only under the rules that it started with.
+    /// ``RunBehavior`` lists the differences between the versions.
     package enum RuleVersion: Int, Hashable, Sendable, Codable {
         /// A success needs an observation, and damaged data is unknown.
         case second = 2
         /// A retry skips one unbroken prefix, and a rollback runs cleanups and undos in one order.
         case third = 3
-        /// The rules of version 0.4.0, which may change until its release.
+        /// A run tracks its obligations itself, and a retry asks once about each cause.
         case fourth = 4
+        /// The rules of version 0.5.0, which may change until its release.
+        case fifth = 5
+
+        /// The version that new runs get.
+        package static var newest: Self { .fifth }
     }
 
     /// The choice of the site that lets a run start on the evidence of its trigger.
@@ -48,6 +54,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
     /// The formula for this run's approval digests; `nil` in runs that the first release started.
     package var digestVersion: DigestVersion?
     /// The rules that decide this run; `nil` in runs that version 0.1.0 started.
+    ///
+    /// Code does not compare it, but asks ``follows(_:)``.
     package var ruleVersion: RuleVersion?
     /// The incident of the problem that a triggered run works on, or `nil` if its notifications stand alone.
     package var incident: String?
@@ -89,22 +97,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         self.requestedBy = requestedBy
         self.requesterMayApprove = requesterMayApprove
         self.digestVersion = .structured
-        self.ruleVersion = .fourth
-    }
-
-    /// Whether version 0.1.0 started the run, which then keeps the decisions of that version.
-    package var followsFirstRules: Bool {
-        self.ruleVersion == nil
-    }
-
-    /// Whether version 0.3.0 or a later one started the run.
-    package var followsThirdRules: Bool {
-        (self.ruleVersion?.rawValue ?? 1) >= RuleVersion.third.rawValue
-    }
-
-    /// Whether version 0.4.0 or a later one started the run.
-    package var followsFourthRules: Bool {
-        (self.ruleVersion?.rawValue ?? 1) >= RuleVersion.fourth.rawValue
+        self.ruleVersion = .newest
     }
 
     /// The requester of the runs that triggers and schedules start.

@@ -445,7 +445,9 @@ package final class Engine: Sendable {
         trace?.replay(history)
         let needsConfirmation = !isFresh && binding.triggerFacts != nil
         var prelude: [RunEvent] = needsConfirmation ? [.resumed(at: self.clock.now)] : []
-        if let what = self.earlyResolutions.withLock({ $0.removeValue(forKey: run) }), binding.followsFourthRules {
+        if let what = self.earlyResolutions.withLock({ $0.removeValue(forKey: run) }),
+            binding.follows(.noticesResolutionBeforeStart)
+        {
             prelude.append(.triggerCleared(what: what, at: self.clock.now))
         }
         let confirmation = needsConfirmation ? Task { await self.confirmTrigger(of: run, in: clusters.scope) } : nil

@@ -150,7 +150,7 @@ struct ModelFleet {
         self.commands.append(Command(verb: verb, node: node, at: self.now, wasServing: self.serves(node)))
         let fails = self.failing.contains("\(verb) \(node)")
         var report = CommandReport(.exited(status: fails ? 1 : 0))
-        if self.machine.binding.ruleVersion == .third, act.effectClass.takesDown {
+        if self.machine.binding.follows(.leavesProbesToEngine), act.effectClass.takesDown {
             report.servingBefore = (act.affectsMachine ? [node, neighbour] : [node]).filter(self.serves)
         }
         if !fails {

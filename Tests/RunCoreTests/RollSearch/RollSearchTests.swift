@@ -81,7 +81,7 @@ import Testing
     }
 
     @Test func `no roll goes on or succeeds over its damage, and no healthy roll asks or fails`() throws {
-        let violations = try Self.seeds.compactMap { try Self.violation(seed: $0, rules: .fourth) }
+        let violations = try Self.seeds.compactMap { try Self.violation(seed: $0, rules: .newest) }
         #expect(violations.count == 0, "\(violations.prefix(8).joined(separator: "\n"))")
     }
 

@@ -42,8 +42,7 @@ package struct HoldRules: Sendable {
 
     /// Returns the hold that keeps a command from being sent, or `nil`.
     func conflict(with act: Action, in records: NodeClaims, at moment: Instant) -> Conflict? {
-        // The manual runs of released versions are checked only at their start.
-        guard self.isTriggered || self.binding.followsThirdRules else {
+        guard self.isTriggered || self.binding.follows(.checksHoldsInManualRuns) else {
             return nil
         }
         for node in act.concernedNodes(in: self.binding.inventory) {

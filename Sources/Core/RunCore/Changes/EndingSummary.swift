@@ -79,9 +79,9 @@ package struct EndingSummary: Hashable, Sendable {
 }
 
 extension RunContext {
-    /// Returns the summary for the run's own effects; those of a released version have no results, as then.
+    /// Returns the summary for the run's own effects; under older rules they have no results.
     func reportedSummary(after outcome: RunOutcome) -> EndingSummary {
-        self.binding.followsFourthRules && self.obligations != nil
+        self.binding.follows(.reportsNodeResults) && self.obligations != nil
             ? self.summary(after: outcome) : EndingSummary(results: [], leftovers: self.leftovers(after: outcome))
     }
 

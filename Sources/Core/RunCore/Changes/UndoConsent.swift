@@ -55,8 +55,8 @@ extension RunContext {
     /// Decides whether a command may be sent if it is part of an undo.
     mutating func clearance(toUndoOn target: NodeName?, by step: StepMachine) -> Clearance {
         guard let undone = self.changes?.value.undoing, let consent = self.changes?.value.consent,
-            self.binding.followsFourthRules, step.planned.isMutating, !step.planned.state.isSafeInService,
-            let node = self.owners(of: step, on: target)[0]
+            self.binding.follows(.asksBeforeUnprotectedUndo), step.planned.isMutating,
+            !step.planned.state.isSafeInService, let node = self.owners(of: step, on: target)[0]
         else {
             return .clear
         }

@@ -237,8 +237,9 @@ extension Action {
 
     /// Describes a status that means failure.
     func words(for status: Int, _ report: CommandReport, _ context: RunContext) -> String {
-        let released = context.binding.followsThirdRules ? report.causeLine : report.outputLines.last?.prefix(200)
-        let line = context.binding.followsFourthRules ? report.errorLine : released
+        let released =
+            context.binding.follows(.quotesCauseOfFailure) ? report.causeLine : report.outputLines.last?.prefix(200)
+        let line = context.binding.follows(.quotesFirstError) ? report.errorLine : released
         let quote = line.map { ": \($0)" } ?? ""
         return switch self.command {
         case .arguments, .script: "exit status \(status)\(quote)"

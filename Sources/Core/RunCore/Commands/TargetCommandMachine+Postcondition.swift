@@ -23,7 +23,7 @@ extension TargetCommandMachine {
             return
         }
         var proof = PendingVerification(act: act, until: context.now + act.value.timeout, doubt: doubt)
-        if let doubt, act.value.effectClass == .restarts, !context.binding.followsFirstRules {
+        if let doubt, act.value.effectClass == .restarts, context.binding.follows(.needsEvidenceOfRestart) {
             guard !self.restartsPod(step, context) else {
                 // Only a new uid shows that a pod was replaced, and the runner has seen none.
                 self.undecided(act, doubt, step, &context)
@@ -60,7 +60,7 @@ extension TargetCommandMachine {
             )
         else {
             var proof = proof
-            if !context.binding.followsFirstRules {
+            if context.binding.follows(.explainsRefusedProbes) {
                 proof.last = context.refusal(of: verify.probe, on: targets)
             }
             self.giveUp(proof, step, &context)

@@ -10,7 +10,7 @@ import RunVocabulary
 extension TargetCommandMachine {
     /// Returns this target's result as expressions see it.
     func result(_ step: StepMachine, _ context: RunContext) -> CELValue {
-        let name = context.binding.followsFirstRules ? nil : step.planned.name
+        let name = context.binding.follows(.treatsCutOutputAsUnknown) ? step.planned.name : nil
         guard !step.planned.isRequest else {
             return step.planned.addingOutputs(to: self.answer(of: name))
         }

@@ -24,7 +24,7 @@ enum Targeting {
         }
         // One target, such as the first node of a filter, is compiled as a list of one.
         var uncertainty = value.uncertainty
-        if case .list(let elements) = value, context.binding.followsFourthRules {
+        if case .list(let elements) = value, context.binding.follows(.explainsUnknownTargets) {
             uncertainty = elements.lazy.compactMap(\.uncertainty).first
         }
         guard case .list(let elements) = value, uncertainty == nil else {
@@ -43,7 +43,7 @@ enum Targeting {
         guard !nodes.isEmpty else {
             let list = targets.nodes.cel.oneLine.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
             let advice =
-                context.binding.followsFourthRules
+                context.binding.follows(.advisesOnEmptyTargets)
                 ? "; to run the step only where needed, add when: \"size(\(list)) > 0\"" : ""
             return .refused(
                 context.wording(
@@ -109,7 +109,7 @@ extension RunContext {
         var cause: String?
         let names: [NamedValues] =
             targets.isEmpty ? [[:]] : targets.map { ["target": NodeValue.value(of: $0, in: self)] }
-        for extra in names where cause == nil && !self.binding.followsFirstRules {
+        for extra in names where cause == nil && self.binding.follows(.explainsRefusedProbes) {
             _ = probe.question { template, role in
                 cause = cause ?? self.problem(with: template, extra, as: role)
                 return ""

@@ -37,7 +37,7 @@ extension RunContext {
             return .record(CELRecord("settings", fields: self.settings.map { .init($0.name, $0.value.value) }))
         case "run":
             let later = ["trigger_resolved", "now", "requested_by", "unattended", "unattended_repairs", "left_out"]
-            let added = self.binding.followsFirstRules ? [] : later
+            let added = self.binding.follows(.exposesAllRunFields) ? later : []
             let fields = (["id", "elapsed", "step", "reason"] + added).compactMap { name in
                 self.value(ofRun: name).map { CELRecord.Field(name, $0) }
             }

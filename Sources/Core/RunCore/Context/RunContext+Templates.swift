@@ -66,7 +66,7 @@ extension RunContext {
 
     /// Returns the reason that a value cannot be sent: it or an element is unknown, or masking has changed it.
     func uncertainty(of value: CELValue) -> CELUnknown? {
-        guard !self.binding.followsFirstRules else {
+        guard self.binding.follows(.refusesDamagedValues) else {
             return value.uncertainty
         }
         let advice = "pass the text in a file on the host, or send it on purpose with replace('<secret>', '…')"
@@ -76,7 +76,7 @@ extension RunContext {
 
     private func render(_ template: Template, _ extra: NamedValues, as role: TextRole) throws(RenderingError) -> String
     {
-        let role = self.binding.followsFirstRules && role != .address ? .plain : role
+        let role = self.binding.follows(.escapesValuesInURLs) || role == .address ? role : .plain
         if self.guesser != nil, role == .url, self.hasOpaqueAddress(template, extra) {
             return "http://not-simulated.invalid/"
         }

@@ -97,7 +97,7 @@ struct RunContext: Hashable, Sendable {
 
     init(binding: RunBinding, digest: String? = nil, wording: Wording = .values) {
         self.pinned = SharedBinding(binding)
-        self.wording = binding.followsFirstRules || binding.digestVersion == nil ? .expressions : wording
+        self.wording = binding.follows(.showsValuesInReasons) && binding.digestVersion != nil ? wording : .expressions
         self.bindingDigest = digest
         self.work = binding.retry == nil ? nil : CopyOnWriteBox(WorkLog(of: binding))
     }

@@ -163,7 +163,7 @@ extension String {
 extension RunMachine {
     /// Whether a gate is an approval whose forecast can be made and journaled now.
     package func canForecast(_ gate: Gate) -> Bool {
-        gate.kind == .approval && self.binding.followsFourthRules && !self.knowledge.isPaused
+        gate.kind == .approval && self.binding.follows(.forecastsGates) && !self.knowledge.isPaused
             && self.runningSteps.contains(gate.step)
     }
 }

@@ -88,7 +88,7 @@ extension RunContext {
             notUndone: outcome?.isEarly ?? true ? notUndone : [],
             cleanup: self.inheritedCleanups + self.undoneCleanup
         )
-        leftovers.stale = self.binding.followsFourthRules ? self.staleServices : []
+        leftovers.stale = self.binding.follows(.reportsStaleServices) ? self.staleServices : []
         let account = self.account
         (leftovers.down, leftovers.emptiedRoles) = (account.down, account.emptiedRoles)
         var listed: Set<NodeName> = []
@@ -96,7 +96,7 @@ extension RunContext {
         let keys =
             leftovers.stopped.map(\.step) + leftovers.drained.map(\.step) + leftovers.notUndone + leftovers.cleanup
         for key in keys where self.iteration(of: key) != nil {
-            let isUndo = self.binding.followsFourthRules && self.wording == .values && key.text.hasPrefix("undo/")
+            let isUndo = self.hidesIDs && key.text.hasPrefix("undo/")
             leftovers.names[key] = (isUndo ? "the undo of " : "") + self.name(of: key)
         }
         for key in keys where leftovers.names[key] == nil {
@@ -105,9 +105,9 @@ extension RunContext {
         return leftovers
     }
 
-    /// Names a step by its title and iteration, or returns `nil` if its key is shown, as in the runs of released versions.
+    /// Names a step by its title and iteration, or returns `nil` if its key is shown, as under older rules.
     func leftoverName(of key: StepKey) -> String? {
-        guard self.binding.followsFourthRules, self.wording == .values else {
+        guard self.hidesIDs else {
             return nil
         }
         // Only its key has the element of an iteration of the earlier run.
@@ -124,7 +124,7 @@ extension RunContext {
         if !verdict.isEarly, !self.stopped.names.isEmpty {
             self.track(.succeeding)
             let failed = self.stopped.all.filter { $0.state == .startFailed }
-            if let first = failed.first, !self.binding.followsFirstRules {
+            if let first = failed.first, self.binding.follows(.escalatesFailedStart) {
                 outcome = .escalated
                 self.reason = Leftovers.limited(failed.map { $0.text(naming: self.leftoverName(of: $0.step)) })
                     .joined(separator: "; ")

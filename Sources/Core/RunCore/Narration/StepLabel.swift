@@ -114,9 +114,9 @@ extension PlanState {
             ?? (self.origin == nil ? self.step.text.spaced : self.action.programCaption ?? self.action.caption)
     }
 
-    /// Returns its name in the reasons of unknown values; the digests of released runs may cover their ids.
+    /// Returns its name in the reasons of unknown values; the digests of older runs may cover their ids.
     func name(in binding: RunBinding) -> String {
-        binding.followsFourthRules ? self.words : self.step.text
+        binding.follows(.namesStepsInWords) ? self.words : self.step.text
     }
 
     /// The ``displayName`` inside a sentence.
@@ -235,9 +235,9 @@ extension RunContext {
         self.iteration(of: key) == nil && !self.hidesIDs ? key.text : self.name(of: key)
     }
 
-    /// Whether texts name every step in words; the runs of released versions keep their ids.
+    /// Whether texts name every step in words; runs under older rules keep their ids.
     var hidesIDs: Bool {
-        self.wording == .values && self.binding.followsFourthRules
+        self.wording == .values && self.binding.follows(.namesStepsInWords)
     }
 
     /// Returns a step's title or other words for it, or `nil` if the run shows its id.

@@ -92,10 +92,12 @@ struct AnyObligationRules: Hashable, Sendable {
     var rules: any ObligationRules
 
     init?(of binding: RunBinding) {
-        switch binding.ruleVersion {
-        case nil, .second: return nil
-        case .third: self.rules = ThirdRules()
-        case .fourth: self.rules = Obligations()
+        if binding.follows(.tracksObligations) {
+            self.rules = Obligations()
+        } else if binding.follows(.tracksReturnsAndPremises) {
+            self.rules = ThirdRules()
+        } else {
+            return nil
         }
     }
 

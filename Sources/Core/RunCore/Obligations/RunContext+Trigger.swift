@@ -7,8 +7,8 @@ import RunPlan
 extension RunContext {
     /// Whether the run has no reason to go on if its trigger resolves now, during a delay.
     var dependsOnTrigger: Bool {
-        self.binding.followsThirdRules && !self.isTerse && !self.hasChanged && self.actionInProgress == nil
-            && self.plan.needsFiringTrigger
+        self.binding.follows(.endsOnResolvedTrigger) && !self.isTerse && !self.hasChanged
+            && self.actionInProgress == nil && self.plan.needsFiringTrigger
     }
 
     /// Whether a trigger or a schedule has started the run.
@@ -45,7 +45,8 @@ extension RunMachine {
 
     private func asksForConsent(_ gate: Gate) -> Bool {
         let plan = self.binding.plan
-        guard gate.kind == .manualStep, self.binding.followsFourthRules, let id = self.question(of: gate)?.state,
+        guard gate.kind == .manualStep, self.binding.follows(.treatsManualStepAsConsent),
+            let id = self.question(of: gate)?.state,
             case .state(let next) = plan[id].routes.succeeded
         else {
             return gate.kind == .approval

@@ -44,7 +44,7 @@ extension RunContext {
             step: block.key,
             work: "'\(place)': all its steps",
             lead: earlier.last.map { "run \($0.run) finished it, but " } ?? "",
-            reasons: self.binding.followsFourthRules ? reasons : [reasons[0]],
+            reasons: self.binding.follows(.listsAllReasonsForBlock) ? reasons : [reasons[0]],
             prompt: "send all commands of '\(place)'\(isFinished ? " again" : "")?",
             isRepeat: isFinished,
             needsOwnAnswer: difference != nil || earlier.contains(where: \.effect.endangersData)

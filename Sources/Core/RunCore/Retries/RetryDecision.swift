@@ -166,7 +166,7 @@ extension RunContext {
         case .pending: return .wait
         case .refused(let reason): return .refuse(reason)
         case .proceed:
-            if !self.binding.followsFourthRules {
+            if !self.binding.follows(.asksOncePerRetryCause) {
                 self.work?.value.progress?.questions.accepted.formUnion(reasons.map(\.text))
             }
             return self.send(change)

@@ -26,7 +26,7 @@ struct RetryQuestions: Hashable, Sendable {
     fileprivate(set) var refusal: String?
 
     init(in binding: RunBinding) {
-        self.causes = binding.followsFourthRules ? RetryCauses(in: binding.inventory) : nil
+        self.causes = binding.follows(.asksOncePerRetryCause) ? RetryCauses(in: binding.inventory) : nil
     }
 
     func answer(about subject: String) -> Answer? {
@@ -112,7 +112,7 @@ extension RunContext {
 
     /// Asks a new question, unless the operator has answered exactly that one in the preview.
     private mutating func put(_ question: RetryQuestion) -> RetryQuestions.Answer {
-        let reach = self.binding.followsFourthRules ? question.reach : ""
+        let reach = self.binding.follows(.asksOncePerRetryCause) ? question.reach : ""
         let text = "\(question.prompt) \(question.reason.capitalizingFirstLetter)\(reach)"
         var pause = Pause(.question, reason: self.namingSteps(in: text, besides: question.command))
         (pause.offersSkip, pause.isAboutPath) = (question.offersSkip, question.isAboutPath)
@@ -157,7 +157,7 @@ extension RunContext {
     /// Whether a step belongs to the work that a retry compares; an undo, a cleanup, `on_failure` and `finally` always run.
     func isCompared(_ step: StepMachine) -> Bool {
         !step.planned.isReversal(in: self.plan) && !step.key.isFailureHandling
-            && !(self.isUndoing && self.binding.followsFourthRules)
+            && !(self.isUndoing && self.binding.follows(.exemptsRollbackFromRetry))
     }
 }
 

@@ -220,7 +220,7 @@ struct CleanupMachine: Hashable, Sendable {
             if let index = self.waiting.firstIndex(where: { $0.key == key.firstAttempt }) {
                 self.waiting[index].settle(on: doubt.target, happened: settlement.happened)
             }
-            if context.binding.followsThirdRules,
+            if context.binding.follows(.appliesSettlementsToUndos),
                 let index = context.undoable.firstIndex(where: { $0.key == key.firstAttempt })
             {
                 context.undoable[index].settle(on: doubt.target, happened: settlement.happened)

@@ -41,7 +41,7 @@ extension RunContext {
     ///
     /// The message of a `finish` is trusted to cover a list that the run has computed, but not missing nodes.
     mutating func reportEmptyLoops(after outcome: RunOutcome, under prefix: String) {
-        guard self.binding.followsThirdRules, !self.isTerse, !outcome.isEarly else {
+        guard self.binding.follows(.reportsEmptyLoops), !self.isTerse, !outcome.isEarly else {
             return
         }
         var texts = self.emptyLoops.filter { $0.step.text.hasPrefix(prefix) && ($0.lacksNodes || self.reason.isEmpty) }

@@ -33,7 +33,7 @@ extension RunContext {
                 severity = .warning
             }
             // An empty expression at the end of a message leaves a space.
-            while self.binding.followsFourthRules, message.last?.isWhitespace == true {
+            while self.binding.follows(.trimsEndingMessage), message.last?.isWhitespace == true {
                 message.removeLast()
             }
             message += (message.last == "." ? "" : ".") + " \(summary.text)."

@@ -123,7 +123,9 @@ struct RunbookMachine: Hashable, Sendable {
         guard !self.isCancelled || context.stopsRollback, !self.isFinalizing else {
             return nil
         }
-        if self.isUndoing, context.isCancelling, context.isRollingBack, context.binding.followsThirdRules {
+        if self.isUndoing, context.isCancelling, context.isRollingBack,
+            context.binding.follows(.continuesRollbackOnUndo)
+        {
             // The rollback that the operator asks for is running, so only `on_failure` is cancelled.
             if let reason, self.verdict != .cancelled {
                 self.failure[1] = reason
@@ -258,7 +260,7 @@ struct RunbookMachine: Hashable, Sendable {
 
     /// Returns the causes for its current list, given those of its call in `context`.
     private func rollbackCauses(_ context: RunContext) -> RollbackCauses {
-        guard self.isInMain, context.binding.followsThirdRules else {
+        guard self.isInMain, context.binding.follows(.ordersUndosWithCleanups) else {
             return []
         }
         let ofCall = context.rollbackCauses
@@ -286,7 +288,8 @@ struct RunbookMachine: Hashable, Sendable {
         // The cleanup lists can see the main list's results.
         self.outer.takeOver(scope)
         // The list may have reached its end before the cancel, which then arrived during its cleanups.
-        let isUndoRequested = self.isCancelled && context.isRollingBack && context.binding.followsThirdRules
+        let isUndoRequested =
+            self.isCancelled && context.isRollingBack && context.binding.follows(.undoesAfterLateCancel)
         switch ending {
         case .completed where isUndoRequested, .finished where isUndoRequested:
             self.verdict = .cancelled
@@ -416,7 +419,7 @@ struct RunbookMachine: Hashable, Sendable {
     private mutating func endFinally(_ ending: SequenceMachine.Ending, _ context: inout RunContext) -> Ending? {
         self.restoreReason(&context)
         context.removeUndoEntries(under: "\(self.prefix)finally/")
-        guard !context.binding.followsFirstRules else {
+        guard context.binding.follows(.reportsFailureInFinally) else {
             return self.end(&context)
         }
         let wasFine = self.verdict == .succeeded || self.verdict == .notNeeded

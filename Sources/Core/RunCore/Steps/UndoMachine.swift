@@ -60,7 +60,8 @@ struct UndoMachine: Hashable, Sendable {
 
         func reason(_ context: RunContext) -> String {
             let names = self.left.reversed().map { context.leftoverName(of: $0.key) ?? $0.key.text }
-            let steps = (context.binding.followsFourthRules ? Leftovers.limited(names) : names).joined(separator: ", ")
+            let shown = context.binding.follows(.limitsListOfStepsNotUndone) ? Leftovers.limited(names) : names
+            let steps = shown.joined(separator: ", ")
             return "the undoing stopped: \(self.cause)\(steps.isEmpty ? "" : "; not undone: \(steps)")"
         }
     }

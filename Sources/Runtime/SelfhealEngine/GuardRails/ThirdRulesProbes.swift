@@ -14,7 +14,7 @@ final class ThirdRulesProbes: Sendable {
     private let premiseCheck = Mutex<(premises: Premises, lapse: Task<String?, Never>)?>(nil)
 
     init?(for binding: RunBinding, _ probes: AdmissionProbes) {
-        guard binding.ruleVersion == .third else {
+        guard binding.follows(.leavesProbesToEngine) else {
             return nil
         }
         self.probes = probes

@@ -42,7 +42,7 @@ final class ServiceCommands: ActionStage {
 
     func perform(_ call: ActionCall, next: @escaping Next) async -> CommandReport {
         let act = call.act
-        guard self.binding.followsFourthRules, let subject = self.subject(of: act) else {
+        guard self.binding.follows(.checksServiceState), let subject = self.subject(of: act) else {
             return await self.send(call, as: self.subject(of: act), next: next)
         }
         self.cancellations.withLock { $0[act.effect] = false }

@@ -56,7 +56,7 @@ extension Engine {
         let stages: [(any ActionStage)?] = [
             MeasuredActions(run: run, controls: self.debugControls),
             history.map { Reconciliation(history: $0, guardRails: guardRails, receipts: receipts) },
-            binding.followsFourthRules ? departures : nil,
+            binding.follows(.asksAboutDepartedNodes) ? departures : nil,
             LinkedData(inventory: inventory, probes: probes),
             DependentUnits(binding: binding, probes: probes),
             yielding,

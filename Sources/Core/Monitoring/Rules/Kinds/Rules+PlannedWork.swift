@@ -87,7 +87,7 @@ extension Rules {
         func answer(to command: PendingCommand) -> Answer {
             let (rules, now) = (command.run.holdRules, command.evidence.now)
             guard let conflict = rules.conflict(with: command.act, in: command.records, at: now) else { return .pass }
-            guard rules.binding.followsThirdRules, command.run.hasActed || !rules.isTriggered,
+            guard rules.binding.follows(.waitsForHolds), command.run.hasActed || !rules.isTriggered,
                 conflict.hold.isActive(at: now)
             else {
                 return .refuse(conflict.text)
