@@ -4,7 +4,8 @@
 ##   make build           build the program, .build/debug/selfheal
 ##   make format          format the Swift sources
 ##   make generate        rewrite the schemas, references and embedded files
-##   make test            run the linters and every test, with real servers
+##   make test            test every module, and the main stories on real servers
+##     LONG=1             also run the long searches and stories, as CI does
 ##
 ## Demos (docs/get-started/lab.md)
 ##   make demo            break a ZooKeeper ensemble, and watch the daemon heal it
@@ -114,12 +115,17 @@ incidents: packages-demo
 	scripts/build --product selfheal
 	.build/debug/selfheal incidents
 
-test test-release torture: export SELFHEAL_BUILD = $(TEST_BUILD)
+ifneq ($(filter-out 0 1,$(LONG)),)
+$(error LONG=$(LONG) is not understood; write LONG=1 to run the long tests, or leave it out)
+endif
+IS_LONG = $(filter 1,$(LONG))
+# Optimizing pays only for the long tests. The others share the build of the demo.
+$(if $(IS_LONG),test) test-release torture: export SELFHEAL_BUILD = $(TEST_BUILD)
 
 # The linters run beside the build, which leaves a core idle at times.
 test: packages-test
-	scripts/check & linters=$$!; scripts/build --build-tests --explicit-target-dependency-import-check error; built=$$?; wait $$linters && exit $$built
-	scripts/test --no-build
+	scripts/check $(if $(IS_LONG),,--changed) & linters=$$!; scripts/build --build-tests --explicit-target-dependency-import-check error; built=$$?; wait $$linters && exit $$built
+	scripts/test --no-build $(if $(IS_LONG),--long)
 
 # CASES selects among the cases and FAULTS among the night's faults. Either one alone skips the other part.
 # The mode kraft has no night, so it plays only named faults.

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from . import plan
+from .times import Times
 
 # The seconds after which a job counts as hung. The searches of `make torture` take longer.
 TIME_LIMIT = 4 * 3600 if os.environ.get("SELFHEAL_TORTURE") else 3600
@@ -23,7 +24,7 @@ class Finding:
     """A test that failed or was skipped."""
 
     title: str
-    # The argument of scripts/test that selects it.
+    # The arguments of scripts/test that select it, separated by spaces.
     selector: str
     details: list[str] = field(default_factory=list)
 
@@ -35,12 +36,19 @@ class Result:
     failed: list[Finding] = field(default_factory=list)
     skipped: list[Finding] = field(default_factory=list)
     not_run: int = 0
+    # The elapsed seconds of each suite that ran whole.
+    seconds: dict[str, float] = field(default_factory=dict)
 
 
 class Job(ABC):
     """One process, which runs its tests one at a time."""
 
-    name: str
+    # The longest suite is the first.
+    suites: list[str]
+
+    @property
+    def name(self) -> str:
+        return self.suites[0] if len(self.suites) == 1 else f"{self.suites[0]} and {len(self.suites) - 1} more"
 
     @abstractmethod
     def command(self, log: Path) -> list[str]: ...
@@ -52,7 +60,7 @@ class Job(ABC):
 class RunningJob:
     def __init__(self, job: Job, logs: Path) -> None:
         self.job = job
-        self.log = logs / f"{job.name.replace('/', '.')}.log"
+        self.log = logs / f"{job.suites[0].replace('/', '.')}.log"
         self.start = time.monotonic()
         with self.log.open("ab") as output:
             self.process = subprocess.Popen(
@@ -79,7 +87,8 @@ class RunningJob:
         result = self.job.read(self.log)
         # A job passes only if its exit status and its report both say so.
         if not result.failed and (status != 0 or result.not_run or not (result.passed or result.skipped)):
-            result.failed.append(Finding(f"{self.job.name} did not complete", self.job.name, last_lines(self.log)))
+            selector = " ".join(self.job.suites)
+            result.failed.append(Finding(f"{self.job.name} did not complete", selector, last_lines(self.log)))
         return result
 
 
@@ -88,8 +97,13 @@ def last_lines(log: Path) -> list[str]:
     return [line for line in log.read_text(errors="replace").splitlines() if not re.match(r"\d+ +\S+ +0x", line)][-6:]
 
 
+def longest_first(jobs: list[Job], times: Times) -> list[Job]:
+    """Orders the jobs so that the cores are busy to the end. An exclusive job is first, where it waits for no other."""
+    return sorted(jobs, key=lambda job: (not plan.is_exclusive(job.suites), -sum(map(times.of, job.suites))))
+
+
 def fit_together(jobs: list[Job], width: int) -> bool:
-    return len(jobs) <= (1 if any(job.name in plan.EXCLUSIVE_JOBS for job in jobs) else width)
+    return len(jobs) <= (1 if any(plan.is_exclusive(job.suites) for job in jobs) else width)
 
 
 def run_all(jobs: list[Job], width: int, logs: Path, time_limit: float = TIME_LIMIT) -> list[Result]:
@@ -110,7 +124,7 @@ def run_all(jobs: list[Job], width: int, logs: Path, time_limit: float = TIME_LI
                 print(f"[{len(results)}/{len(jobs)}] {mark} {outcome}", flush=True)
                 last_line = time.monotonic()
             if time.monotonic() - last_line > PROGRESS_INTERVAL:
-                print(f"Still running: {', '.join(each.job.name for each in running)}", flush=True)
+                print(f"Still running: {'; '.join(each.job.name for each in running)}", flush=True)
                 last_line = time.monotonic()
     finally:
         for each in running:

@@ -1,8 +1,11 @@
-"""Divides the tests into jobs, and orders the jobs."""
+"""Says which tests are long, and divides the suites into jobs by their recorded times."""
 
 import os
+from collections.abc import Iterable
+from pathlib import Path
 
 BUILD = os.environ.get("SELFHEAL_BUILD", ".build")
+SCRIPTS = Path(__file__).resolve().parent.parent
 
 # The targets of `scripts/test --quick`. They need no server, no root and no BoringSSL.
 QUICK_TARGETS = """
@@ -13,68 +16,14 @@ QUICK_TARGETS = """
     RunbookTestingTests RunbookYAMLTests SchemaTests SelfhealConfigurationTests TestSupportTests TidyTests
 """.split()
 
-# The long targets and suites. Each is a job of its own, they start in this order, and `make check` omits them.
-# A job that takes minutes belongs near the top, or the run ends with idle cores.
-LONG_JOBS = """
-    StoreTests.AppendTests
-    IntegrationTests.IntegrationTests
-    IntegrationTests
-    WebTests
-    FailoverTests
-    RunVerifierTests.FailoverProofTests
-    RunVerifierTests.MutantTests
-    KubernetesTests
-    StoreTests
-    IntegrationTests.IntegrationTests/KafkaLabTests
-    CompatibilityTests
-    LabClusterTests
-    RunbookTestingTests.ShippedTests
-    AdapterTests
-    IntegrationTests.IntegrationTests/DemoTests
-    CommandReceiptsTests
-    RunVerifierTests.ReductionTests
-    IntegrationTests.IntegrationTests/AutomaticRecoveryTests
-    SchemaTests.MutationTests
-    DaemonSimulationTests
-    ExternalSourcesTests
-    IntegrationTests.IntegrationTests/HostsLostTests
-    SSHClientTests
-    RunVerifierTests.GeneratedMutantTests
-    IntegrationTests.IntegrationTests/TortureTests
-    deploy_tests.test_cruise_control
-    deploy_tests.test_awx
-    EngineSimulationTests
-    host_tests.test_systemd
-    host_tests.test_results
-    page_tests.test_stories
-    page_tests.test_manual
-    DiagnosisTests
-    BackupTests
-    ProbeZooKeeperTests
-    ObservabilityTests
-    SelfhealDaemonTests
-    RunSimulatorTests.SimulationTests
-    RunSimulatorTests.IdleFastForwardTests
-    RunSimulatorTests.DataLossTests
-    RunbookTestingTests.IncidentTests
-    RunCoreTests.RetrySearchTests
-    RunCoreTests.ReplayTests
-    RunExecutorTests.OutputTests
-    SchemaTests.ConfigurationMutationTests
-    RunVerifierTests.KafkaOutageProofTests
-    RunVerifierTests.KafkaRecoveryProofTests
-    RunVerifierTests.ParallelSearchTests
-    RunVerifierTests.SimulatorAgreementTests
-    RunVerifierTests.SpinAgreementTests
-    RunVerifierTests.PackedStepTests
-""".split()
-
 # No other job runs beside these. PostgreSQL needs much of a core to store the largest record within a write's limit.
-EXCLUSIVE_JOBS = {"StoreTests.AppendTests"}
+EXCLUSIVE_SUITES = {"StoreTests.AppendTests"}
+# Short suites of one target share a process and its servers, up to this many seconds.
+SHARED_JOB_SECONDS = 60
 
 
 class UnknownName(Exception):
-    """A name on the command line selects no test."""
+    """A name selects no test."""
 
 
 def default_jobs() -> int:
@@ -82,14 +31,31 @@ def default_jobs() -> int:
     return min(2 * len(os.sched_getaffinity(0)) + 1, 12)
 
 
+def listed_in(file: str) -> list[str]:
+    """Returns the lines of a list in the directory `scripts`, without its comments."""
+    return [line for line in (SCRIPTS / file).read_text().splitlines() if line and not line.startswith("#")]
+
+
+def long_tests() -> list[str]:
+    return listed_in("long-tests.txt")
+
+
 def is_within(name: str, group: str) -> bool:
     return name == group or name.startswith((f"{group}.", f"{group}/"))
 
 
-def job_of(test: str) -> str:
-    """Returns the innermost long job that contains a test, or else its target."""
-    return max((job for job in LONG_JOBS if is_within(test, job)), key=len, default=test.split(".")[0])
+def pack(seconds: dict[str, float]) -> list[list[str]]:
+    """Divides the suites of one target into jobs. The first suite of each job is its longest."""
+    jobs: list[list[str]] = []
+    for suite in sorted(seconds, key=lambda suite: (-seconds[suite], suite)):
+        for job in jobs:
+            if not is_exclusive([*job, suite]) and sum(seconds[each] for each in [*job, suite]) <= SHARED_JOB_SECONDS:
+                job.append(suite)
+                break
+        else:
+            jobs.append([suite])
+    return jobs
 
 
-def rank(job: str) -> int:
-    return LONG_JOBS.index(job) if job in LONG_JOBS else len(LONG_JOBS)
+def is_exclusive(suites: Iterable[str]) -> bool:
+    return not EXCLUSIVE_SUITES.isdisjoint(suites)

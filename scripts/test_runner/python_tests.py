@@ -3,6 +3,7 @@
 import json
 import os
 import sys
+import time
 import unittest
 from dataclasses import dataclass
 from pathlib import Path
@@ -15,7 +16,8 @@ PACKAGES = ["deploy_tests", "host_tests", "page_tests", "test_runner"]
 
 @dataclass
 class PythonJob(Job):
-    name: str
+    # One suite, or a class or test of it.
+    suites: list[str]
 
     def command(self, log: Path) -> list[str]:
         # Each suite has its own network, in which it can use the shipped ports and reaches no other machine.
@@ -28,7 +30,10 @@ class PythonJob(Job):
         if not log.with_suffix(".json").exists():
             return Result(log)
         report = json.loads(log.with_suffix(".json").read_text())
-        return Result(log, report["passed"], self.findings(report["failed"]), self.findings(report["skipped"]))
+        result = Result(log, report["passed"], self.findings(report["failed"]), self.findings(report["skipped"]))
+        if self.name in all_suites():
+            result.seconds[self.name] = report["seconds"]
+        return result
 
     def findings(self, texts: dict[str, str]) -> list[Finding]:
         # A subtest's id ends with its parameters, and a failure outside a test has an id of another form.
@@ -42,8 +47,12 @@ def owns(name: str) -> bool:
     return name.split(".")[0] in PACKAGES
 
 
-def jobs(names: list[str]) -> list[Job]:
-    suites = sorted(f"{each}.{path.stem}" for each in PACKAGES for path in Path("scripts", each).glob("test_*.py"))
+def all_suites() -> list[str]:
+    return sorted(f"{each}.{path.stem}" for each in PACKAGES for path in (plan.SCRIPTS / each).glob("test_*.py"))
+
+
+def jobs(names: list[str], omitted: list[str]) -> list[Job]:
+    suites = all_suites()
     found: list[str] = []
     for name in names or PACKAGES:
         if name in PACKAGES:
@@ -52,7 +61,7 @@ def jobs(names: list[str]) -> list[Job]:
             found.append(name)
         else:
             raise plan.UnknownName(f"there is no suite '{name}'; the Python suites are {', '.join(suites)}")
-    return [PythonJob(name) for name in dict.fromkeys(found)]
+    return [PythonJob([name]) for name in dict.fromkeys(found) if not any(plan.is_within(name, o) for o in omitted)]
 
 
 class CountingResult(unittest.TextTestResult):
@@ -65,11 +74,13 @@ class CountingResult(unittest.TextTestResult):
 
 def main(name: str, path: str) -> int:
     runner = unittest.TextTestRunner(verbosity=2, resultclass=CountingResult)
+    start = time.monotonic()
     result = runner.run(unittest.defaultTestLoader.loadTestsFromName(name))
     assert isinstance(result, CountingResult)
     failed = {test.id(): text for test, text in result.failures + result.errors}
     skipped = {test.id(): reason for test, reason in result.skipped}
-    Path(path).write_text(json.dumps({"passed": result.passed, "failed": failed, "skipped": skipped}))
+    report = {"passed": result.passed, "failed": failed, "skipped": skipped, "seconds": time.monotonic() - start}
+    Path(path).write_text(json.dumps(report))
     return 0 if result.wasSuccessful() else 1
 
 

@@ -2,7 +2,6 @@
 
 import shlex
 from collections import defaultdict
-from pathlib import Path
 
 from . import plan
 from .jobs import Result, counts
@@ -14,8 +13,7 @@ DETAIL_WIDTH = 300
 
 
 def allowed_skips() -> list[str]:
-    lines = Path("scripts/allowed-skips.txt").read_text().splitlines()
-    return [line for line in lines if line and not line.startswith("#")]
+    return plan.listed_in("allowed-skips.txt")
 
 
 def summary(results: list[Result], allowed: list[str], is_ci: bool) -> tuple[str, bool]:
@@ -38,7 +36,7 @@ def summary(results: list[Result], allowed: list[str], is_ci: bool) -> tuple[str
             if len(failure.details) > DETAIL_LINES:
                 lines.append(f"    … and {len(failure.details) - DETAIL_LINES} more lines")
             lines.append(f"  Output: {log}")
-        lines.append(f"  Repeat: {setting}scripts/test {shlex.quote(failure.selector)}")
+        lines.append(f"  Repeat: {setting}scripts/test {shlex.join(failure.selector.split())}")
 
     has_passed = not failures and not any(is_failure for _, is_failure in skipped)
     lines.append(f"{'✔' if has_passed else '✘'} {counts(results)}")

@@ -8,11 +8,13 @@ import subprocess
 import tempfile
 from collections import defaultdict
 from dataclasses import dataclass
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
 
 from . import plan
 from .jobs import Finding, Job, Result, last_lines
+from .times import Times
 
 BINARY = f"{plan.BUILD}/debug/selfhealPackageTests.xctest"
 # These hold pointers into C libraries. Freed memory is overwritten at once, so that a use after free always crashes.
@@ -20,7 +22,7 @@ WRAPPERS = {"SSHClientTests", "CurlTransferTests", "NotificationsTests", "Probes
 STRICT_MALLOC = "GLIBC_TUNABLES=glibc.malloc.perturb=165:glibc.malloc.tcache_count=0"
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Test:
     # TARGET.SUITE/FUNCTION/FILE:LINE:COLUMN
     id: str
@@ -28,39 +30,56 @@ class Test:
     # PATH:LINE
     place: str
 
-    def is_selected_by(self, name: str) -> bool:
+    @cached_property
+    def suite(self) -> str:
+        """The innermost suite, or the target for a test outside a suite."""
+        match = re.match(r"\w+\.(\w+/)+", self.id)
+        return match[0].removesuffix("/") if match else target_of(self.id)
+
+    @cached_property
+    def names(self) -> set[str]:
+        """The names that select it: its target, suites, file and place, and its suite followed by its title."""
         # A nested suite can be named without the suite around it.
-        nested = re.sub(r"\.\w+/", ".", self.id, count=1)
-        names = (self.id, nested, self.place, self.place.split(":")[0])
-        return any(plan.is_within(each, name) for each in names)
+        suites = {self.suite, re.sub(r"\.\w+/", ".", self.suite, count=1)}
+        paths = (self.id, self.place.split(":")[0])
+        groups = {path[: cut.start()] for path in paths for cut in re.finditer(r"[./]|$", path)}
+        return groups | suites | {f"{suite}/{self.title}" for suite in suites} | {self.place}
+
+    def is_among(self, names: list[str]) -> bool:
+        return not self.names.isdisjoint(names)
 
 
 @dataclass
 class SwiftJob(Job):
-    name: str
+    suites: list[str]
     tests: list[Test]
-    # The options that select exactly these tests.
-    selection: list[str]
+    # The other tests within these suites.
+    excluded: list[Test]
 
     def command(self, log: Path) -> list[str]:
         # A crash must not wait for a debugger.
         settings = ["SWIFT_BACKTRACE=enable=no", "SELFHEAL_INTEGRATION=1"]
         settings += [STRICT_MALLOC] if target_of(self.name) in WRAPPERS else []
-        return ["env", *settings, *invocation(log.with_suffix(".jsonl")), "--no-parallel", *self.selection]
+        selection = ["--filter", f"^({alternatives(self.suites)})[./]"]
+        if self.excluded:
+            places = alternatives([test.id.split("/")[-1] for test in self.excluded])
+            selection += ["--skip", f"^({alternatives(self.suites)})[./].*/({places})$"]
+        return ["env", *settings, *invocation(log.with_suffix(".jsonl")), "--no-parallel", *selection]
 
     def read(self, log: Path) -> Result:
         messages: dict[str, dict[str, list[str]]] = defaultdict(lambda: defaultdict(list))
-        for event in records(log.with_suffix(".jsonl"), "event"):
+        events = records(log.with_suffix(".jsonl"), "event")
+        for event in events:
             issue = event.get("issue", {})
             if issue.get("isKnown") or not issue.get("isFailure", True):
                 continue
-            lines = messages[event["kind"]][event.get("testID", self.name)]
+            lines = messages[event["kind"]][event.get("testID", self.suites[0])]
             lines += [place_of(issue)] if "sourceLocation" in issue else []
             lines += [line for message in event["messages"] for line in message["text"].splitlines()]
         issues = messages["issueRecorded"]
         skips = messages["testCaseCancelled"] | messages["testCancelled"] | messages["testSkipped"]
 
-        result = Result(log)
+        result = Result(log, seconds=self.elapsed(events))
         for test in self.tests:
             skip = min((skip for skip in skips if plan.is_within(test.id, skip)), key=len, default=None)
             has_ended = test.id in messages["testEnded"]
@@ -77,6 +96,16 @@ class SwiftJob(Job):
         # The remaining issues belong to suites, such as one whose lab did not start.
         result.failed += [Finding(suite, suite, lines) for suite, lines in issues.items()]
         return result
+
+    def elapsed(self, events: list[dict[str, Any]]) -> dict[str, float]:
+        """Returns the seconds from the first event to the last of each suite that ran whole."""
+        suite_of = {suite: suite for suite in self.suites} | {test.id: test.suite for test in self.tests}
+        partial = {test.suite for test in self.excluded}
+        instants: dict[str, list[float]] = defaultdict(list)
+        for event in events:
+            if suite := suite_of.get(event.get("testID", "")):
+                instants[suite].append(event["instant"]["absolute"])
+        return {suite: max(each) - min(each) for suite, each in instants.items() if suite not in partial}
 
 
 def invocation(events: Path) -> list[str]:
@@ -117,6 +146,7 @@ def build(names: list[str]) -> None:
     subprocess.run(["scripts/build", *options], env=environment, check=True)
 
 
+@cache
 def listed() -> list[Test]:
     if not Path(BINARY).exists():
         raise plan.UnknownName("the tests are not built; leave out --no-build")
@@ -135,33 +165,35 @@ def enclosing(name: str, tests: list[Test]) -> str:
     return f"{path}:{max((start for start in starts if start <= int(line)), default=line)}"
 
 
-def jobs(names: list[str], is_quick: bool) -> list[Job]:
+def jobs(names: list[str], omitted: list[str], times: Times) -> list[Job]:
+    """Returns the jobs of the named tests, or without names of all, except those that `omitted` names."""
     built = listed()
     if missing := set(targets_of(names)) - {target_of(test.id) for test in built}:
         raise plan.UnknownName(f"the last build lacks {', '.join(sorted(missing))}; leave out --no-build")
     names = [enclosing(name, built) for name in names]
-    groups: dict[str, list[Test]] = defaultdict(list)
-    for test in built:
-        if not (is_quick and plan.job_of(test.id) in plan.LONG_JOBS):
-            groups[plan.job_of(test.id)].append(test)
+    wanted = [test for test in built if not test.is_among(omitted)]
     for name in names:
-        if not any(test.is_selected_by(name) for tests in groups.values() for test in tests):
+        if not any(test.is_among([name]) for test in wanted):
             raise plan.UnknownName(f"'{name}' selects no test; name a suite, a file, or a line of a test")
+    selected = {test for test in wanted if not names or test.is_among(names)}
     found: list[Job] = []
-    for job, tests in sorted(groups.items()):
-        selected = [test for test in tests if not names or any(map(test.is_selected_by, names))]
-        if selected:
-            found.append(SwiftJob(job, selected, whole(job) if selected == tests else only(job, selected)))
+    for target in sorted({target_of(test.suite) for test in selected}):
+        tests = [test for test in built if target_of(test.suite) == target]
+        for suites in plan.pack({test.suite: times.of(test.suite) for test in tests if test in selected}):
+            own = [test for test in tests if test in selected and test.suite in suites]
+            found.append(SwiftJob(suites, own, [test for test in tests if test.is_among(suites) and test not in own]))
     return found
 
 
-def whole(job: str) -> list[str]:
-    inner = [other for other in plan.LONG_JOBS if other != job and plan.is_within(other, job)]
-    return ["--filter", f"^{re.escape(job)}[./]"] + (["--skip", f"^({alternatives(inner)})(/|$)"] if inner else [])
-
-
-def only(job: str, tests: list[Test]) -> list[str]:
-    return ["--filter", f"^{re.escape(job)}[./].*/({alternatives([test.id.split('/')[-1] for test in tests])})$"]
+def check_long_tests(names: list[str]) -> None:
+    """Refuses a list with a name that selects nothing, or that leaves `make test` no test of some target."""
+    built = listed()
+    for name in names:
+        if not any(test.is_among([name]) for test in built):
+            raise plan.UnknownName(f"'{name}' selects no test; correct it in scripts/long-tests.txt")
+    tested = {target_of(test.suite) for test in built if not test.is_among(names)}
+    if untested := {target_of(test.suite) for test in built} - tested:
+        raise plan.UnknownName(f"scripts/long-tests.txt lists every test of {min(untested)}; leave out a short one")
 
 
 def alternatives(texts: list[str]) -> str:

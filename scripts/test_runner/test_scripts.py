@@ -23,6 +23,7 @@ FILES = {
     "Sources/Low/Inner.swift": "struct Inner { var first = 1 }",
     "Sources/Low/Holder.swift": "package struct Holder { var inner: Inner }",
     "Sources/Middle/Outer.swift": "internal import Low\npackage struct Outer { var holder: Holder }",
+    "scripts/long-tests.txt": "SampleTests.Mixed/a wrong sum",
     "Tests/SampleTests/Sample.swift": """import Middle; import Testing
         struct Mixed {
             @Test func `a wrong sum`() { #expect(1 + 1 == 3) }
@@ -68,7 +69,25 @@ class ScriptTests(unittest.TestCase):
         self.assertIn("1 passed, 1 failed", output)
         selector = output.split("Repeat: scripts/test ")[1].split()[0]
         self.assertIn("0 passed, 1 failed", self.script(1, "--no-build", selector))
-        self.assertNotIn("size", (self.root / ".build/tests/SampleTests.log").read_text())
+        self.assertNotIn("size", (self.root / ".build/tests/SampleTests.Mixed.log").read_text())
+
+    def test_a_long_test_runs_only_if_it_is_asked_for(self) -> None:
+        self.assertIn("✔ 1 passed", self.script(0, "--no-build", "--quick", "SampleTests.Mixed"))
+        self.assertIn("1 passed, 1 failed", self.script(1, "--no-build", "SampleTests.Mixed"))
+
+    def test_a_wrong_list_of_long_tests_is_refused(self) -> None:
+        path = self.root / "scripts/long-tests.txt"
+        self.addCleanup(path.write_text, path.read_text())
+        for line, complaint in {"SampleTests.Gone": "selects no test", "SampleTests": "lists every test"}.items():
+            path.write_text(line)
+            self.assertIn(complaint, self.script(2, "--no-build", "--long"))
+
+    def test_the_suites_start_longest_first_and_their_times_are_written(self) -> None:
+        (self.root / "scripts/test-times.txt").write_text("70 SampleTests.Allowed\n90 SampleTests.Disabled\n5 Other\n")
+        output = self.script(0, "--no-build", "--jobs", "1", "SampleTests.Allowed", "SampleTests.Disabled")
+        self.assertRegex(output, r"\[1/2\] ✔ SampleTests.Disabled.*\n\[2/2\] ✔ SampleTests.Allowed")
+        self.assertIn("\n5 Other\n", written := (self.root / ".build/tests/test-times.txt").read_text())
+        self.assertNotIn("90 SampleTests.Disabled", written)
 
     def test_a_later_line_selects_the_test_above_it(self) -> None:
         self.assertIn("✔ 1 passed", self.script(0, "--no-build", "./Tests/SampleTests/Sample.swift:5"))
@@ -91,11 +110,11 @@ class ScriptTests(unittest.TestCase):
     def test_a_grown_struct_reaches_modules_that_do_not_import_it(self) -> None:
         (self.root / "Sources/Low/Inner.swift").write_text("struct Inner { var first = 1, second = 2 }")
         self.script(0, "Tests/SampleTests/Sample.swift:4")
-        self.assertIn("size 16", (self.root / ".build/tests/SampleTests.log").read_text())
+        self.assertIn("size 16", (self.root / ".build/tests/SampleTests.Mixed.log").read_text())
 
     def test_a_hung_job_is_killed_and_fails(self) -> None:
         class Hung(Job):
-            name = "hung"
+            suites = ["hung"]
 
             def command(self, log: Path) -> list[str]:
                 return ["sleep", "infinity"]

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from . import changes
+from . import changes, plan, python_tests
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 PROGRESS = [f"{REPOSITORY}/scripts/progress", "Building", "sh", "-c"]
@@ -72,6 +72,15 @@ class EditLoopTests(unittest.TestCase):
                 write(path)
             expected = changes.Selection(["MonitoringTests", "RunCoreTests", "TidyTests"], ["LiveProbes"])
             self.assertEqual(changes.select(changes.changed_files()), expected)
+
+
+class PlanTests(unittest.TestCase):
+    def test_only_short_suites_share_a_job(self) -> None:
+        seconds = {"T.A": 1.0, "T.B": 200.0, "T.C": 40.0, "T.D": 30.0, "StoreTests.AppendTests": 2.0}
+        self.assertEqual(plan.pack(seconds), [["T.B"], ["T.C", "T.A"], ["T.D"], ["StoreTests.AppendTests"]])
+
+    def test_the_long_python_suites_exist(self) -> None:
+        self.assertLessEqual(set(filter(python_tests.owns, plan.long_tests())), set(python_tests.all_suites()))
 
 
 class IndexTests(unittest.TestCase):
