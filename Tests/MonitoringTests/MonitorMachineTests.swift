@@ -204,7 +204,7 @@ import WatchSettings
         #expect(watching.notified.count == blind)
         watching.answer(Self.up, from: "n2", "n3", "n4")
         watching.wait(.minutes(1))
-        #expect(watching.notes.last == .health("n4", .up, problem: "") || watching.notes.contains(.sighted))
+        #expect(watching.notes.contains(.sighted))
         #expect(watching.launches.count == 1)
     }
 

@@ -273,8 +273,9 @@ import Testing
         try run.execute(.exited(status: 1))
         #expect(try run.cancel() == ["tell log: failed"])
         #expect(try run.cancel() == [])
-        let lines = try run.notified(at: #_sourceLocation)
-        #expect(lines == [] || lines.first?.hasPrefix("finish failed") == true)
+        // The first delivery is that of the skipped step, and the second that of `finally`.
+        #expect(try run.notified() == [])
+        #expect(try run.notified().first?.hasPrefix("finish failed") == true)
     }
 
     @Test func `an input after the end is reported and ignored`() throws {

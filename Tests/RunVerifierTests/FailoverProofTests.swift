@@ -17,16 +17,20 @@ import Testing
     private static let approval = "nothing changes before"
     private static let lock = "every change is sent between 'take_lock'"
 
-    private static func report(on text: String, faults: Int, crashes: Int = 0) throws -> VerificationReport {
+    private static func report(
+        on text: String,
+        faults: Int,
+        lies: Int = 0,
+        crashes: Int = 0
+    ) throws -> VerificationReport {
         let loader = RunbookLoader { path in
             (try? Prover.shipped(String(path.dropLast(".yaml".count)))).map { SourceFile(path: path, text: $0) }
         }
         let checked = CheckedRunbook(YAMLDocument.parse(SourceFile(path: "runbook.yaml", text: text)), loader: loader)
         let plan = try #require(checked.plan, "\(checked.diagnostics.map(\.message))").summarizingCalls()
         let begin: [String: [Assumptions.InitialState]] = ["primary_brokers": [.up]]
-        return try Prover(faults: faults, crashes: crashes, nodes: plan.assumptions?.nodes ?? [:], begin: begin).report(
-            on: plan
-        )
+        let nodes = plan.assumptions?.nodes ?? [:]
+        return try Prover(faults: faults, lies: lies, crashes: crashes, nodes: nodes, begin: begin).report(on: plan)
     }
 
     /// Returns the first mistake, or all under `make torture`, because each needs a whole search.
@@ -46,8 +50,8 @@ import Testing
     }
 
     @Test(arguments: ["multi_dc_failover", "multi_dc_failback"])
-    func `it is proved with a fault, and under torture also with a crash`(runbook: String) throws {
-        let report = try Self.report(on: Prover.shipped(runbook), faults: 1, crashes: Prover.isExhaustive ? 1 : 0)
+    func `it is proved with a fault, a wrong probe result and a crash`(runbook: String) throws {
+        let report = try Self.report(on: Prover.shipped(runbook), faults: 1, lies: 1, crashes: 1)
         #expect(report.isProved, "violated: \(report.violated), not checked: \(report.notChecked)")
         for start in [Self.writers, Self.approval, Self.lock] {
             #expect(

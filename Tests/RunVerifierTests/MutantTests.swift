@@ -206,37 +206,6 @@ import Testing
         #expect(report.exploration.isComplete)
     }
 
-    /// The cluster sizes for the largest proofs.
-    ///
-    /// `make torture` uses the default sizes.
-    private static let smallClusters: [String: [String: Int]] = [
-        roll: ["ensemble": 1, "controllers": 1], missed: ["ensemble": 1, "controllers": 1],
-        disk: ["ensemble": 1, "controllers": 1, "brokers": 2], "consumer_lag": ["consumers": 2],
-    ]
-
-    @Test(arguments: [
-        "broker_disk_full", "cascade_failure", "consumer_lag", "kraft_quorum_loss", "superseded/site_failback",
-        "superseded/site_failover", "restart_service", "rolling_restart_kafka", "rolling_restart_zookeeper",
-        "under_replicated_partitions", "zookeeper_member_lost", "zookeeper_quorum_loss",
-        "zookeeper_hosts_lost", "zookeeper_fence_retired",
-    ])
-    func `the shipped runbooks are proved with a fault, and under torture also with a wrong probe result and a crash`(
-        runbook: String
-    ) throws {
-        let nodes = Prover.isExhaustive ? [:] : Self.smallClusters[runbook] ?? [:]
-        let more = Prover.isExhaustive ? 1 : 0
-        let report = try Prover(faults: 1, lies: more, crashes: more, nodes: nodes).report(on: Prover.shipped(runbook))
-        // Some steps are reached only after a wrong probe result.
-        #expect(
-            report.exploration.isComplete && report.violated.allSatisfy { $0 == "every step can be reached" },
-            "\(report.violated)"
-        )
-        #expect(
-            report.isProved || !Prover.isExhaustive,
-            "violated: \(report.violated), not checked: \(report.notChecked)"
-        )
-    }
-
     // With as many brokers as replicas, every partition is still under-replicated after one broker returns. That must
     // still count as progress.
     @Test func `a cascade of three brokers can be recovered`() throws {

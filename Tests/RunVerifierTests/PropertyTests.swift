@@ -76,7 +76,7 @@ import Testing
         let gentle = try Prover(begin: ["ensemble": [.up]]).report(
             on: Prover.runbook(one, properties: "  - at_most: { down_by_us: 1, of: ensemble }")
         )
-        #expect(gentle.violated.isEmpty || !gentle.violated.contains("the run never breaks a quorum"))
+        #expect(!gentle.violated.contains("the run never breaks a quorum"))
         #expect(!gentle.violated.contains("the run takes down at most 1 of 'ensemble'"))
     }
 
