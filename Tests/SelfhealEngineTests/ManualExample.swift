@@ -18,7 +18,7 @@ struct ManualExample: Sendable, CustomTestStringConvertible {
 
     /// The definitions that a fragment may take for granted.
     private static let surroundings = [
-        "targets": "{ ensemble: { role: zookeeper }, brokers: { role: kafka_broker } }",
+        "targets": "{ ensemble: { role: zookeeper }, brokers: { role: kafka_broker }, servers: { role: web } }",
         "parameters":
             "{ host: { type: node, default: web1 }, primary: { type: string, default: east }, secondary: { type: string, default: west } }",
         "settings": "{ search: { type: string, default: 'http://search:9200' } }",
