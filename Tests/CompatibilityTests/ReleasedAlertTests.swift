@@ -38,11 +38,15 @@ import Testing
         let pager = try VendorMock.pagerDuty()
         defer { pager.stop() }
         // All nodes serve, including the one that was down.
-        let nodes = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
-        defer { nodes.stop() }
+        let web1 = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
+        defer { web1.stop() }
+        let web2 = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
+        defer { web2.stop() }
+        let db1 = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
+        defer { db1.stop() }
         let environment: [String: String] = [
             "SELFHEAL_CONFIG": "\(fixture.fixtures)/paged.yaml", "FIXTURE_PAGER": pager.url,
-            "FIXTURE_WEB_PORT": "\(nodes.port)", "FIXTURE_DB_PORT": "\(nodes.port)",
+            "FIXTURE_WEB1": "\(web1.port)", "FIXTURE_WEB2": "\(web2.port)", "FIXTURE_DB1": "\(db1.port)",
         ]
         @discardableResult
         func selfheal(_ words: String..., status: Int32 = 0) async throws -> String {
