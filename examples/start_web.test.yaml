@@ -4,13 +4,13 @@ cases:
     timeline: [{ at: 0s, kill: web2 }]
     expect: { outcome: succeeded, commands: [{ web2: start nginx }] }
 
+  - case: both dead servers are started
+    timeline: [{ at: 0s, kill: web1 }, { at: 0s, kill: web2 }]
+    expect: { outcome: succeeded, commands: [{ web1: start nginx }, { web2: start nginx }] }
+
   - case: the run fails
     timeline: [{ at: 0s, kill: web2 }]
     table:
-      - row: the approver denies it
-        people: { ada: { roles: sre, answer: deny } }
-      - row: the approval times out
-        people: { ada: { roles: sre, answer: never } }
       - row: the start fails
         commands: [{ on: web2, do: start, fails: always }]
       - row: the start hangs
@@ -19,4 +19,5 @@ cases:
 
   - case: nothing is sent if no server is down
     timeline: []
+    start: { at: 0s }
     expect: { outcome: failed, commands: [] }

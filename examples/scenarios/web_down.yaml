@@ -1,12 +1,10 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 scenario: web_down
-title: One web server is down, and an operator approves its start
+title: One web server is down, and the trigger of start_web fires
 cluster:
   nodes:
     web1: { roles: web, service: nginx }
     web2: { roles: web, service: nginx }
 timeline:
   - { at: 10s, kill: web2 }
-people:
-  dana: { roles: [sre], after: 30s }
-start: { at: 1m }
+start: on_trigger

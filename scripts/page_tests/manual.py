@@ -12,7 +12,8 @@ from datetime import datetime
 from deploy_tests.support import ROOT
 
 IS_RECORDING = os.environ.get("SELFHEAL_RECORD") == "1"
-PAGES = [ROOT / "README.md", *sorted((ROOT / "docs/on-call").glob("*.md"))]
+README = ROOT / "README.md"
+PAGES = [README, *sorted((ROOT / "docs/on-call").glob("*.md"))]
 BLOCK = re.compile(r"(<!-- output: (?P<name>[\w.]+) -->\n```\w*\n)(?P<text>.*?)^```", re.MULTILINE | re.DOTALL)
 DURATION = r"\b(?:\d+(?:\.\d+)?(?:ms|s|m|h))+\b"
 TIME = r"\b\d{4}-\d\d-\d\dT?|\d\d:\d\d(?::\d\d(?:\.\d+)?)?"
@@ -27,6 +28,11 @@ def blocks() -> list[tuple[str, str]]:
     """Returns the name and the text of each block."""
     with LOCK:
         return [(block["name"], block["text"]) for page in PAGES for block in BLOCK.finditer(page.read_text())]
+
+
+def example(first_line: str) -> str:
+    """Returns the README's YAML block that begins with this line."""
+    return first_line + "\n" + README.read_text().split(f"```yaml\n{first_line}\n")[1].split("```")[0]
 
 
 def words(text: str) -> list[str]:
@@ -54,7 +60,8 @@ def record(name: str, text: str) -> None:
 
     with LOCK:
         for page in PAGES:
-            page.write_text(BLOCK.sub(replace, page.read_text()))
+            if (new := BLOCK.sub(replace, old := page.read_text())) != old:
+                page.write_text(new)
 
 
 def excerpt(text: str, pattern: str) -> str:

@@ -1,17 +1,32 @@
-"""Plays the incident of the README, and photographs the console. scripts/screenshots runs it."""
+"""Plays the incidents of the README and the manual, and photographs the console. scripts/screenshots runs it."""
 
 from deploy_tests.support import ROOT
 
+from . import readme_site
 from .browser import Browser
 from .shop import Shop
 from .story import Story
 from .test_stories import RESTART
 
+PHONE = ROOT / "docs/phone.png"
+
 
 class Screenshots(Story):
+    def test_the_image_of_the_readme(self) -> None:
+        shop, browser, console = readme_site.install(self), Browser(self), f"http://127.0.0.1:{self.port}"
+        self.write("selfheal.yaml", self.read("selfheal.yaml").replace("https://selfheal.example", console))
+        self.serve()
+        browser.sign_in(self.selfheal("login-link").strip())
+        shop.control("web2", "stop")
+        run = self.wait_for_question(readme_site.RUNBOOK)
+        self.wait("the SMS arrives", lambda: self.phone.received("sms"))
+        # The diagnosis follows the page.
+        self.observe(5)
+        browser.photograph(f"{console}/runs/{run}/approval", PHONE, 390, 530)
+
     def test_every_image_of_the_manual(self) -> None:
         shop, browser, console = Shop(self), Browser(self), f"http://127.0.0.1:{self.port}"
-        remaining = set((ROOT / "docs").rglob("*.png"))
+        remaining = set((ROOT / "docs").rglob("*.png")) - {PHONE}
 
         def take(name: str, path: str, width: int = 1280, height: int = 720) -> None:
             file = ROOT / f"docs/on-call/{name}.png"

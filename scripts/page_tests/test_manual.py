@@ -4,6 +4,7 @@ import json
 import re
 import unittest
 
+from . import manual, readme_site
 from .incident import Incident
 from .shop import NODES, Shop
 from .test_stories import AUTOMATIC, RESTART, ConcurrentSuite
@@ -13,6 +14,22 @@ ENDING = r"^T\+\S+ +(left|done|undone|not tried|not undone|the run ends|to conti
 
 
 class Incidents(Incident):
+    def test_readme(self) -> None:
+        shop = readme_site.install(self)
+        self.write("upgrade_nginx.yaml", manual.example("runbook: upgrade_nginx"))
+        with self.on_call():
+            shop.control("web2", "stop")
+            self.show_sms("page")
+            run = self.latest_run()
+            # The README's login needs sudo, which is left out if the tests run as root.
+            dry_run = self.session("run start_web.yaml --dry-run")
+            self.show("dry_run", dry_run.replace(": systemctl", ": sudo -n systemctl"))
+            self.assertIsNone(shop.release("web2"))
+            self.session(f"approve {run}")
+            self.show_sms("end", "^Resolved")
+            self.show_command("verify", "verify upgrade_nginx.yaml", "^! |line (8|10) |help:")
+        self.assertEqual(shop.release("web2"), "1")
+
     def test_crash(self) -> None:
         shop = Shop(self)
         self.configure(shop.configuration(), [RESTART], report_after="5m")
@@ -66,7 +83,7 @@ class Incidents(Incident):
         self.configure(shop.configuration(), [RESTART], report_after="5m")
         with self.on_call():
             shop.control("web2", "stop")
-            self.show_sms("page")
+            self.sms("^Approve or reject")
             self.show_command("start", 'maintenance start web2 --for 2h --reason "new disk"', "started")
             self.wait_for_runs(1)
             self.show_state("status", "status")
