@@ -179,6 +179,9 @@ static const cpages_file files[] = {
 {"docs/language/for_each.md", (const unsigned char[]){
 #embed "../../../docs/language/for_each.md" suffix(,)
 0}},
+{"docs/language/locks.md", (const unsigned char[]){
+#embed "../../../docs/language/locks.md" suffix(,)
+0}},
 {"docs/language/notify.md", (const unsigned char[]){
 #embed "../../../docs/language/notify.md" suffix(,)
 0}},
@@ -214,6 +217,9 @@ static const cpages_file files[] = {
 0}},
 {"docs/language/structure.md", (const unsigned char[]){
 #embed "../../../docs/language/structure.md" suffix(,)
+0}},
+{"docs/language/syntax.md", (const unsigned char[]){
+#embed "../../../docs/language/syntax.md" suffix(,)
 0}},
 {"docs/language/undo.md", (const unsigned char[]){
 #embed "../../../docs/language/undo.md" suffix(,)
