@@ -7,7 +7,7 @@ package struct WaitTimeout: Error, CustomStringConvertible {
 
 /// Polls a condition that nothing signals, such as the state of a file or of another program.
 ///
-/// The pauses grow, because many conditions start a program.
+/// Many conditions start a program. So the pauses grow, and a slow condition gets longer ones.
 ///
 /// - Throws: ``WaitTimeout`` after the time limit, which only a broken test reaches.
 package func waitUntil(
@@ -17,11 +17,13 @@ package func waitUntil(
 ) async throws {
     let end = ContinuousClock.now + limit
     var pause = Duration.milliseconds(10)
+    var start = ContinuousClock.now
     while try await !condition() {
         guard ContinuousClock.now < end else {
             throw WaitTimeout(description: "timed out waiting for: \(description)")
         }
-        try await Task.sleep(for: pause)
+        try await Task.sleep(for: max(pause, min(start.duration(to: .now) * 3, .seconds(1))))
+        start = .now
         pause = min(pause * 1.5, .milliseconds(250))
     }
 }
