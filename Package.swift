@@ -768,9 +768,9 @@ for (repository, version, product) in indirectPackages {
         .append(.product(name: product, package: name(of: repository), condition: .when(platforms: [.wasi])))
 }
 
-// `make test` optimizes the modules in which the tests spend more time than the optimizer does. Assertions stay on.
+// The long tests spend more time in these modules than the optimizer does. Assertions stay on.
 if Context.environment["SELFHEAL_OPTIMIZED"] != nil {
-    let names = ["RunPlan", "RunCore", "RunVerifier"]
+    let names = ["RunPlan", "RunCore", "RunVerifier", "Monitoring", "ProblemTracking"]
     for target in package.targets where names.contains(target.name) || target.path?.hasPrefix("Sources/Base") == true {
         target.swiftSettings?.append(.unsafeFlags(["-O", "-assert-config", "Debug"]))
     }
