@@ -17,7 +17,7 @@
 ##   make incidents       simulate public incidents with and without guard rails
 ##
 ## Longer tests (docs/tested.md)
-##   make test-kafka      run the Kafka runbooks and a night of faults (root)
+##   make test-kafka      run the Kafka runbooks and injected faults (root)
 ##     KAFKA_HOME=DIR     required; MODES=, CASES= and FAULTS= select parts
 ##   make test-failover   run the failover's fault stories with etcd and Consul
 ##     KAFKA_HOME=DIR     use real MirrorMaker instead; CASES= selects parts
@@ -127,8 +127,8 @@ test: packages-test
 	scripts/check $(if $(IS_LONG),,--changed) & linters=$$!; scripts/build --build-tests --explicit-target-dependency-import-check error; built=$$?; wait $$linters && exit $$built
 	scripts/test --no-build $(if $(IS_LONG),--long)
 
-# CASES selects among the cases and FAULTS among the night's faults. Either one alone skips the other part.
-# The mode kraft has no night, so it plays only named faults.
+# CASES selects among the cases and FAULTS among the injected faults. Either one alone skips the other part.
+# The mode kraft has no default faults, so it plays only named faults.
 GAME_MODES = $(if $(MODES),$(filter combined zookeeper $(if $(FAULTS),kraft),$(subst $(COMMA), ,$(MODES))),default)
 test-kafka: packages-kafka
 ifeq ($(PROGRAM),)

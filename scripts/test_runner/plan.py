@@ -18,6 +18,8 @@ QUICK_TARGETS = """
 
 # No other job runs beside these. PostgreSQL needs much of a core to store the largest record within a write's limit.
 EXCLUSIVE_SUITES = {"StoreTests.AppendTests"}
+# The suites inside each of these share a server that is slow to start, so they count as one suite.
+UNDIVIDED_SUITES = {"KubernetesTests.OnKubernetes"}
 # Short suites of one target share a process and its servers, up to this many seconds.
 SHARED_JOB_SECONDS = 60
 

@@ -33,6 +33,8 @@ class Test:
     @cached_property
     def suite(self) -> str:
         """The innermost suite, or the target for a test outside a suite."""
+        if (outermost := self.id.split("/")[0]) in plan.UNDIVIDED_SUITES:
+            return outermost
         match = re.match(r"\w+\.(\w+/)+", self.id)
         return match[0].removesuffix("/") if match else target_of(self.id)
 
@@ -40,10 +42,10 @@ class Test:
     def names(self) -> set[str]:
         """The names that select it: its target, suites, file and place, and its suite followed by its title."""
         # A nested suite can be named without the suite around it.
-        suites = {self.suite, re.sub(r"\.\w+/", ".", self.suite, count=1)}
-        paths = (self.id, self.place.split(":")[0])
+        ids = [self.id, re.sub(r"\.\w+/(?=\w+/)", ".", self.id, count=1)]
+        paths = [*ids, self.place.split(":")[0]]
         groups = {path[: cut.start()] for path in paths for cut in re.finditer(r"[./]|$", path)}
-        return groups | suites | {f"{suite}/{self.title}" for suite in suites} | {self.place}
+        return groups | {re.sub(r"/(?!\w+/).*", "/", each, count=1) + self.title for each in ids} | {self.place}
 
     def is_among(self, names: list[str]) -> bool:
         return not self.names.isdisjoint(names)
