@@ -4,7 +4,9 @@
 import RunVerifier
 import Testing
 
-/// Proves the shipped runbooks under faults. `FailoverProofTests` proves the failover and the failback.
+/// Proves the shipped runbooks under faults.
+///
+/// `FailoverProofTests` proves the failover and the failback.
 @Suite struct ShippedProofTests {
     /// The cluster sizes for the largest proofs.
     ///
