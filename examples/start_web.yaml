@@ -3,8 +3,8 @@ targets:
   servers: { role: web }
 triggers:
   - { condition: "servers.exists(n, n.health == 'down')", for: 30s }
-autonomy: approve                  # ask before each run
-locks: [web]                       # keep other runs with this lock out
+autonomy: approve                  # ask before the trigger starts a run
+locks: [web]                       # run only one runbook with this lock at a time
 report_to: [oncall]
 steps:
   - title: Start nginx
