@@ -10,8 +10,8 @@ struct Selfheal: AsyncParsableCommand {
         commandName: "selfheal",
         abstract: "Check, test and run operational runbooks.",
         discussion: """
-            Preview a runbook with 'check', 'test' and 'run --dry-run', which change nothing. Their deeper forms are \
-            'verify', 'simulate' and 'plan'.
+            Preview a runbook with 'check', 'test' and 'run --dry-run', which change nothing. 'verify', 'simulate' and \
+            'plan' examine it in more detail.
             """,
         version: Selfheal.version,
         groupedSubcommands: [

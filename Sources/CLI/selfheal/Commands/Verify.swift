@@ -17,7 +17,7 @@ struct Verify: ParsableCommand {
         commandName: "verify",
         abstract: "Verify a runbook's properties on every path.",
         discussion: """
-            It is the deeper form of 'check'. \
+            It finds mistakes that 'check' cannot see in the file. \
             It explores every state that the runbook can reach in a simulated cluster, and prints a counterexample \
             for each violated property. No host is contacted. The result holds for the assumptions and cluster sizes \
             in the report.
