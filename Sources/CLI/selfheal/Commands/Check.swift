@@ -50,7 +50,11 @@ struct Check: AsyncParsableCommand {
     )
     var usesShellCheck = false
 
-    @OptionGroup var layers: ConfigurationLayersOption
+    @Option(name: .customLong("environment"), help: ConfigurationOverrides.environmentHelp)
+    var overlay: String?
+
+    @Option(name: .customLong("set"), help: ConfigurationOverrides.setHelp)
+    var settings: [String] = []
 
     @Flag(help: "Check again whenever a file changes.")
     var watch = false
@@ -75,10 +79,11 @@ struct Check: AsyncParsableCommand {
     }
 
     func run() async throws {
+        let overrides = ConfigurationOverrides(overlay: self.overlay, settings: self.settings)
         var configuration: LoadedConfiguration?
         func load(_ files: [String]) -> [RunbookFile] {
             let loaded = files.map {
-                RunbookFile.loadToCheck($0, self.layers.sources, asProject: !self.files.contains($0))
+                RunbookFile.loadToCheck($0, overrides.sources, asProject: !self.files.contains($0))
             }
             // With several configurations, it is unclear which one the runbooks belong to.
             let configurations = loaded.compactMap(\.configuration)

@@ -145,8 +145,8 @@ struct Verify: ParsableCommand {
         assumptions.givenValues = self.givenValues(plan)
         assumptions.waivers = Waivers(in: runbook.files)
         assumptions.roleSizes =
-            try configuration.map { ConfiguredRoles($0.inventory, isComplete: true).sizes }
-            ?? ProjectDirectory.roleSizes(for: self.file, ConfigurationLayersOption.parse([]).sources)
+            configuration.map { ConfiguredRoles($0.inventory, isComplete: true).sizes }
+            ?? ProjectDirectory.roleSizes(for: self.file, ConfigurationOverrides().sources)
         let clock = ContinuousClock()
         let began = clock.now
         let report: VerificationReport

@@ -12,38 +12,6 @@ import RunbookYAML
 import SelfhealConfiguration
 import SelfhealEngine
 
-/// The options that override the configuration files.
-struct ConfigurationLayersOption: ParsableArguments {
-    @Option(
-        name: .customLong("environment"),
-        help:
-            "The environment whose overrides apply, such as production. Defaults to SELFHEAL_ENVIRONMENT."
-    )
-    var overlay: String?
-
-    @Option(
-        name: .customLong("set"),
-        help: "Override a configuration value, as in monitoring.interval=5s. Repeatable."
-    )
-    var settings: [String] = []
-
-    /// The first overridden key that affects the engine.
-    ///
-    /// The other keys locate the store or supply values to the run.
-    var firstEngineSetting: Substring? {
-        self.settings.first { !$0.hasPrefix("store.") && !$0.hasPrefix("defaults.") }?.prefix { $0 != "=" }
-    }
-
-    /// The process environment and the local files, with the overrides applied.
-    var sources: ConfigurationSources {
-        var sources = ConfigurationSources.here
-        sources.overlay = self.overlay ?? Environment["SELFHEAL_ENVIRONMENT"].flatMap { $0.isEmpty ? nil : $0 }
-        sources.settings = self.settings
-        sources.readExternal = ExternalLoad(waits: true).reader
-        return sources
-    }
-}
-
 /// The `--config` option, for every command that needs the cluster.
 struct ConfigurationOption: ParsableArguments {
     static let defaultPath = "selfheal.yaml"
@@ -57,7 +25,15 @@ struct ConfigurationOption: ParsableArguments {
     )
     var path: String?
 
-    @OptionGroup var layers: ConfigurationLayersOption
+    @Option(name: .customLong("environment"), help: ConfigurationOverrides.environmentHelp)
+    var overlay: String?
+
+    @Option(name: .customLong("set"), help: ConfigurationOverrides.setHelp)
+    var settings: [String] = []
+
+    var layers: ConfigurationOverrides {
+        ConfigurationOverrides(overlay: self.overlay, settings: self.settings)
+    }
 
     /// Whether the user named a file, as opposed to using the default path.
     var isNamed: Bool {
