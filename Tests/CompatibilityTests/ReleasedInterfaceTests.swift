@@ -43,9 +43,17 @@ import Testing
         try await fixture.selfheal("test", "\(project)/runbooks", configuration)
     }
 
+    @Test(arguments: [ReleasedStore.Release.second, .third, .fourth, .fifth])
+    func `the released runbooks still compile`(release: ReleasedStore.Release) async throws {
+        try await Self.run("check", onRunbooksOf: release)
+    }
+
     /// The tests of the later releases are left out for speed, because the current runbooks have nearly the same ones.
-    @Test(arguments: [(ReleasedStore.Release.second, "test"), (.third, "check"), (.fourth, "check"), (.fifth, "check")])
-    func `the released runbooks still pass`(release: ReleasedStore.Release, command: String) async throws {
+    @Test func `the released runbooks still pass their simulations`() async throws {
+        try await Self.run("test", onRunbooksOf: .second)
+    }
+
+    private static func run(_ command: String, onRunbooksOf release: ReleasedStore.Release) async throws {
         let fixture = try await ReleasedStore("frozen", of: release)
         try await fixture.unpack("builtin-runbooks")
         let outcome = try await Selfheal.run(command, "\(fixture.directory)/runbooks")

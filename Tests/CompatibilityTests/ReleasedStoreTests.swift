@@ -181,7 +181,7 @@ import Testing
         let outcome = try await fixture.selfheal("run", "\(fixture.fixtures)/runbooks/alerted.yaml")
         let run = RunID(String(outcome.output.prefix { $0 != " " }))
         let binding = try await fixture.withStore { try await $0.binding(of: run) }
-        #expect(binding.ruleVersion == .fourth)
+        #expect(binding.ruleVersion == .newest)
     }
 
     @Test func `a roll that was killed with a drained node can be rolled back under its own rules`() async throws {
