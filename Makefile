@@ -124,7 +124,7 @@ $(if $(IS_LONG),test) test-release torture: export SELFHEAL_BUILD = $(TEST_BUILD
 
 # The linters run beside the build, which leaves a core idle at times.
 test: packages-test
-	scripts/check $(if $(IS_LONG),,--changed) & linters=$$!; scripts/build --build-tests --explicit-target-dependency-import-check error; built=$$?; wait $$linters && exit $$built
+	scripts/check $(if $(IS_LONG),,--changed) & linters=$$!; scripts/build --build-tests $(if $(IS_LONG),--explicit-target-dependency-import-check error); built=$$?; wait $$linters && exit $$built
 	scripts/test --no-build $(if $(IS_LONG),--long)
 
 # CASES selects among the cases and FAULTS among the injected faults. Either one alone skips the other part.
