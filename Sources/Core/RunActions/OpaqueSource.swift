@@ -40,15 +40,20 @@ package struct OpaqueSource: Hashable, Sendable {
 
     /// Returns the sources that a term mentions.
     package static func all(in term: String) -> [OpaqueSource] {
-        term.split(separator: "«", omittingEmptySubsequences: false).dropFirst().map {
-            OpaqueSource(name: String($0.prefix { $0 != "»" }))
+        // The verifier calls this and `word` for each state, and finding the bounds of characters is slow.
+        term.unicodeScalars.split(separator: "«", omittingEmptySubsequences: false).dropFirst().map {
+            OpaqueSource(name: String(Substring($0.prefix { $0 != "»" })))
         }
     }
 
     /// The word by which an expression reads it: `steps.NAME`, or a field such as `labels`.
     package var word: String {
-        let first = self.term.dropFirst().dropLast().split(separator: Self.targetSeparator).first ?? ""
-        return first.hasPrefix("steps.")
-            ? "steps.\(StepKey(String(first.dropFirst("steps.".count))).stepName)" : String(first.prefix { $0 != " " })
+        let name = Substring(self.term.unicodeScalars.dropFirst().dropLast()).utf8
+        guard name.starts(with: "steps.".utf8) else {
+            return String(decoding: name.prefix { $0 != UInt8(ascii: " ") }, as: UTF8.self)
+        }
+        let rest = name.dropFirst("steps.".utf8.count)
+        let end = rest.indices.first { rest[$0...].starts(with: Self.targetSeparator.utf8) } ?? rest.endIndex
+        return "steps.\(StepKey(String(decoding: rest[..<end], as: UTF8.self)).stepName)"
     }
 }
