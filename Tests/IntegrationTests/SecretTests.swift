@@ -46,8 +46,10 @@ extension IntegrationTests {
         }()
 
         private static func finds(_ bytes: [UInt8]) -> Bool {
-            let data = Data(bytes)
-            return Self.forms.contains { data.range(of: Data($0)) != nil }
+            // Foundation's search is too slow for the lab's large files.
+            typealias Search = @convention(c) (UnsafeRawPointer?, Int, UnsafeRawPointer?, Int) -> UnsafeRawPointer?
+            let memmem = gnuFunction("memmem", as: Search.self)
+            return Self.forms.contains { memmem(bytes, bytes.count, $0, $0.count) != nil }
         }
 
         /// Returns the files below a directory that contain the secret, and the number of files searched.
