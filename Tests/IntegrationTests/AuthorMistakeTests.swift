@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Plants mistakes in the example procedures, and counts those that `check` or `verify` reports.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct AuthorMistakeTests {
     private struct Mistake: Decodable {
         let name: String

@@ -95,7 +95,7 @@ extension IntegrationTests {
             let path = try self.write()
             defer { try? FileManager.default.removeItem(atPath: self.directory) }
             let runs = try await Selfheal.run("runs", "--config", path, "--set", "store.folder=\(self.directory)/other")
-            #expect(runs.complaint.contains("\(self.directory)/other") || runs.status == 0, "\(runs)")
+            #expect(runs.complaint.contains("'\(self.directory)/other' has no store"), "\(runs)")
             let wrong = try await Selfheal.run("runs", "--config", path, "--environment", "staging")
             #expect(wrong.status == 1, "\(wrong)")
             #expect(wrong.complaint.contains("RB0563"), "\(wrong)")

@@ -6,7 +6,7 @@ import ServerFixtures
 import TestSupport
 import Testing
 
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct DaemonSecretTests {
     @Test func `a shell without the daemon's variables runs, previews and diagnoses`() async throws {
         let host = try await ServiceHost()

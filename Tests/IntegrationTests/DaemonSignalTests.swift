@@ -6,7 +6,7 @@ import ServerFixtures
 import TestSupport
 import Testing
 
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct DaemonSignalTests {
     /// Returns whether the process ignores or catches SIGTERM, or `nil` if it has ended.
     private static func handlesTermination(_ process: Int32) -> Bool? {

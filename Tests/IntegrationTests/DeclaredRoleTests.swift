@@ -53,7 +53,7 @@ import Testing
         try await Self.withMembers([200, 200, 503]) { project in
             let run = try await Selfheal.run(project.arguments(["run", "stop.yaml"] + flags))
             #expect("\(run)".contains("no quorum") && "\(run)".contains("etcd3"), "\(run)")
-            #expect(run.status == 1 || !flags.isEmpty, "\(run)")
+            #expect(run.status == (flags.isEmpty ? 1 : 0), "\(run)")
         }
     }
 

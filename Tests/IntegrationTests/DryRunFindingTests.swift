@@ -122,7 +122,7 @@ import Testing
         #expect(try await self.dryRun(Self.change, step).contains("would end as succeeded"))
     }
 
-    @Test(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+    @Test(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
     func `a host is asked about the directory, the program and sudo`() async throws {
         let host = try await ServiceHost()
         defer { host.stop() }

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// The built-in runbooks that are not about Kafka, on real servers and over a real sshd.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct EverydayRunbookTests {
     @Test(arguments: [
         ("restart_http_service", ["node=web1"]), ("certificate_expiry", []), ("rolling_restart_etcd", []),

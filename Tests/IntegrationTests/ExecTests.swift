@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// `selfheal exec` on a real sshd.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct ExecTests {
     /// Nodes that all log in to one sshd.
     private struct Fleet {

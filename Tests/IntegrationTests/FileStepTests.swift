@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Writes files through a real sshd.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct FileStepTests {
     private static func withHost(_ body: (ServiceHost) async throws -> Void) async throws {
         let host = try await ServiceHost()

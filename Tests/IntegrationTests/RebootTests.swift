@@ -9,7 +9,7 @@ import Testing
 /// Runs `reboot_host` over a real sshd.
 ///
 /// The reboot is imitated: the test changes a file that stands for the boot id.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct RebootTests {
     @Test func `the run succeeds only after the boot id has changed and the host is ready`() async throws {
         let (host, port) = (try await ServiceHost(), try ClosedPort())

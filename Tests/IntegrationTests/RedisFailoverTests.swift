@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// The runbook `redis_failover` on Debian's redis-server: `redis1` is the primary of `redis2` and `redis3`.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct RedisFailoverTests {
     private struct Site {
         let host: ServiceHost

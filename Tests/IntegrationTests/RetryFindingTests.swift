@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Changes files, secrets and nodes between a run over a real sshd and its retry.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct RetryFindingTests {
     @Test(arguments: ["targets: web", "local: true"])
     func `a retry skips a write only while the file, its secret and its node are unchanged`(place: String) async throws

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Runs `examples/roll_web.yaml` over a real sshd on three nginx servers behind HAProxy.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct RollingRetryTests {
     @Test func `a rolling restart that failed on the second server is finished by a retry, across a pause and a crash`()
         async throws

@@ -6,7 +6,7 @@ import ServerFixtures
 import TestSupport
 import Testing
 
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct RollingRollbackTests {
     /// Returns a deployment of the files `NAME.new`, in the form of `examples/team`.
     private static func runbook(on host: ServiceHost) -> String {

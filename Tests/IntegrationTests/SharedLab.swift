@@ -7,8 +7,8 @@ import ServerFixtures
 import TestSupport
 import Testing
 
-/// Serial tests against real processes, enabled by `make test`.
-@Suite(.serialized, .enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+/// Serial tests against real processes, enabled by `scripts/test`.
+@Suite(.serialized, .enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 enum IntegrationTests {}
 
 /// A suite's lab cluster, in its own directory.

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Tests commands that find the store locked by a daemon which has no control socket yet.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct StartingDaemonTests {
     private static let files = [
         "selfheal.yaml": """

@@ -9,7 +9,7 @@ import Testing
 /// Pauses, continues, retries and rolls back runs from the command line.
 ///
 /// Each command appends its name to a ledger, waits while a file `NAME.wait` exists, and fails if `NAME.fail` exists.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct SteeringTests {
     private final class Site {
         let project: Project

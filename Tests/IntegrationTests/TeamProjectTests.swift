@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Tries the parts of a project in git that the tutorial does not show, on a real sshd.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct TeamProjectTests {
     private static let head = "targets: { web: { role: web } }\nreport_to: [oncall]\n"
 

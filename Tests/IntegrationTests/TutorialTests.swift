@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Types the commands of each tutorial, and compares the output with the page.
-@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct TutorialTests {
     @Test(arguments: ["script", "roll", "git", "kafka"])
     func `a tutorial works as written`(name: String) async throws {

@@ -259,17 +259,17 @@ import Testing
 
     @Test(
         arguments: [
-            ["line": -1, "character": 0], ["line": 1_000_000, "character": 9_000_000_000],
-            ["line": 5, "character": 1_000],
-        ] as [JSON]
+            (["line": -1, "character": 0], true), (["line": 1_000_000, "character": 9_000_000_000], false),
+            (["line": 5, "character": 1_000], false),
+        ] as [(JSON, Bool)]
     )
-    func `a position outside the document is clamped or refused`(position: JSON) throws {
+    func `a position outside the document is clamped or refused`(position: JSON, isRefused: Bool) throws {
         var client = try Client()
         _ = client.initialize()
         _ = client.open(Self.text)
         let parameters: JSON = ["textDocument": ["uri": .string(Client.uri)], "position": position]
         let answer = client.request("textDocument/hover", parameters)
-        #expect(answer["result"] != nil || answer["error"] != nil)
+        #expect((answer["error"] != nil) == isRefused && (answer["result"] == nil) == isRefused, "\(answer)")
     }
 
     @Test func `unknown notifications and changes to unopened documents are ignored`() throws {

@@ -28,6 +28,11 @@ class UnknownName(Exception):
     """A name selects no test."""
 
 
+class OnlyLongTests(UnknownName):
+    def __init__(self, name: str) -> None:
+        super().__init__(f"'{name}' selects only long tests; leave out --quick and --changed")
+
+
 def default_jobs() -> int:
     """Returns the number of jobs at a time. Tests with servers wait more than half of their time."""
     return min(2 * len(os.sched_getaffinity(0)) + 1, 12)

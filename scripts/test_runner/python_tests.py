@@ -61,7 +61,11 @@ def jobs(names: list[str], omitted: list[str]) -> list[Job]:
             found.append(name)
         else:
             raise plan.UnknownName(f"there is no suite '{name}'; the Python suites are {', '.join(suites)}")
-    return [PythonJob([name]) for name in dict.fromkeys(found) if not any(plan.is_within(name, o) for o in omitted)]
+    found = [name for name in dict.fromkeys(found) if not any(plan.is_within(name, suite) for suite in omitted)]
+    for name in names:
+        if not any(plan.is_within(each, name) for each in found):
+            raise plan.OnlyLongTests(name)
+    return [PythonJob([name]) for name in found]
 
 
 class CountingResult(unittest.TextTestResult):

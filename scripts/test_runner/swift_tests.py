@@ -175,8 +175,10 @@ def jobs(names: list[str], omitted: list[str], times: Times) -> list[Job]:
     names = [enclosing(name, built) for name in names]
     wanted = [test for test in built if not test.is_among(omitted)]
     for name in names:
-        if not any(test.is_among([name]) for test in wanted):
+        if not any(test.is_among([name]) for test in built):
             raise plan.UnknownName(f"'{name}' selects no test; name a suite, a file, or a line of a test")
+        if not any(test.is_among([name]) for test in wanted):
+            raise plan.OnlyLongTests(name)
     selected = {test for test in wanted if not names or test.is_among(names)}
     found: list[Job] = []
     for target in sorted({target_of(test.suite) for test in selected}):

@@ -79,6 +79,10 @@ class PlanTests(unittest.TestCase):
         seconds = {"T.A": 1.0, "T.B": 200.0, "T.C": 40.0, "T.D": 30.0, "StoreTests.AppendTests": 2.0}
         self.assertEqual(plan.pack(seconds), [["T.B"], ["T.C", "T.A"], ["T.D"], ["StoreTests.AppendTests"]])
 
+    def test_a_name_whose_suites_are_all_omitted_is_refused(self) -> None:
+        with self.assertRaises(plan.OnlyLongTests):
+            python_tests.jobs(["deploy_tests.test_chart"], omitted=["deploy_tests.test_chart"])
+
     def test_the_long_python_suites_exist(self) -> None:
         self.assertLessEqual(set(filter(python_tests.owns, plan.long_tests())), set(python_tests.all_suites()))
 

@@ -80,8 +80,11 @@ import Testing
         return nil
     }
 
-    @Test func `no roll goes on or succeeds over its damage, and no healthy roll asks or fails`() throws {
-        let violations = try Self.seeds.compactMap { try Self.violation(seed: $0, rules: .newest) }
+    @Test(arguments: [RunBinding.RuleVersion.fourth, .newest])
+    func `no roll goes on or succeeds over its damage, and no healthy roll asks or fails`(
+        rules: RunBinding.RuleVersion
+    ) throws {
+        let violations = try Self.seeds.compactMap { try Self.violation(seed: $0, rules: rules) }
         #expect(violations.count == 0, "\(violations.prefix(8).joined(separator: "\n"))")
     }
 
