@@ -20,7 +20,7 @@ QUICK_TARGETS = """
 EXCLUSIVE_SUITES = {"StoreTests.AppendTests"}
 # The suites inside each of these share a server that is slow to start, so they count as one suite.
 UNDIVIDED_SUITES = {"KubernetesTests.OnKubernetes"}
-# Short suites of one target share a process and its servers, up to this many seconds.
+# Short suites share a process and its servers, up to this many seconds.
 SHARED_JOB_SECONDS = 60
 
 
@@ -51,8 +51,13 @@ def is_within(name: str, group: str) -> bool:
     return name == group or name.startswith((f"{group}.", f"{group}/"))
 
 
+def group_of(target: str) -> str:
+    """Returns the name of the targets that may share a process. The quick ones start no server, so they all may."""
+    return "quick" if target in QUICK_TARGETS else target
+
+
 def pack(seconds: dict[str, float]) -> list[list[str]]:
-    """Divides the suites of one target into jobs. The first suite of each job is its longest."""
+    """Divides the suites of one group into jobs. The first suite of each job is its longest."""
     jobs: list[list[str]] = []
     for suite in sorted(seconds, key=lambda suite: (-seconds[suite], suite)):
         for job in jobs:

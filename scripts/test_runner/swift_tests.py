@@ -181,8 +181,10 @@ def jobs(names: list[str], omitted: list[str], times: Times) -> list[Job]:
             raise plan.OnlyLongTests(name)
     selected = {test for test in wanted if not names or test.is_among(names)}
     found: list[Job] = []
-    for target in sorted({target_of(test.suite) for test in selected}):
-        tests = [test for test in built if target_of(test.suite) == target]
+    groups: dict[str, list[Test]] = defaultdict(list)
+    for test in built:
+        groups[plan.group_of(target_of(test.suite))].append(test)
+    for _, tests in sorted(groups.items()):
         for suites in plan.pack({test.suite: times.of(test.suite) for test in tests if test in selected}):
             own = [test for test in tests if test in selected and test.suite in suites]
             found.append(SwiftJob(suites, own, [test for test in tests if test.is_among(suites) and test not in own]))
