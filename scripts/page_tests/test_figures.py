@@ -109,6 +109,11 @@ def claims() -> Iterator[tuple[str, str]]:
     oldest, *others = sorted({each["Kafka"][:3] for each in cases})
     yield link, f"version {' or '.join(others)}, and a few on {oldest}"
 
+    yield BUILDING, quote(BUILDING, r"on (\w+ [\d.]+ GHz)") + " cores"
+    complete = "`make test LONG=1`"
+    yield BUILDING, "takes " + row(tables(BUILDING)[0], "From a fresh clone", complete)["Time"]
+    yield BUILDING, complete
+
     link = "docs/get-started/install.md"
     yield link, ", ".join(quote(link, pattern) for pattern in (r"Debian \d+", r"Swift \d+\.\d+"))
     yield link, quote(link, r"about \d+ minutes on \w+ cores")
