@@ -7,8 +7,7 @@ import SelfhealConfiguration
 
 /// The values of `--environment` and `--set`, which override the configuration files.
 ///
-/// This is no option group, because a group inside ``ConfigurationOption`` makes a debug build validate it hundreds of
-/// times at each start.
+/// This is not an option group, because a debug build validates a nested group many times at each start.
 struct ConfigurationOverrides {
     static var environmentHelp: ArgumentHelp {
         "The environment whose overrides apply, such as production. Defaults to SELFHEAL_ENVIRONMENT."
