@@ -120,6 +120,7 @@ extension IntegrationTests {
             for gap in ["the address of broker 3", "the id and the directories of zk2: 'conf' is not in"] {
                 #expect(made.complaint.contains("  - \(gap)") && cluster.contains("# - \(gap)"), "\(made)")
             }
+            #expect(made.complaint.contains("canary: off: broker 3 is down"), "\(made)")
             #expect(made.complaint.contains("  - data_dir of zk2, zk3") && site.contains("# - data_dir of zk2, zk3"))
             try await self.expectValid()
         }

@@ -43,9 +43,10 @@ struct KafkaProjectTests {
         told.rack = text
         var silent = try Self.server(2, "b:9092", nil)
         silent.problem = text
-        let (project, inventory) = try Self.project(
-            ClusterSurvey(clusterID: text, isKRaft: true, brokers: [told, silent])
-        )
+        var survey = ClusterSurvey(clusterID: text, isKRaft: true, brokers: [told, silent])
+        survey.canary = .off(reason: text)
+        let (project, inventory) = try Self.project(survey)
+        #expect(project.canary.state.utf8.allSatisfy { (0x20...0x7E).contains($0) })
         #expect(inventory.clusterID == text && inventory["kafka1"]?.rack == text)
         #expect(inventory["kafka1"]?.labels == ["log_dirs": "/\(text)"])
         #expect(project.gaps.count == 1 && project.gaps[0].utf8.allSatisfy { (0x20...0x7E).contains($0) })
@@ -63,6 +64,19 @@ struct KafkaProjectTests {
         #expect(project.gaps.count == 1 && project.gaps[0].contains("too old"))
         #expect(!project.files[1].text.contains("builtin:abort_hanging_transaction"))
         #expect(project.files[1].text.contains("builtin:rolling_restart_kafka") == (query == "transactions"))
+    }
+
+    @Test(arguments: [true, false])
+    func `the brokers have the canary only if the survey turned it on`(isOn: Bool) throws {
+        var survey = ClusterSurvey(
+            clusterID: "c",
+            isKRaft: false,
+            brokers: [try Self.server(1, "a:9092", ["log.dir": "/d"])]
+        )
+        survey.canary = isOn ? .on(topic: "selfheal-canary", createsTopic: true) : .off(reason: "no rights")
+        let (_, inventory) = try Self.project(survey)
+        let methods = inventory["kafka1"]?.scheduledMonitors.map(\.probe.method) ?? []
+        #expect(methods.contains("kafka_canary") == isOn && methods.contains("kafka_storage"))
     }
 
     @Test func `zookeeper's address list is read as Kafka reads it`() {

@@ -13,6 +13,10 @@ DOCTOR_ROUNDS = 4
 HEAL_SECONDS = 400
 
 
+def _has_canary_topic(case: Case) -> bool:
+    return any(each.topic == "selfheal-canary" for each in case.lab.metadata().partitions)
+
+
 def _follow_doctor(case: Case) -> None:
     rules: dict[str, list[str]] = {}
     for _ in range(DOCTOR_ROUNDS):
@@ -53,10 +57,13 @@ def first_day(case: Case) -> None:
     lab = case.lab
     output = access.init(case.binary, lab, case.directory)
     (case.directory / "init.log").write_text(output)
+    expect("the canary is on", "[kafka_cluster, kafka_canary]" in (case.directory / "kafka.yaml").read_text(), True)
+    expect("init has created the canary's topic", _has_canary_topic(case), False)
     _follow_doctor(case)
     daemon = Daemon(case.binary, case.configuration)
     try:
         daemon.await_monitoring()
+        wait_until("the canary has its topic", lambda: _has_canary_topic(case), 60)
         _heal_killed_brokers(case, daemon)
         before = {name: server.process() for name, server in lab.servers.items()}
         case.run("builtin:rolling_restart_kafka", "succeeded", "between=1s")

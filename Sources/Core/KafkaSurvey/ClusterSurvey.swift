@@ -42,10 +42,21 @@ package struct ClusterSurvey: Sendable {
         package var ensemble: [Int] = []
         /// The reason that it did not answer.
         package var problem: String?
+        /// Whether it refused the connection, or said that it is not serving.
+        package var isDown = false
 
         package init(address: HostAndPort) {
             self.address = address
         }
+    }
+
+    /// Whether the project gets the monitor `kafka_canary`.
+    package enum Canary: Hashable, Sendable {
+        case on(topic: String, createsTopic: Bool)
+        /// The user does not want it, so it was not checked.
+        case declined
+        /// It would fail, or that could not be ruled out.
+        case off(reason: String)
     }
 
     package var clusterID: String?
@@ -63,6 +74,7 @@ package struct ClusterSurvey: Sendable {
     package var members: [Member] = []
     /// The reason that the controllers or the ZooKeeper servers are unknown.
     package var quorumProblem: String?
+    package var canary = Canary.declined
     /// The settings with which the brokers were asked.
     private let givenAccess: KafkaAccess
 

@@ -17,7 +17,8 @@ extension LiveProbeRunner {
     /// Fails only if that broker does not list its cluster; other failures are part of the result.
     package func survey(
         from bootstrap: HostAndPort,
-        access: RunPlan.KafkaAccess
+        access: RunPlan.KafkaAccess,
+        wantsCanary: Bool
     ) async throws(BootstrapReply.Failure) -> ClusterSurvey {
         let probe = try self.surveyProbe(bootstrap, access)
         let roster: BrokerRoster
@@ -56,6 +57,9 @@ extension LiveProbeRunner {
         } catch {
             survey.quorumProblem = error.description
         }
+        if wantsCanary {
+            survey.canary = await self.canary(for: survey, asking: probe)
+        }
         return survey
     }
 
@@ -92,7 +96,7 @@ extension LiveProbeRunner {
         return server
     }
 
-    private func inParallel<Item: Sendable>(
+    func inParallel<Item: Sendable>(
         _ items: [Item],
         _ ask: @escaping @Sendable (Item) async -> Item
     ) async -> [Item] {
@@ -182,6 +186,10 @@ extension LiveProbeRunner {
                 case .unknown(let outcome): outcome.description
                 case .text, .empty, .garbage: "its answer to 'conf' is invalid"
                 }
+            switch answer {
+            case .notServing, .refused: member.isDown = true
+            default: break
+            }
             return member
         }
         let suffix = "/version-2"

@@ -23,6 +23,9 @@ struct Init: AsyncParsableCommand {
             there, and lists the values that you must still supply. With --ssh-user it also reads each server's unit or \
             container, user and paths. If one of the files exists, nothing is written.
 
+            The project has the monitor kafka_canary if every broker answers and the login may use the topic \
+            'selfheal-canary'. The daemon then creates that topic, and writes to it.
+
             Exit status: 0 on success, 1 if a file exists or cannot be written or the cluster cannot be read, 2 for \
             wrong usage.
             """
@@ -36,6 +39,9 @@ struct Init: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("The REST address of a Kafka Connect worker. Repeatable.", valueName: "host:port"))
     var connect: [String] = []
+
+    @Flag(help: "Leave the canary off, so that no monitor creates a topic or writes to Kafka.")
+    var noCanary = false
 
     @Option(parsing: .unconditional, help: "The time limit for each server.")
     var timeout = TimeoutArgument(argument: "10s")
@@ -62,6 +68,9 @@ struct Init: AsyncParsableCommand {
         }
         guard try self.ssh.access() == nil || self.kafka != nil else {
             throw ValidationError("the options for SSH need --kafka HOST:PORT")
+        }
+        guard !self.noCanary || self.kafka != nil else {
+            throw ValidationError("--no-canary needs --kafka HOST:PORT")
         }
     }
 
@@ -96,6 +105,8 @@ struct Init: AsyncParsableCommand {
         }
         try self.write(project.files)
         Terminal.printMessage("found: \(project.summary)")
+        Terminal.printMessage("canary: \(project.canary.state)")
+        Terminal.printMessage("help: \(project.canary.advice)")
         Self.list(project.gaps, under: "could not be read:")
         Self.list(
             project.tasks,
@@ -132,7 +143,7 @@ struct Init: AsyncParsableCommand {
         let runner = LiveProbeRunner(prober: prober, client: client, observationTimeout: self.timeout.length)
         var survey: ClusterSurvey?
         do throws(BootstrapReply.Failure) {
-            survey = try await runner.survey(from: bootstrap, access: access)
+            survey = try await runner.survey(from: bootstrap, access: access, wantsCanary: !self.noCanary)
         } catch {
             Terminal.printMessage(
                 "nothing was written, because the cluster cannot be read: \(error.description.printable)"

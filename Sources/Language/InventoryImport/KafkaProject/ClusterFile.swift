@@ -18,13 +18,9 @@ struct ClusterFile {
             "# Written by 'selfheal init --kafka': \(self.nodes.summary).",
             "# Put your own values into \(KafkaProject.sitePath), which overrides this file. You can then replace it when the cluster changes.",
         ]
-        let monitors = [
-            "monitoring:", "  # Add kafka_canary to write and read a record through each broker, as clients do.",
-            "  monitors: [kafka_cluster]",
-        ]
         let sections = [
-            head + KafkaProject.comment("Could not be read:", self.nodes.gaps), self.cluster, monitors, self.watch,
-            self.values,
+            head + KafkaProject.comment("Could not be read:", self.nodes.gaps), self.cluster, self.monitors,
+            self.watch, self.values,
         ]
         return sections.map { $0.joined(separator: "\n") + "\n" }.joined(separator: "\n")
     }
@@ -39,6 +35,23 @@ struct ClusterFile {
             lines += self.nodes.entries[list].map { ["  \(list.rawValue):"] + $0.map { "    - \($0)" } } ?? []
         }
         return lines
+    }
+
+    private var monitors: [String] {
+        let off = [
+            "  # Add kafka_canary to write and read a record through each broker, as clients do.",
+            "  monitors: [kafka_cluster]",
+        ]
+        switch self.survey.canary {
+        case .on(let topic, _):
+            return [
+                "monitoring:",
+                "  # kafka_canary writes a record to the topic '\(topic)' through each broker, and reads it back.",
+                "  monitors: [kafka_cluster, kafka_canary]",
+            ]
+        case .declined: return ["monitoring:"] + off
+        case .off(let reason): return ["monitoring:", "  # The canary is off: \(SurveyedNodes.line(reason))"] + off
+        }
     }
 
     private var watch: [String] {

@@ -20,6 +20,8 @@ package struct KafkaProject: Sendable {
     package let files: [(path: String, text: String)]
     /// The mode and the numbers of nodes.
     package let summary: String
+    /// The state of the canary, and how to change it.
+    package let canary: (state: String, advice: String)
     /// The values that the user must supply or confirm.
     package let tasks: [String]
     /// The values that the cluster did not tell, each with the reason.
@@ -53,8 +55,25 @@ package struct KafkaProject: Sendable {
         let site = SiteFile(survey: survey, nodes: nodes, user: user, login: hosts?.login, hosts: settings)
         self.files = [(Self.sitePath, site.text), (Self.clusterPath, cluster)]
         self.summary = nodes.summary
+        self.canary = Self.report(of: survey.canary)
         self.tasks = site.tasks
         self.gaps = nodes.gaps + settings.gaps
+    }
+
+    private static func report(of canary: ClusterSurvey.Canary) -> (state: String, advice: String) {
+        let place = "'monitoring.monitors' in \(Self.clusterPath)"
+        let turnOn = "turn it on, add kafka_canary to \(place)"
+        switch canary {
+        case .on(let topic, let createsTopic):
+            let action = createsTopic ? "create the topic '\(topic)', and write to it" : "write to the topic '\(topic)'"
+            return (
+                "on; the daemon will \(action) through each broker. 'selfheal doctor' does the same once",
+                "to turn it off, remove kafka_canary from \(place), or pass --no-canary to init"
+            )
+        case .declined: return ("off, because of --no-canary", "to \(turnOn)")
+        case .off(let reason):
+            return ("off: \(SurveyedNodes.line(reason))", "to \(turnOn), and try it with 'selfheal doctor'")
+        }
     }
 
     /// Returns a list under a heading as comment lines, or nothing if it is empty.

@@ -159,7 +159,12 @@ struct SurveyedNodes {
     }
 
     private mutating func note(_ text: String) {
+        self.gaps.append(Self.line(text))
+    }
+
+    /// Returns a text that may quote a server as one line of printable ASCII.
+    static func line(_ text: String) -> String {
         let scalars = text.unicodeScalars.prefix(Self.noteLimit).map { (" "..."~").contains($0) ? Character($0) : "?" }
-        self.gaps.append(String(scalars))
+        return String(scalars)
     }
 }

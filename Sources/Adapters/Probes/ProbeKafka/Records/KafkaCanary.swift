@@ -124,16 +124,20 @@ package struct KafkaCanary: Sendable {
         return existing.isEmpty ? try await self.createTopic(client, option: "--topic") : existing
     }
 
-    /// Creates the topic with a partition for each live broker; `option` is the caller's way to name another topic.
-    func createTopic(_ client: KafkaClient, option: String) async throws(KafkaProblem) -> [TopicPartition] {
-        let request = CreateTopicRequest(
-            name: self.topic,
-            partitions: Int32(clamping: client.brokers.count),
-            replicas: Int16(min(client.brokers.count, Self.replicas)),
+    /// Returns the request that creates a canary topic, with a partition for each broker.
+    static func creation(of topic: String, brokerCount: Int) -> CreateTopicRequest {
+        CreateTopicRequest(
+            name: topic,
+            partitions: Int32(clamping: brokerCount),
+            replicas: Int16(min(brokerCount, Self.replicas)),
             settings: Self.topicSettings
         )
+    }
+
+    /// Creates the topic with a partition for each live broker; `option` is the caller's way to name another topic.
+    func createTopic(_ client: KafkaClient, option: String) async throws(KafkaProblem) -> [TopicPartition] {
         do throws(KafkaProblem) {
-            try await client.create(request)
+            try await client.create(Self.creation(of: self.topic, brokerCount: client.brokers.count))
         } catch {
             // This is not a refused write: the controller may be down, or the user may lack the right to create topics.
             let text = "\(error); create the topic, or name an existing one with \(option)"

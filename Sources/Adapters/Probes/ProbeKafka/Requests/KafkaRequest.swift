@@ -3,7 +3,7 @@
 
 /// The requests that Selfheal sends.
 ///
-/// Only `selfheal kafka` sends Produce, OffsetCommit and CreateTopics. Probes only authenticate and read.
+/// Only the canary, the failover and `selfheal kafka` change anything. Other probes only authenticate and read.
 package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
     case produce = 0
     case fetch = 1

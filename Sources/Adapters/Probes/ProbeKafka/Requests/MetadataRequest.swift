@@ -56,6 +56,8 @@ struct MetadataRequest: KafkaRequest {
         var partitions: [Partition]
         /// `nil` before Kafka 2.8.
         var id: String?
+        /// The user's rights, with one bit for the code of each ACL operation; `nil` unless requested and reported.
+        var rights: Int32?
     }
 
     struct Reply: Hashable, Sendable {
@@ -72,6 +74,8 @@ struct MetadataRequest: KafkaRequest {
     var member: Int32?
     /// Whether the ids of all replicas are kept, which costs two allocations for each partition.
     var keepsReplicas = false
+    /// Whether each topic's `rights` are requested, which needs version 8.
+    var asksForRights = false
 
     func write(to writer: inout KafkaWriter, version: Int16) {
         let names: [String]? =
@@ -91,7 +95,7 @@ struct MetadataRequest: KafkaRequest {
         }
         if version >= 4 { writer.write(false) }  // never create topics
         if (8...10).contains(version) { writer.write(false) }
-        if version >= 8 { writer.write(false) }
+        if version >= 8 { writer.write(self.asksForRights) }
         writer.writeTags()
     }
 
@@ -132,9 +136,10 @@ struct MetadataRequest: KafkaRequest {
         for _ in 0..<count {
             partitions.append(try self.partition(from: &reader, version))
         }
-        if version >= 8 { _ = try reader.readInt32() }
+        let bits: Int32 = version >= 8 ? try reader.readInt32() : .min
         try reader.skipTags()
-        return Topic(name: name, error: error, partitions: partitions, id: id)
+        let rights: Int32? = self.asksForRights && bits != .min ? bits : nil
+        return Topic(name: name, error: error, partitions: partitions, id: id, rights: rights)
     }
 
     private func partition(

@@ -101,6 +101,8 @@ struct CreateTopicRequest: KafkaRequest {
     var partitions: Int32
     var replicas: Int16
     var settings: [(name: String, value: String)]
+    /// Whether the controller only checks the request, and creates nothing.
+    var validatesOnly = false
 
     func write(to writer: inout KafkaWriter, version: Int16) {
         writer.write(Int32(1))
@@ -113,7 +115,7 @@ struct CreateTopicRequest: KafkaRequest {
             writer.write(setting.value)
         }
         writer.write(Int32(10_000))  // the broker's time limit in milliseconds
-        writer.write(false)  // not only a validation
+        writer.write(self.validatesOnly)
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> KafkaErrorCode {
