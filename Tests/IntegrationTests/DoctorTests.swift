@@ -33,6 +33,18 @@ extension IntegrationTests {
             #expect(self.lab.ledger == before)
         }
 
+        @Test func `the canary is recommended only where it is off`() async throws {
+            let withCanary = try self.lab.configuration(
+                "canary",
+                replacing: ["monitoring: {": "monitoring: { monitors: [kafka_canary],"]
+            )
+            for (configuration, isOff) in [(self.lab.configuration, true), (withCanary, false)] {
+                let doctor = try await Selfheal.run("doctor", "--config", configuration)
+                let isRecommended = doctor.output.contains("note: monitors: the canary is off")
+                #expect(doctor.status == 0 && isRecommended == isOff, "\(doctor)")
+            }
+        }
+
         @Test func `every check of every host is in the table and in the JSON report`() async throws {
             let text = try await Selfheal.run("doctor", "--config", self.lab.configuration)
             let head = try #require(text.output.split(separator: "\n").first { $0.hasPrefix("HOST ") }, "\(text)")

@@ -33,7 +33,7 @@ struct DoctorCommand: AsyncParsableCommand {
         discussion: """
             It also checks the cluster id in ZooKeeper, access to S3 and etcd, and what the configured runbooks need: \
             services, rights, programs, files, and Kafka's tools and version. It prints missing sudoers lines, \
-            and changes nothing. \
+            and changes nothing, except that a configured kafka_canary writes to its topic. \
             Without a configuration it checks only the libraries.
 
             Exit status: 0 without problems, 1 with problems, 2 for wrong usage, 3 for an internal failure.
@@ -106,6 +106,7 @@ struct DoctorCommand: AsyncParsableCommand {
         }
         examination.prerequisites += await ListenerTLS.findings(in: all) + daemon
         examination.prerequisites += await services
+        examination.prerequisites += clusters.compactMap { CanaryCheck.finding(in: $0.inventory) }
         for cluster in clusters {
             examination.prerequisites += await PodCheck.findings(in: cluster.inventory, secrets: cluster.secrets)
         }
