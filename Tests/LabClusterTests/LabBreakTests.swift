@@ -68,6 +68,18 @@ extension LabTests {
             }
         }
 
+        @Test func `members that were wiped and started once have files, and count as empty`() async throws {
+            try await Lab.with { cluster in
+                #expect(try await cluster.breakNow(.wipedAndStarted).hosts == ["zk2", "zk3"])
+                let files = Files.names(in: cluster.layout.host("zk3").data + "/version-2")
+                #expect(files.sorted() == ["acceptedEpoch", "currentEpoch", "snapshot.0"])
+                let status = try await cluster.wait(for: .quorumLost)
+                #expect(status.members.map(\.disk?.verdict) == [.intact, .lost, .lost])
+                try await cluster.heal()
+                try await cluster.wait(for: .healthy)
+            }
+        }
+
         // A partition is visible from outside but does not affect the hosts. With a login open, connections to both
         // ports of a partitioned host time out. Its processes, including the login, survive and serve again once the
         // partition is healed.

@@ -7,6 +7,7 @@ package enum BreakMode: String, Hashable, Sendable, CaseIterable, Codable {
     case quorum
     case data
     case blackout
+    case wipedAndStarted = "wiped-and-started"
     case cut
     case hang
     case disk
@@ -22,6 +23,8 @@ package enum BreakMode: String, Hashable, Sendable, CaseIterable, Codable {
         case .quorum: "kills a majority; their data is intact"
         case .data: "kills a majority and empties their disks"
         case .blackout: "kills all members and empties the disks of a majority, so that the start order matters"
+        case .wipedAndStarted:
+            "is a blackout after which each emptied member has run alone, so it has files but no data"
         case .cut: "disconnects a majority from the network; they keep running but do not respond"
         case .hang: "freezes the leader's process; its host still responds"
         case .disk: "kills one member and corrupts its snapshots, so that it cannot start again"
@@ -36,10 +39,10 @@ package enum BreakMode: String, Hashable, Sendable, CaseIterable, Codable {
     func victims(of count: Int) -> Int {
         switch self {
         case .member, .hang, .disk, .tornLog, .broker, .consumer: 1
-        case .quorum, .data, .blackout, .cut, .cascade: count / 2 + 1
+        case .quorum, .data, .blackout, .wipedAndStarted, .cut, .cascade: count / 2 + 1
         }
     }
 
     /// Whether it damages ZooKeeper's files.
-    var needsZooKeeper: Bool { [.data, .blackout, .disk, .tornLog].contains(self) }
+    var needsZooKeeper: Bool { [.data, .blackout, .wipedAndStarted, .disk, .tornLog].contains(self) }
 }

@@ -8,6 +8,8 @@ internal import ProbeZooKeeper
 extension LabCluster {
     /// The time allowed for a process to exit after a kill, or to freeze after a stop signal.
     static let signalTimeout: Duration = .seconds(30)
+    /// The time allowed for an emptied member to start.
+    private static let emptyStartTimeout: Duration = .seconds(120)
 
     /// Injects one fault and records it with the timestamp `moment`.
     ///
@@ -35,6 +37,13 @@ extension LabCluster {
         case .blackout:
             acts = try await self.kill(self.members)
             acts += try self.wipe(victims)
+        case .wipedAndStarted:
+            // Any other running member would give an emptied one its data, or form a quorum with it.
+            acts = try await self.kill(self.members)
+            acts += try self.wipe(victims)
+            for victim in victims {
+                acts += try await self.startOnce(victim)
+            }
         case .cut:
             acts = try await Concurrently.map(victims) { (host) async throws(LabError) in
                 try await Blocking.run { () throws(LabError) in
@@ -155,6 +164,15 @@ extension LabCluster {
                 return "froze \(host.name) (pid \(process.pid))"
             }
         }
+    }
+
+    /// Starts a member as a service manager would, and kills it once it has written its first files.
+    private func startOnce(_ host: LabRecord.Host) async throws(LabError) -> [String] {
+        try await self.require(.zookeeper, "start", on: host.name)
+        // ZooKeeper writes the empty snapshot and the epochs before it answers.
+        try await self.waitUntilAnswering([host], within: Self.emptyStartTimeout)
+        let killed = try await self.kill([host])
+        return ["started \(host.name) without a quorum"] + killed
     }
 
     private func wipe(_ hosts: [LabRecord.Host]) throws(LabError) -> [String] {

@@ -24,7 +24,7 @@ extension LabCluster {
         // Members with data must join the election before any empty member can.
         try await self.waitUntilAnswering(self.members.filter { !others.contains($0) }, within: limit)
         for (index, member) in others.enumerated() {
-            // The remaining files are useless: corrupt snapshots, or epochs of -1 from a start as an empty member.
+            // The remaining files are useless: corrupt snapshots, or those from a start as an empty member.
             acts.append(try self.disk(of: member).wipe())
             try self.markNewDisk(of: member)
             try await self.require(.zookeeper, "start", on: member.name)
