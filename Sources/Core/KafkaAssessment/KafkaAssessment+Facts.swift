@@ -28,6 +28,7 @@ extension KafkaAssessment {
         facts["unknown_brokers"] = .strings(self.unknownBrokers.prefix(Self.listLimit).map { "broker \($0)" })
         facts["answered"] = server.port == .silent || server.isUnresponsive ? nil : .bool(server.port == .open)
         facts["serving"] = server.port == .refused ? .bool(false) : server.isListed.map { .bool($0) }
+        facts["member"] = server.isMember.map { .bool($0) }
         return facts
     }
 

@@ -31,6 +31,8 @@ package struct KafkaObservations: Hashable, Sendable {
         package var port = Port.open
         /// Whether the cluster counts it as a live broker, or else as a member of its quorum.
         package var isListed: Bool?
+        /// Whether the quorum itself lists this broker's id; `nil` if that is unknown, or it is not a broker.
+        package var isMember: Bool?
         /// Whether it left a request unanswered.
         package var isUnresponsive = false
         package var service: ServiceState?

@@ -75,6 +75,7 @@ extension ProbeDescriptor {
             ProbeField("unknown_brokers", .list(.string), "The brokers that the cluster has and the inventory lacks."),
             ProbeField("data_risk", .string, "The way in which this node's start can lose records; otherwise empty."),
             ProbeField("finding_role", .string, "zookeeper if the finding is about the member on a broker's node."),
+            ProbeField("member", .bool, "Whether ZooKeeper or the active controller lists this broker."),
             .latency, .problem,
         ],
         health: ProbeHealthRule("the server is serving") { $0["serving"] }
