@@ -390,8 +390,8 @@ let package = Package(
         module(
             "Adapters/DoctorChecks",
             [
-                "CurlTransfer", "Doctor", "KubernetesAPI", "LiveProbes", "ProbeZooKeeper", "Probes", "RunPlan",
-                "RunVocabulary", "SecretSources", "Subprocess", "SystemPackage",
+                "CurlTransfer", "Doctor", "KubernetesAPI", "LiveProbes", "ProbeZooKeeper", "Probes", "RunActions",
+                "RunPlan", "RunVocabulary", "SecretSources", "Subprocess", "SystemPackage",
             ]
         ),
 

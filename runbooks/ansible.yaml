@@ -33,7 +33,7 @@ triggers:
   # The conditions of restart_service, with a longer delay so that a restart is tried first.
   - title: A ZooKeeper member is down
     for_each: { as: node, in: ensemble }
-    condition: node.health == 'down' && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
+    condition: node.health == 'down' && has_quorum(ensemble)
     parameters: { nodes: node.name, recover: "true" }
     for: 5m
     cooldown: 10m
@@ -136,7 +136,7 @@ steps:
     # The engine's availability rules do not apply to a local command.
     require: >-
       !parameters.recover || ((member + broker).all(n, !n.serving)
-      && (size(ensemble) == 0 || size(ensemble.filter(n, n.serving && !(n in member))) >= quorum(ensemble))
+      && (size(ensemble) == 0 || has_quorum(ensemble, parameters.nodes))
       && (size(controllers) == 0 || has_quorum(controllers))
       && (size(broker) == 0 || brokers.filter(b, !(b in broker)).all(b, b.serving)
       || (broker.all(b, !b.answered) && brokers.exists(b, b.serving))))

@@ -316,6 +316,7 @@ cases:
       - row: its broker is not started while the partitions are unknown
         answers: [*freed]
         timeline: [{ at: 1m30s, hang: kafka1 }]
+        probe_results: [{ step: session_expires, result: { answered: false } }]
         expect: { commands: [{ kafka2: script }] }
       - row: records are deleted after an approval
         parameters: { topic: orders }
@@ -326,6 +327,7 @@ cases:
 
 cannot_be_walked:
   - { step: give_up_reserves, on: skipped, because: is_any_full leads here only if a disk is full }
+  - { step: session_expires, on: refused, because: it runs only if a port is known to be closed }
   - { step: start_brokers, on: [skipped, refused], because: down_or_not leads here only if a port is known to be closed }
   - { step: restart_brokers, on: refused, because: look_at_directories waits until the offline replicas are known }
   - { step: set_retention_back, on: refused, because: it runs only if let_records_go had a target }

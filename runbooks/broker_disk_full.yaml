@@ -375,9 +375,11 @@ steps:
         then:
           # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
           - id: session_expires
-            title: Wait until its ZooKeeper session has expired
+            title: Wait until its old registration in ZooKeeper is gone
             when: size(ensemble) > 0
-            pause: settings.zookeeper_session_timeout + duration('3s')
+            wait: { targets: "steps.has_it_room.results.filter(r, !r.open).map(r, r.target)", kafka: { ask: [assessment] }, until: "!result.member", every: 1s }
+            timeout: settings.zookeeper_session_timeout + duration('3s')
+            if_timed_out: continue         # by then the session has expired, even if that cannot be read
           - id: look_for_offline
             title: Look for offline partitions, whose last copy may be on a lost host
             when: "!all_are_measured"

@@ -76,6 +76,18 @@ cases:
     timeline: [{ at: 9s, kill: [kafka2, kafka3] }]
     expect: { outcome: succeeded, commands: [{ kafka2: start kafka }, { kafka3: start kafka }] }
 
+  - case: brokers are started when their old registrations are gone, however long a session could last
+    cluster: { brokers: 3, min_insync_replicas: 2 }
+    settings: { zookeeper_session_timeout: 10m }
+    timeline: [{ at: 9s, kill: [kafka2, kafka3] }]
+    table:
+      - row: ZooKeeper says so
+        expect: { ends_within: 3m }
+      - row: the registrations cannot be read
+        probe_results: [{ step: sessions_expire, result: { answered: false } }]
+        expect: { ends_after: 10m }
+    expect: { outcome: succeeded, commands: [{ kafka2: start kafka }, { kafka3: start kafka }] }
+
   - case: a broker that catches up slowly does not keep the next one down
     cluster: { brokers: 3 }
     durations: { catch_up: 20m }
@@ -251,5 +263,6 @@ cannot_be_walked:
   - { step: recover_brokers, on: skipped, because: it follows a probe that found a broker down }
   - { step: broker_recovers, on: refused, because: its targets are nodes that are known to have been down }
   - { step: broker_catches_up, on: refused, because: its targets are nodes that are known to have been down }
-  - { step: wait_for_further_failures_and_for_the_old, on: refused, because: the assessment says of every broker whether it restores writes }
+  - { step: sessions_expire, on: refused, because: its targets are nodes that are known to be down }
+  - { step: settle, on: refused, because: the assessment says of every broker whether it restores writes }
   - { step: recover_brokers, on: failed, because: the failure of one broker does not end the loop }

@@ -48,9 +48,8 @@ define:
   settled: kafka_summary(steps.look_again.results)
   at_the_end: kafka_summary(steps.look_at_the_end.results)
   left_to_other_runs: "at_the_end.starting + (run.unattended ? at_the_end.to_start : [])"
-  # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
-  session_expiry: "size(ensemble) > 0 ? settings.zookeeper_session_timeout + duration('3s') : duration('0s')"
   settling: "size(found.urgent) > 0 ? duration('0s') : parameters.settle_time"
+  session_left: settings.zookeeper_session_timeout + duration('3s') - settling
   # For the triggers. An unreachable broker is unknown, not down.
   shares_incidents: settings.one_runbook_per_incident
   down: brokers.filter(b, b.health == 'down' && (!shares_incidents || symptom(b, 'focus') in ['', 'brokers']))
@@ -129,8 +128,16 @@ steps:
             Brokers ${{ found.down }} of ${{ cluster.name }} are down. A conservative recovery begins
             ${{ size(found.urgent) > 0 ? 'now, because writes are refused'
             : 'in ' + string(parameters.settle_time) + ' if no other broker fails' }}.
-      - title: Wait for further failures, and for the old ZooKeeper sessions to expire
-        pause: "[settling, session_expiry].max()"
+      - id: settle
+        title: Wait for further failures, unless writes are refused
+        pause: settling
+      # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
+      - id: sessions_expire
+        title: Wait until their old registrations in ZooKeeper are gone
+        when: size(ensemble) > 0 && session_left > duration('0s')
+        wait: { targets: found.to_start, kafka: { ask: [assessment] }, until: "!result.member", every: 1s }
+        timeout: session_left
+        if_timed_out: continue             # by then the sessions have expired, even if that cannot be read
       - id: look_again
         title: Check the brokers again
         probe: *assess
@@ -172,9 +179,12 @@ steps:
         when: node != fallen[0]
         probe: { targets: node, kafka: { ask: [assessment] } }
         timeout: 20s
+      - id: before_start
+        when: &is_to_start node == fallen[0] || node in kafka_summary(steps.check_broker.results).to_start
+        call: { hook: before_start, with: { node: node } }
       - id: start_broker
         title: Start the broker
-        when: node == fallen[0] || node in kafka_summary(steps.check_broker.results).to_start
+        when: *is_to_start
         run: { targets: node, service: kafka, do: start }
         # A broker that starts without a quorum exits, unless it is one of the voters.
         require: "quorum_is_up || 'kraft_controller' in node.roles"

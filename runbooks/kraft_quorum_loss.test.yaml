@@ -10,8 +10,9 @@ given:
       controller3: { roles: kraft_controller, service: kafka_controller }
   timeline: [{ at: 20s, kill: controller1 }, { at: 21s, kill: controller2 }]
   answers:
-    - { ssh: metadata-log, stdout: "epoch 0000000007 segment 00000000000000041290 size 00000000081920" }
-    - { ssh: metadata-log, on: controller1, stdout: "epoch 0000000006 segment 00000000000000041290 size 00000000040960" }
+    - { kraft_log: metadata_dir, last_epoch: 7, last_offset: 41850 }
+    - { kraft_log: metadata_dir, on: controller1, last_epoch: 6, last_offset: 41290 }
+    - { ssh: try-backup }
   people: { ada: { roles: sre, after: 2m } }
   durations: { start_broker: 20s, catch_up: 20s, command: 500ms, probe: 10ms, notice: 200ms }
   start: { at: 30s }
@@ -55,10 +56,10 @@ cases:
     timeline: [{ at: 22s, cut: controller2 }]
     table:
       - row: the first does not
-        answers: [{ ssh: metadata-log, on: controller1, from: 1s, exit_status: 1 }]
+        answers: [{ kraft_log: metadata_dir, on: controller1, from: 1s, data: lost }]
         expect: { reason: controller2 does not answer }
       - row: the second does not
-        answers: [{ ssh: metadata-log, on: controller1, from: 2m, exit_status: 1 }]
+        answers: [{ kraft_log: metadata_dir, on: controller1, from: 2m, data: lost }]
         expect: { path: [..., look_at_disks_again, ...] }
     expect: { outcome: escalated, commands: [] }
 
@@ -90,15 +91,15 @@ cases:
       outcome: succeeded
       path: [look, is_it_lost, look_at_disks, ..., may_i_start, look_again, ..., copy_logs, start_controllers, start_controller, it_answers, start_controller, it_answers, they_have_a_leader, ..., it_holds, look_at_brokers, ...]
       commands:
-        - controller3: script
         - controller2: script
+        - controller3: script
         - controller1: script
         - controller2: start kafka_controller
         - controller1: start kafka_controller
       notices: [{ to: oncall, severity: info, says: have a leader again }]
 
   - case: a majority has lost its log, and nothing is started or formatted
-    answers: [{ ssh: metadata-log, on: [controller1, controller2], from: 1s, exit_status: 1, stdout: it was never formatted }]
+    answers: [{ kraft_log: metadata_dir, on: [controller1, controller2], from: 1s, data: lost }]
     expect:
       outcome: escalated
       path: [..., look_at_disks, ...]
@@ -108,10 +109,18 @@ cases:
   - case: the state of the disks is unknown
     table:
       - row: two give no clear result
-        answers: [{ ssh: metadata-log, on: [controller1, controller2], from: 1s, exit_status: 2 }]
+        probe_results: [{ step: look_at_disks, on: [controller1, controller2], result: { answered: true, problem: corrupt } }]
       - row: two do not respond
-        answers: [{ ssh: metadata-log, on: [controller1, controller2], from: 1s, silent: true }]
+        answers: [{ kraft_log: metadata_dir, on: [controller1, controller2], from: 1s, silent: true }]
     expect: { outcome: escalated, path: [..., look_at_disks, ...], reason: the state of some controllers is unknown, commands: [] }
+
+  - case: a copy ranks by its last record
+    answers: [{ kraft_log: metadata_dir, on: controller1, from: 1s, last_epoch: 7, last_offset: 41851 }]
+    expect: { outcome: succeeded, commands: [..., { controller1: start kafka_controller }, { controller2: start kafka_controller }] }
+
+  - case: nothing is asked if the backup would fail
+    answers: [{ ssh: try-backup, on: controller2, from: 1s, exit_status: 1, stdout: kafka cannot write to /var/backups }]
+    expect: { outcome: escalated, reason: "controller2: kafka cannot write to /var/backups", avoids: [may_i_start], commands: [] }
 
   # ── The approval ──
   - case: without an approval nothing is started
@@ -167,7 +176,7 @@ cases:
       - row: all have their log
         expect: { commands: [..., { controller1: start kafka_controller }] }
       - row: the running one has none
-        answers: [{ ssh: metadata-log, on: controller3, from: 1s, exit_status: 1 }]
+        answers: [{ kraft_log: metadata_dir, on: controller3, from: 1s, data: lost }]
         expect: { commands: [..., { controller2: start kafka_controller }] }
     expect: { outcome: escalated, reason: controller2 }
 
@@ -199,6 +208,10 @@ cases:
     table:
       - row: both have
         expect: { outcome: succeeded, notices: [{ severity: info }] }
+      - row: one has a later epoch but a shorter log
+        answers: [{ kraft_log: metadata_dir, on: controller2, from: 1s, last_epoch: 9, last_offset: 12 }]
+        people: { ada: { answer: deny } }
+        expect: { outcome: escalated, reason: denied by ada, commands: [] }
       - row: one was stopped
         answers: [{ service: own, on: controller2, state: stopped }]
         people: { ada: { answer: deny } }

@@ -8,10 +8,9 @@ description: |
   metadata, but no partition leader can be elected, in-sync replica sets cannot change, and a restarted broker cannot
   rejoin. The runbook therefore never touches a running broker.
 
-  A controller that is down is started only if it has its metadata log. Two empty controllers would elect one of
-  themselves, and the cluster would lose every topic. Kafka refuses to start on an unformatted directory, and this
-  runbook never formats one. A combined node (broker and controller in one process) is started like any other
-  controller.
+  A controller that is down is started only if its metadata log has a record. Two empty controllers would elect one of
+  themselves, and the cluster would lose every topic. This runbook never formats a directory. A combined node (broker
+  and controller in one process) is started like any other controller.
 
 parameters:
   metadata_folder: { type: string, default: /var/lib/kafka, description: The controllers' metadata.log.dir }
@@ -21,22 +20,22 @@ parameters:
     description: The directory in which each controller keeps the backup of its log
   settle_time: { type: duration, default: 2m, description: How long the new leader must remain stable }
 
+settings:
+  quorum_approver_role: { type: string, default: sre, description: The role that approves the recovery of a quorum }
+
 targets:
   controllers: { role: kraft_controller }
   brokers: { role: kafka_broker }
 
 define:
-  spare_voters: size(controllers) - quorum(controllers)
   found: kraft_summary(steps.look.results)
   after_approval: kraft_summary(steps.look_again.results)
   assessed: kafka_summary(steps.assess.results)
-  # The exit statuses and the output are those of the script 'metadata-log' below.
-  with_log: steps.look_at_disks.results.filter(r, r.target in found.reachable && r.problem == '' && r.exit_status == 0)
-  newest_first: with_log.sortBy(r, r.stdout).reverse().map(r, r.target)
-  without_log: steps.look_at_disks.results.filter(r, r.problem == '' && r.exit_status == 1)
-  logs: >-
-    steps.look_at_disks.results.map(r, r.target.name + ': '
-    + (r.problem != '' ? r.problem : r.stdout.trim() == '' ? 'no answer' : r.stdout.trim()))
+  disks: kraft_log_summary(steps.look_at_disks.results, found.reachable)
+  disks_again: kraft_log_summary(steps.look_at_disks_again.results, found.reachable)
+  # The assessment has the same risk if the controllers' labels name their directories.
+  log_risk: "assessed.data_risks.contains(disks.data_risk) ? '' : disks.data_risk"
+  unable: steps.try_backup.results.filter(r, r.problem == '' && r.exit_status != 0)
   # For the triggers.
   down: controllers.filter(n, n.health == 'down')
   has_crashes: controllers.exists(n, has_symptom(n, 'crashed') && start_kind(n) == 'quorum')
@@ -96,59 +95,73 @@ steps:
       # A stopped controller cannot be queried, so its disk is read over SSH.
       - id: look_at_disks
         title: Check which controllers have their metadata log
+        probe: &read_logs { targets: controllers, kraft_log: { directory: "${{ parameters.metadata_folder }}" } }
+        timeout: 20s
+      - title: A majority has not lost its log
+        ensure: "!disks.majority_is_empty"
+        else: >-
+          A majority of the controllers of ${{ cluster.name }} has lost its metadata log. ${{ disks.report }}
+          Nothing was started, because empty controllers would elect one of themselves and the cluster would lose its
+          topics. Do not restart brokers or format disks. Back up every remaining __cluster_metadata-0 and get expert
+          help: Kafka has no supported recovery for this case.
+      - title: A majority is known to have its log
+        ensure: disks.majority_has_data
+        else: >-
+          No action taken on the controllers of ${{ cluster.name }}: the state of some controllers is unknown.
+          ${{ found.faults }} ${{ disks.report }} ${{ advice }}
+      - title: Order the controllers that are down, newest log first
+        set:
+          holders: disks.with_data
+          stopped: disks.with_data.filter(n, n in found.down)
+      - title: Leave out the controllers that are held
+        set:
+          order: stopped.filter(n, !(n.name in run.left_out))
+      - id: try_backup
+        title: Check that the logs can be backed up
         uses: [files]
         probe:
-          targets: controllers
-          ssh: &read_log
+          targets: holders
+          ssh:
             command:
               - sh
               - -c
               - |
-                data=$(host_paths "$1") && cd -- "$data" || exit 2
-                [ -f meta.properties ] || { echo "it was never formatted"; exit 1; }
-                # shellcheck disable=SC2010 # Kafka names its segments with digits.
-                newest=$(ls __cluster_metadata-0 2>/dev/null | grep '^[0-9]*\.log$' | sort | tail -n 1)
-                [ -n "$newest" ] || { echo "it has no metadata log"; exit 1; }
-                # Print the epoch, the active segment and its size, padded so that the newest log sorts last.
-                state=__cluster_metadata-0/quorum-state
-                epoch=$(sed -n 's/.*"leaderEpoch" *: *\([0-9]*\).*/\1/p' "$state" 2>/dev/null)
-                size=$(wc -c <"__cluster_metadata-0/$newest")
-                printf 'epoch %010d segment %s size %014d\n' "${epoch:-0}" "${newest%.log}" "$size"
-              - metadata-log               # exit 0: the log exists, and stdout is sortable; 1: no log; other: unknown
+                folder=$1
+                exec 2>&1
+                fail() { echo "$1"; exit 1; }
+                for tool in tar sha256sum; do command -v "$tool" >/dev/null || fail "the host has no $tool"; done
+                while [ ! -e "$folder" ]; do folder=$(dirname -- "$folder"); done
+                [ -w "$folder/." ] || fail "$(id -un) cannot write to $folder"
+                data=$(host_paths "$2") || exit 1
+                cd -- "$data" || exit 1
+                for file in meta.properties __cluster_metadata-0/*; do
+                  case $file in *.tmp | *.part | *.deleted) continue ;; esac
+                  head -c 1 "$file" >/dev/null || exit 1
+                done
+              - try-backup
+              - ${{ parameters.backup_folder }}
               - ${{ parameters.metadata_folder }}
         timeout: 20s
-      - title: A majority has not lost its log
-        ensure: size(without_log) <= spare_voters
+      # Without an answer the start is still offered, because the backup itself stops the run before any start.
+      - title: No backup is known to fail
+        ensure: size(unable) == 0
         else: >-
-          A majority of the controllers of ${{ cluster.name }} has lost its metadata log: ${{ logs }}. Nothing was
-          started, because empty controllers would elect one of themselves and the cluster would lose its topics. Do not
-          restart brokers or format disks. Back up every remaining __cluster_metadata-0 and get expert help: Kafka has
-          no supported recovery for this case.
-      - title: A majority is known to have its log
-        ensure: size(with_log) >= quorum(controllers)
-        else: >-
-          No action taken on the controllers of ${{ cluster.name }}: the state of some controllers is unknown.
-          ${{ found.faults }} Metadata logs: ${{ logs }}. ${{ advice }}
-      - title: Order the controllers that are down, newest log first
-        set:
-          holders: newest_first
-          stopped: newest_first.filter(n, n in found.down)
-      - title: Leave out the controllers that are held
-        set:
-          order: stopped.filter(n, !(n.name in run.left_out))
+          No action taken on the controllers of ${{ cluster.name }}: the recovery begins with a backup, which would
+          fail. Correct this, or the parameter backup_folder, and run this runbook again.
+          ${{ unable.map(r, r.target.name + ': ' + r.stdout.trim()).join('; ') }}
       - id: assess
         title: Find out why they are down, and what their start risks
         probe: { targets: order, kafka: { ask: [assessment] } }
         timeout: 20s
       - id: may_i_start
         title: Start the controllers that are down?
-        when: "!run.unattended_repairs || size(assessed.need_approval) > 0"
+        when: "!run.unattended_repairs || size(assessed.need_approval) > 0 || disks.data_risk != ''"
         approve:
           message: >-
-            ${{ assessed.data_risks }} The controllers of ${{ cluster.name }} have no leader, so no partition can elect
-            one. ${{ size(holders) }} of ${{ size(controllers) }} are known to have their metadata log.
-            Start the stopped ones, newest log first?
-          from: [role:sre]
+            ${{ log_risk }} ${{ assessed.data_risks }} The controllers of ${{ cluster.name }} have no leader, so no
+            partition can elect one. ${{ size(holders) }} of ${{ size(controllers) }} are known to have their
+            metadata log. Start the stopped ones, newest log first?
+          from: ["role:${{ settings.quorum_approver_role }}"]
           timeout: 15m
           on_timeout: refused
           channels: [oncall]
@@ -171,11 +184,13 @@ steps:
       # One wrong reading could start an empty controller.
       - id: look_at_disks_again
         title: Read the logs a second time
-        uses: [files]
-        probe: { targets: holders, ssh: *read_log }
+        probe: *read_logs
         timeout: 20s
       - title: Both readings find the logs
-        ensure: steps.look_at_disks_again.results.all(r, r.problem == '' && r.exit_status == 0)
+        ensure: holders.all(n, n in disks_again.with_data) && disks_again.data_risk == disks.data_risk
+        else: >-
+          No action taken on the controllers of ${{ cluster.name }}: two readings differ. ${{ disks_again.report }}
+          ${{ advice }}
 
   - title: Restore the quorum
     steps:
@@ -226,6 +241,7 @@ steps:
         title: Start the controllers that are down, newest log first
         for_each: { as: node, in: order, keep_going: true }
         steps:
+          - { id: before_start, call: { hook: before_start, with: { node: node } } }
           - id: start_controller
             title: Start the controller
             run: { targets: node, service: kafka_controller, do: start }

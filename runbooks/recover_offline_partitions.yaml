@@ -135,7 +135,7 @@ steps:
         title: Restart the brokers with an offline log directory
         when: size(broken) > 0
         run: { targets: broken, service: kafka, do: restart }
-        require: quorum_is_up && (!broken.exists(b, b in controllers) || size(controllers.filter(n, n.serving)) > quorum(controllers))
+        require: quorum_is_up && broken.all(b, !(b in controllers) || has_quorum(controllers, b.name))
         timeout: 30m
         verify: *serves
         if_refused: *not_back

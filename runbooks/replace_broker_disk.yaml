@@ -163,7 +163,7 @@ steps:
         DIRECTORIES: *directories
       effect: wipes
       repeat: safe
-    require: "!controllers.exists(b, b.name == parameters.node) || size(controllers.filter(b, b.name != parameters.node && b.serving)) >= quorum(controllers)"
+    require: "!controllers.exists(b, b.name == parameters.node) || has_quorum(controllers, parameters.node)"
     timeout: 2m
   - id: start_broker
     title: Start the broker

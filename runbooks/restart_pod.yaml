@@ -31,7 +31,7 @@ targets:
 
 define:
   node_serves: (ensemble + controllers + brokers).all(n, n.name != parameters.node || n.serving)
-  other_controllers_suffice: size(controllers.filter(n, n.serving && n.name != parameters.node)) >= quorum(controllers)
+  other_controllers_suffice: has_quorum(controllers, parameters.node)
   problem: >-
     size(member) > 0 ? steps.check_member.results[0].problem
     : size(controller) > 0 ? steps.check_controller.results[0].problem : steps.check_partitions.results[0].problem
@@ -93,7 +93,7 @@ steps:
       - id: restart_member
         title: Restart the member, if the others have a quorum without it
         run: { targets: member, service: zookeeper, do: restart }
-        require: size(ensemble.filter(n, n.serving && n.name != parameters.node)) >= quorum(ensemble)
+        require: has_quorum(ensemble, parameters.node)
         timeout: 10m
         verify: { zookeeper: { ask: [srvr] }, expect: result.serving, every: 2s }
   - title: Is it a dedicated controller?

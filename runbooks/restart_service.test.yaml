@@ -222,6 +222,10 @@ cases:
       - row: the other brokers confirm it
         parameters: { node: kafka3 }
         timeline: [{ at: 9s, kill: kafka3 }]
+      - row: the registrations cannot be read
+        parameters: { node: kafka3 }
+        timeline: [{ at: 9s, kill: kafka3 }]
+        probe_results: [{ step: session_expires, result: { answered: false } }]
       - row: there is no other broker
         cluster: { brokers: 1 }
         parameters: { node: kafka1 }

@@ -31,8 +31,8 @@ targets:
 
 define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
-  other_members_suffice: size(ensemble.filter(n, n.serving && n.name != parameters.node)) >= quorum(ensemble)
-  other_controllers_suffice: size(controllers.filter(n, n.serving && n.name != parameters.node)) >= quorum(controllers)
+  other_members_suffice: has_quorum(ensemble, parameters.node)
+  other_controllers_suffice: has_quorum(controllers, parameters.node)
   servers: (ensemble + controllers + brokers).distinct()
   dedicated_controllers: controllers.filter(n, !('kafka_broker' in n.roles))
   # The chosen node is the first target of each assessment.
@@ -290,11 +290,15 @@ steps:
     then:
       # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
       - id: session_expires
-        title: Wait until the cluster no longer lists the broker
+        title: Wait until its old registration in ZooKeeper is gone
         when: size(ensemble) > 0
-        wait: { targets: broker, kafka: { ask: [metadata, process] }, until: "!result.registered", every: 2s }
+        wait:
+          targets: broker
+          kafka: { ask: [metadata, process, assessment] }
+          until: "!result.member || !result.registered"
+          every: 1s
         timeout: settings.zookeeper_session_timeout + duration('3s')
-        if_timed_out: continue         # by then the session has expired, whether or not another broker confirms it
+        if_timed_out: continue         # by then the session has expired, even if that cannot be read
       - id: start_broker
         title: Start the broker, which is down
         run: { targets: broker, service: kafka, do: start }

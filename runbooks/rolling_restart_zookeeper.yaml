@@ -42,7 +42,7 @@ steps:
   - title: Every member is serving         # restarting a member of a degraded ensemble can lose the quorum
     ensure: >-
       steps.look.results.all(r, r.serving && r.cluster_id == cluster.id)
-      && steps.look.results.exists_one(r, r.mode == 'leader')
+      && size(zookeeper_summary(steps.look.results).leaders) == 1
     else: &not_whole
       severity: warning
       escalate: >-
@@ -73,7 +73,7 @@ steps:
         wait:
           targets: ensemble
           zookeeper: { ask: [srvr, cluster_id] }
-          until: results.all(r, r.serving && r.cluster_id == cluster.id) && results.exists_one(r, r.mode == 'leader')
+          until: results.all(r, r.serving && r.cluster_id == cluster.id) && size(zookeeper_summary(results).leaders) == 1
           every: 2s
           consecutive: 3
         timeout: 5m
@@ -87,7 +87,7 @@ steps:
       targets: ensemble
       zookeeper: { ask: [srvr, cluster_id] }
       until: >-
-        results.all(r, r.serving && r.cluster_id == cluster.id) && results.exists_one(r, r.mode == 'leader')
+        results.all(r, r.serving && r.cluster_id == cluster.id) && size(zookeeper_summary(results).leaders) == 1
         && results.all(r, r.node_count == results[0].node_count)
       every: 2s
       consecutive: 3

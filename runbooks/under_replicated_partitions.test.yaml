@@ -171,6 +171,7 @@ cases:
         expect: { outcome: escalated, path: [..., start_broker, escalate] }
       - row: the ensemble has no leader
         timeline: [{ at: 3m20s, kill: [zk1, zk2] }]
+        probe_results: [{ step: session_expires, result: { answered: false } }]
         expect: { outcome: escalated, path: [..., start_broker, escalate] }
       - row: it accepts no connections
         durations: { start_broker: 2h }

@@ -173,9 +173,11 @@ steps:
         if_failed: fail
       # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
       - id: session_expires
-        title: Wait until its ZooKeeper session has expired
+        title: Wait until its old registration in ZooKeeper is gone
         when: size(ensemble) > 0
-        pause: settings.zookeeper_session_timeout + duration('3s')
+        wait: { targets: missed, kafka: { ask: [assessment] }, until: "!result.member", every: 1s }
+        timeout: settings.zookeeper_session_timeout + duration('3s')
+        if_timed_out: continue         # by then the session has expired, even if that cannot be read
       - id: start_broker
         title: Start the broker that is down
         run: { targets: missed, service: kafka, do: start }

@@ -90,11 +90,11 @@ steps:
     probe: { targets: ensemble, zookeeper: { ask: [srvr] } }
     if_failed: fail
   - title: The new ensemble has its quorum
-    ensure: size(serving.filter(n, n.voter)) >= quorum(ensemble)
+    ensure: zookeeper_summary(steps.probe_members.results).majority_serves
     else: &no_quorum
       escalate: >-
         Did not fence ${{ returned }}: the new ensemble of ${{ cluster.name }} has no quorum, so they may be the only one.
-        Members serving: ${{ size(serving) }}; the quorum is ${{ quorum(ensemble) }}.
+        Members serving: ${{ size(serving) }} of ${{ size(ensemble) }}.
     if_unknown: *no_quorum
   - id: check_membership
     title: Check that the ensemble no longer lists the retired hosts

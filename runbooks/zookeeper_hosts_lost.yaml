@@ -39,6 +39,7 @@ targets:
 
 define:
   members: steps.probe_members.results
+  found: zookeeper_summary(members)
   intact: members.filter(r, r.data == 'intact')
   # A refused connection is an answer, too: the host is up.
   answering: >-
@@ -126,10 +127,7 @@ steps:
         set:
           survivors: intact.map(r, r.target)
           empty: members.filter(r, r.data == 'lost').map(r, r.target)
-          # A single copy needs no ranking, so its zxid may be unknown.
-          newest: >-
-            cel.bind(copies, intact.filter(r, r.target.voter),
-            size(copies) == 1 ? copies[0] : copies.sortBy(r, -r.zxid).sortBy(r, -r.epoch)[0])
+          newest: intact.filter(r, r.target == found.with_data[0])[0]
           servers: >-
             ensemble.map(n, 'server.%d=%s:%d:%d%s'.format([n.id, n.labels.?zookeeper_peer_host.orValue(n.host),
             parameters.quorum_port, parameters.election_port, n.voter ? '' : ':observer'])).join(' ')
@@ -137,7 +135,7 @@ steps:
         set:
           trusted: newest.target
           # The first group is a bare majority with the trusted member, so no election can succeed without that member.
-          first: (survivors + empty).filter(n, n.voter && n != newest.target).slice(0, quorum(ensemble) - 1)
+          first: found.bare_majority.filter(n, n != newest.target)
       - id: check_members
         title: Compare each member's zoo.cfg and myid with the plan
         run:
@@ -213,7 +211,7 @@ steps:
           message: |
             Are ${{ retired.map(n, n.name + ' (' + n.host + ')').join(', ') }} gone for good? Deny if they may only be cut off.
             The new ensemble is ${{ ensemble.map(n, n.name).join(', ') }}, on ports ${{ parameters.quorum_port }} and ${{ parameters.election_port }}. You must then change zookeeper.connect everywhere, and restart the brokers.
-            Risk: committed writes that had not reached ${{ trusted }} (epoch ${{ newest.epoch }}, zxid ${{ newest.zxid }}) are lost: topics, ACLs, settings, leader and ISR changes.
+            Risk: committed writes that had not reached ${{ trusted }} (epoch ${{ newest.epoch }}, zxid ${{ newest.zxid }}) are lost: topics, ACLs, settings, leader and ISR changes. ${{ found.data_risk }}
             Risk: old members that run can form a second ensemble and serve stale data. Keep them off the network until their disks are wiped.
           from: [role:sre]
           needed: 2
@@ -359,7 +357,7 @@ steps:
         wait:
           targets: survivors
           zookeeper: { ask: [srvr, cluster_id] }
-          until: results.exists(r, r.mode == 'leader' && r.cluster_id == cluster.id)
+          until: zookeeper_summary(members + results).cluster_id == cluster.id
           every: 1s
           consecutive: 2
         timeout: 10m
@@ -384,7 +382,7 @@ steps:
           targets: ensemble
           zookeeper: { ask: [srvr, cluster_id] }
           until: >-
-            results.exists_one(r, r.mode == 'leader')
+            size(zookeeper_summary(results).leaders) == 1
             && results.all(r, r.serving && r.cluster_id == cluster.id && r.node_count == results[0].node_count)
           every: 1s
           consecutive: 3

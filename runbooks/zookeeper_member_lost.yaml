@@ -151,7 +151,7 @@ steps:
       targets: ensemble
       zookeeper: { ask: [srvr, cluster_id] }
       until: >-
-        results.exists_one(r, r.mode == 'leader')
+        size(zookeeper_summary(results).leaders) == 1
         && results.all(r, r.serving && r.cluster_id == cluster.id && r.node_count == results[0].node_count)
       every: 2s
       consecutive: 5

@@ -20,6 +20,7 @@ given:
     command: 500ms
     probe: 10ms
     notice: 200ms
+  answers: [{ ssh: try-backup }]
   start: { at: 10s }
 
 cases:
@@ -69,7 +70,7 @@ cases:
     timeline: [{ at: 1s, kill: [zk2, zk3] }]
     expect:
       outcome: succeeded
-      path: [look, ..., look_once_more, ..., start_members, start_member, member_joins, start_member, member_joins, validate_cluster_state, settle, start_brokers, ...]
+      path: [look, ..., look_once_more, ..., start_members, start_member, member_joins, start_member, member_joins, validate_cluster_state, settle, sessions_expire, start_brokers, ...]
       commands: [{ zk2: start zookeeper }, { zk3: start zookeeper }]
       notices: [{ to: oncall, severity: info, says: has its quorum again }]
 
@@ -83,6 +84,8 @@ cases:
       - row: it hangs before it serves
         durations: { election: 1m }
         timeline: [{ at: 20s, hang: zk2 }]
+      - row: it runs, and never serves
+        probe_results: [{ step: member_joins, on: zk2, result: { answered: true, serving: false } }]
     expect: { outcome: escalated, reason: zk2, commands: [{ zk2: start zookeeper }, ..., { zk3: start zookeeper }] }
 
   - case: beside an empty member, no older copy is started without the newest
@@ -117,6 +120,40 @@ cases:
   - case: the data of a member that hangs does not count, because an empty one would vote in its place
     timeline: [{ at: 1s, hang: zk2 }, { at: 1s, kill: zk1 }, { at: 1s, wipe: zk3 }, { at: 2s, start: zk3 }]
     expect: { outcome: escalated, reason: zk2 does not answer, commands: [] }
+
+  - case: a member that was wiped and started once is no copy
+    cluster: { zookeeper: { zk1: { state: down, data: stale }, zk2: { data: wiped }, zk3: { state: down } } }
+    table:
+      - row: the newest copy cannot be read
+        timeline: [{ at: 1s, cut: zk3 }]
+        expect: { reason: "zk2 runs but is not serving (data lost)" }
+      - row: no rebuild is offered while it runs
+        timeline: [{ at: 1s, wipe: zk3 }]
+        expect: { reason: Stop ZooKeeper on, avoids: [allow_rebuild] }
+    expect: { outcome: escalated, commands: [] }
+
+  - case: the run asks before an election that could erase a copy
+    table:
+      - row: a later epoch has a shorter history
+        cluster: { zookeeper: { zk1: { state: down, epoch: 4, zxid: 100 }, zk2: { state: down, zxid: 120 }, zk3: { state: down, zxid: 120 } } }
+        people: { ada: { answer: deny } }
+        expect: { outcome: escalated, reason: denied by ada, commands: [] }
+      - row: empty members have met each other, and no one answers
+        timeline: &met [{ at: 1s, kill: zk1 }, { at: 1s, wipe: [zk2, zk3] }, { at: 2s, start: [zk2, zk3] }, { at: 9s, kill: [zk2, zk3] }]
+        people: { ada: { answer: never }, bo: { answer: never } }
+        expect: { outcome: escalated, commands: [], harm: true }
+      - row: an approver accepts it
+        timeline: *met
+        expect: { outcome: succeeded, commands: [{ zk1: start zookeeper }, ...], harm: true }
+      - row: a copy changes during the approval
+        timeline: [{ at: 1s, kill: zk1 }, { at: 1s, wipe: [zk2, zk3] }, { at: 2s, start: [zk2, zk3] }, { at: 9s, kill: [zk2, zk3] }, { at: 30s, cut: zk1 }]
+        expect: { outcome: escalated, reason: changed during the approval, commands: [], harm: true }
+    expect: { path: [..., allow_election, ...] }
+
+  - case: an observer does not count towards the majority that a started member waits for
+    cluster: { zookeeper: { zk4: { observer: true } } }
+    timeline: [{ at: 1s, kill: [zk1, zk2, zk3] }]
+    expect: { outcome: succeeded, ends_within: 1m }
 
   - case: a disk with two different readings is not trusted
     durations: { probe: 1s }
@@ -156,7 +193,7 @@ cases:
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
     expect:
       outcome: succeeded
-      path: [look, ..., tell_data_loss, allow_rebuild, look_again, ..., stop_kafka_brokers, back_up_data, start_holders, start_holder, trusted_member_answers, start_empty_members, start_empty_member, trusted_member_leads, start_other_members, start_other_empty_member, other_member_serves, validate_cluster_state, settle, start_brokers, start_broker, ..., start_broker, ...]
+      path: [look, ..., tell_data_loss, allow_rebuild, look_again, ..., stop_kafka_brokers, back_up_data, start_holders, start_holder, trusted_member_answers, start_empty_members, start_empty_member, trusted_member_leads, start_other_members, start_other_empty_member, other_member_serves, validate_cluster_state, settle, sessions_expire, start_brokers, start_broker, ..., start_broker, ...]
       commands:
         - kafka1: stop kafka
         - kafka2: stop kafka
@@ -177,7 +214,7 @@ cases:
     parameters: { stop_brokers: never }
     expect:
       outcome: succeeded
-      path: [..., stop_kafka_brokers, back_up_data, ..., validate_cluster_state, settle, start_brokers, ...]
+      path: [..., stop_kafka_brokers, back_up_data, ..., validate_cluster_state, settle, sessions_expire, start_brokers, ...]
       commands: [{ zk1: script }, { zk1: start zookeeper }, { zk2: start zookeeper }, { zk3: start zookeeper }]
 
   - case: of two members one lost its data
@@ -187,6 +224,17 @@ cases:
     expect:
       outcome: succeeded
       path: [..., start_empty_members, start_empty_member, trusted_member_leads, start_other_members, validate_cluster_state, ...]
+
+  - case: nothing is asked if the backup would fail
+    timeline: [{ at: 1s, wipe: [zk2, zk3] }]
+    answers: [{ ssh: try-backup, from: 1s, exit_status: 1, stdout: cannot open log.1 }]
+    expect: { outcome: escalated, reason: "zk1: cannot open log.1", avoids: [allow_rebuild], commands: [] }
+
+  - case: another role approves
+    timeline: [{ at: 1s, wipe: [zk2, zk3] }]
+    settings: { quorum_approver_role: developer }
+    people: { ada: { answer: deny }, bo: { roles: developer } }
+    expect: { outcome: succeeded }
 
   - case: without two approvals nothing is done
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
@@ -288,12 +336,16 @@ cases:
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 6m, kill: [zk1, zk2] }]
     expect:
       outcome: escalated
-      path: [..., settle, start_brokers, start_broker, escalate]
+      path: [..., settle, sessions_expire, start_brokers, start_broker, escalate]
       notices: [..., { says: "Left behind" }]
 
   - case: brokers start only after their old sessions have expired, however short the settle time is
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
     parameters: { settle_time: 1s, broker_pause: 1s }
+    table:
+      - row: ZooKeeper says so
+      - row: the registrations cannot be read
+        probe_results: [{ step: sessions_expire, result: { answered: false } }]
     expect: { outcome: succeeded, ends_after: 5m35s }
 
   - case: members are started without an approval only if they have crashed
@@ -311,3 +363,4 @@ cannot_be_walked:
   - { step: start_holders, on: skipped, because: the trusted member is always among the holders }
   - { step: start_empty_members, on: skipped, because: "if a majority has data, the run takes the other branch" }
   - { step: look_once_more, on: refused, because: a majority was readable }
+  - { step: look_after_risk, on: refused, because: a majority was readable }

@@ -30,13 +30,14 @@ parameters:
 
 settings:
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
+  quorum_approver_role: { type: string, default: sre, description: The role that approves the recovery of a quorum }
 
 targets:
   ensemble: { role: zookeeper }
   brokers: { role: kafka_broker }
 
 # If the run ends early, the brokers stay stopped, because the ensemble may not have their metadata.
-assume: { left_stopped: [brokers] }
+assume: { left_stopped: [brokers], begin: { ensemble: [up, down, lost, wiped, cut] } }
 
 define:
   found: zookeeper_summary(steps.look.results)
@@ -44,11 +45,13 @@ define:
   confirmed: zookeeper_summary(steps.look.results + steps.look_once_more.results)
   after_approval: zookeeper_summary(steps.look.results + steps.look_again.results)
   at_the_end: zookeeper_summary(steps.look.results + steps.validate_cluster_state.results)
-  missing_voters: quorum(ensemble) - size(holders)
+  after_question: zookeeper_summary(steps.look.results + steps.look_after_risk.results)
+  unable: steps.try_backup.results.filter(r, r.problem == '' && r.exit_status != 0)
+  session_left: settings.zookeeper_session_timeout + duration('3s') - parameters.settle_time
 
 triggers:
   - title: ZooKeeper has no quorum
-    condition: size(ensemble.filter(n, n.serving)) < quorum(ensemble)
+    condition: "!has_quorum(ensemble)"
     objection: start_objection(ensemble)
     for: 30s                               # long enough to ignore an election
     cooldown: 30m
@@ -107,6 +110,28 @@ steps:
       - title: Both readings find a majority with data
         ensure: confirmed.majority_has_data
         else: "No action taken on ${{ cluster.name }}: two readings of the disks differ. ${{ confirmed.report }}"
+      - title: Could the election erase a copy?
+        if: confirmed.data_risk != ''
+        then:
+          - id: allow_election
+            title: Start the members although records can be lost?
+            approve:
+              message: >-
+                Risk: ${{ confirmed.data_risk }} To keep those records, deny this, stop the member that lacks them,
+                move its version-2 aside, and run this runbook again. ${{ confirmed.report }}
+              from: &approvers ["role:${{ settings.quorum_approver_role }}"]
+              timeout: 15m
+              on_timeout: refused
+              channels: [oncall]
+          - id: look_after_risk
+            title: Read the disks after the approval
+            probe: { targets: found.readable, zookeeper: { ask: [srvr, disk_epoch] } }
+            timeout: 1m
+          - title: The copies did not change during the approval
+            ensure: after_question.with_data == confirmed.with_data && after_question.data_risk == confirmed.data_risk
+            else: >-
+              No action taken on ${{ cluster.name }}: the members changed during the approval.
+              ${{ after_question.report }}
       - title: Select the stopped members that are not held
         set:
           stopped: confirmed.to_start.filter(n, !(n.name in run.left_out))
@@ -116,6 +141,7 @@ steps:
         title: Start the stopped members, newest data first
         for_each: { as: node, in: stopped, keep_going: true }
         steps:
+          - { id: before_member_start, call: { hook: before_start, with: { node: node } } }
           - id: start_member
             title: Start the member
             run: { targets: node, service: zookeeper, do: start }
@@ -127,9 +153,11 @@ steps:
           - id: member_joins
             title: Wait until it serves, once a majority responds
             wait:
-              targets: node
+              targets: members
               zookeeper: { ask: [srvr] }
-              until: result.serving || size(members.filter(n, n.answered)) < quorum(ensemble)
+              until: >-
+                results.exists(r, r.target == node && r.serving)
+                || !zookeeper_summary(steps.look.results + results).majority_runs
               every: 1s
             timeout: 2m
         next: validate_cluster_state
@@ -149,6 +177,44 @@ steps:
       trusted: found.with_data[0]
       holders: found.with_data
       empty: found.empty
+      first_empty: found.bare_majority.filter(n, n in found.empty)
+  - title: The empty members are down
+    ensure: found.empty_are_down
+    else: >-
+      No action taken on ${{ cluster.name }}: a majority has lost its data, and an empty member is running. Stop
+      ZooKeeper on ${{ empty }}, so that they cannot elect each other, and run this runbook again. ${{ found.report }}
+  - id: try_backup
+    title: Check that the data can be backed up
+    probe:
+      targets: holders
+      ssh:
+        command:
+          - sh
+          - -c
+          - |
+            folder=$1
+            shift
+            exec 2>&1
+            fail() { echo "$1"; exit 1; }
+            for tool in tar sha256sum; do command -v "$tool" >/dev/null || fail "the host has no $tool"; done
+            while [ ! -e "$folder" ]; do folder=$(dirname -- "$folder"); done
+            [ -w "$folder/." ] || fail "$(id -un) cannot write to $folder"
+            for directory; do
+              [ -e "$directory/version-2" ] || continue
+              find -H "$directory/version-2" -type f -exec head -c 1 {} + >/dev/null || exit 1
+            done
+          - try-backup
+          - ${{ parameters.backup_folder }}
+          - ${{ target.data_dir }}
+          - ${{ target.log_dir }}
+    timeout: 1m
+  # Without an answer the rebuild is still offered, because the backup itself stops it before any member starts.
+  - title: No backup is known to fail
+    ensure: size(unable) == 0
+    else: >-
+      No action taken on ${{ cluster.name }}: the rebuild begins with a backup, which would fail. Correct this, or the
+      parameter backup_folder, and run this runbook again.
+      ${{ unable.map(r, r.target.name + ': ' + r.stdout.trim()).join('; ') }}
   - id: tell_data_loss
     title: Report the loss of data
     notify:
@@ -162,8 +228,9 @@ steps:
     approve:
       message: |
         Rebuild ${{ empty.map(n, n.name).join(', ') }} from ${{ trusted }}?
-        Risk: a majority has lost its data, so writes that had not reached ${{ trusted }} are lost. ${{ found.report }}
-      from: [role:sre]
+        Risk: a majority has lost its data, so writes that had not reached ${{ trusted }} are lost.
+        ${{ (found.data_risk + ' ' + found.report).trim() }}
+      from: *approvers
       needed: 2
       timeout: 15m
       on_timeout: refused
@@ -203,15 +270,17 @@ steps:
             if [ ! -e "$folder/complete" ]; then
               rm -rf "$folder"
               mkdir "$folder"
-              tar -cf "$folder/data.tar" -C "$DATA" .
+              # The root of a disk also has other files, such as a lost+found that only root can read.
+              set -- ./version-2
+              [ ! -e "$DATA/myid" ] || set -- "$@" ./myid
+              tar -chf "$folder/data.tar" -C "$DATA" "$@"
               tar -tf "$folder/data.tar" >"$folder/list"
               # The logs may be in a separate directory, and a snapshot cannot be restored without its log.
               if [ "$LOGS" != "$DATA" ]; then
-                tar -cf "$folder/log.tar" -C "$LOGS" .
+                tar -chf "$folder/log.tar" -C "$LOGS" ./version-2
                 tar -tf "$folder/log.tar" >>"$folder/list"
               fi
               grep -q 'version-2/snapshot\.' "$folder/list"
-              grep -q 'version-2/log\.' "$folder/list"
               (cd "$folder" && sha256sum ./*.tar >sum)
               sync
               : >"$folder/complete"
@@ -235,6 +304,7 @@ steps:
         title: Start every member that has data, newest first
         for_each: { as: holder, in: holders }
         steps:
+          - { id: before_holder_start, when: "!holder.answered", call: { hook: before_start, with: { node: holder } } }
           - id: start_holder
             title: Start the member
             when: "!holder.answered"
@@ -250,8 +320,9 @@ steps:
         timeout: 1m
       - id: start_empty_members
         title: Start just enough empty members for a majority
-        for_each: { as: member, in: "empty.slice(0, missing_voters)" }
+        for_each: { as: member, in: first_empty }
         steps:
+          - { id: before_empty_start, call: { hook: before_start, with: { node: member } } }
           - id: start_empty_member
             title: Start the member
             run: { targets: member, service: zookeeper, do: start }
@@ -263,14 +334,15 @@ steps:
         wait:
           targets: holders
           zookeeper: { ask: [srvr] }
-          until: results.exists_one(r, r.mode == 'leader')
+          until: size(zookeeper_summary(steps.look.results + results).leaders) == 1
           every: 1s
           consecutive: 2
         timeout: 2m
       - id: start_other_members
         title: Start the other empty members, one at a time
-        for_each: { as: other, in: "empty.slice(missing_voters, size(empty))" }
+        for_each: { as: other, in: "empty.filter(n, !(n in first_empty))" }
         steps:
+          - { id: before_other_start, call: { hook: before_start, with: { node: other } } }
           - id: start_other_empty_member
             title: Start the member
             run: { targets: other, service: zookeeper, do: start }
@@ -295,21 +367,28 @@ steps:
         timeout: 10m
         if_failed:
           escalate: >-
-            ${{ cluster.name }} failed validation. Expected: one leader, ${{ quorum(ensemble) }} serving members,
+            ${{ cluster.name }} failed validation. Expected: one leader, a majority of serving voters,
             cluster id '${{ cluster.id }}', and equal znode counts. ${{ at_the_end.report }}
 
   - title: Start the brokers
     steps:
-      # The stopped brokers could not close their sessions, and would exit with NodeExists until those expire.
       - id: settle
         title: Let the quorum settle
         when: steps.stop_kafka_brokers.succeeded
-        pause: "[parameters.settle_time, settings.zookeeper_session_timeout + duration('3s')].max()"
+        pause: parameters.settle_time
+      # The stopped brokers could not close their sessions, and would exit with NodeExists until those expire.
+      - id: sessions_expire
+        title: Wait until their old registrations are gone
+        when: steps.stop_kafka_brokers.succeeded && session_left > duration('0s')
+        wait: { targets: brokers, kafka: { ask: [assessment] }, until: "!result.member", every: 1s }
+        timeout: session_left
+        if_timed_out: continue             # by then the sessions have expired, even if that cannot be read
       - id: start_brokers
         title: Start the brokers again, one at a time
         when: steps.stop_kafka_brokers.succeeded
         for_each: { as: broker, in: brokers }
         steps:
+          - { id: before_broker_start, call: { hook: before_start, with: { node: broker } } }
           - id: start_broker
             title: Start the broker
             run: { targets: broker, service: kafka, do: start }

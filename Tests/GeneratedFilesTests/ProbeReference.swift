@@ -25,7 +25,8 @@ enum ProbeReference {
     }
 
     private static func section(_ summary: ProbeSummary) -> [String] {
-        ["## \(summary.name)", "`\(summary.name)(results)`: \(summary.text)", self.table(summary.fields)]
+        let call = "\(summary.name)(\(summary.takesNodes ? "results, nodes" : "results"))"
+        return ["## \(summary.name)", "`\(call)`: \(summary.text)", self.table(summary.fields)]
     }
 
     private static func section(_ descriptor: ProbeDescriptor) -> [String] {

@@ -94,6 +94,8 @@ import Testing
         #expect(state.currentEpoch == 1)
         #expect(state.acceptedEpoch == 1)
         #expect(state.lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
+        #expect(state.origin == .emptyTree(firstRecordTime: 1_700_000_000_000))
+        #expect(state.lastRecordTime == 1_700_000_000_000)
         #expect(state.logNames == ["log.100000001", "log.1"])
         #expect(state.snapshots.map(\.name) == ["snapshot.100000003", "snapshot.0"])
         #expect(state.snapshots.map(\.check) == [.ends, .checksum])
@@ -152,6 +154,21 @@ import Testing
         #expect(state.currentEpoch == -1)
         let logs = try Folder(myID: nil)
         #expect(try await self.state(bare, logs: logs).verdict == .lost)
+    }
+
+    @Test(arguments: Self.shells)
+    func `the files of a first start are not data, but a corrupt later snapshot may be`(shell: [String]) async throws {
+        let directory = try Folder()
+        try directory.write("version-2/snapshot.0", DiskWriter.snapshot())
+        try directory.writeEpochs(current: "7", accepted: "7")
+        #expect(try await self.state(directory, shell: shell).verdict == .lost)
+        try directory.write("version-2/log.700000001", DiskWriter.logHeader, size: 1 << 20)
+        #expect(try await self.state(directory, shell: shell).verdict == .lost)
+        try directory.write("version-2/snapshot.100000005", [1, 2, 3])
+        #expect(
+            try await self.state(directory, shell: shell).verdict
+                == .unknown("only the empty snapshot.0 can be read, but other files may have held data")
+        )
     }
 
     @Test func `data that could not be inspected is unknown, never lost`() async throws {

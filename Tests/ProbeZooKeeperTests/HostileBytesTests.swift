@@ -62,6 +62,7 @@ import Testing
         _ = TransactionLog(whole: bytes)
         _ = TransactionLog(lastPart: bytes)
         _ = SnapshotFile.check(head: bytes, tail: nil)
+        _ = try? SnapshotFile.hasEmptyTree(bytes)
         _ = ZooKeeperDiskState(scriptOutput: bytes)
         _ = try? ConnectReply(bytes)
         let length = AdminAnswer(

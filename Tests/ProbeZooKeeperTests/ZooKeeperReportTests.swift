@@ -190,11 +190,15 @@ import Testing
         disk.verdict = .intact
         disk.currentEpoch = 2
         disk.lastZxid = .atLeast(Zxid(epoch: 1, counter: 9))
+        disk.origin = .emptyTree(firstRecordTime: 10)
+        disk.lastRecordTime = 20
         let down = self.report(srvr: .refused, disk: disk)
         #expect(down.data == .intact)
         #expect(down.zxid == Zxid(epoch: 1, counter: 9))
         #expect(down.isZxidLowerBound)
         #expect(down.epoch == 2)
+        #expect(down.origin == .emptyTree(firstRecordTime: 10))
+        #expect(down.lastRecordTime == 20)
         #expect(down.problem == nil)
 
         let running = self.report(srvr: self.leader, disk: disk)

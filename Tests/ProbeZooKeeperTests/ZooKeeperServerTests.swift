@@ -228,6 +228,113 @@ struct ZooKeeperServerTests {
         }
     }
 
+    /// Creates a znode through a member, and waits until that member's log has it.
+    ///
+    /// The session is closed, because its expiry would add a record later.
+    private func create(_ path: String, on server: ZooKeeperServer) async throws {
+        var session = try await server.openSession(using: self.prober)
+        try await session.create(path)
+        let closing = Zxid(session.lastZxid.rawValue + 1)
+        try await session.close()
+        try await waitUntil("the log to have \(path)") {
+            try await self.diskState(of: server).lastZxid == .exactly(closing)
+        }
+    }
+
+    @Test func `a member is a copy only after its first record`() async throws {
+        defer { try? FileManager.default.removeItem(at: self.directory) }
+        let servers = try ZooKeeperServer.ensemble(of: 3, in: self.directory)
+        defer { for server in servers { server.kill9() } }
+        for server in servers {
+            let path = server.dataDirectory + "/lost+found"
+            try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: false)
+        }
+        #expect(try await self.diskState(of: servers[0]).verdict == .lost)
+
+        // A start without a quorum writes snapshot.0 and the epochs.
+        try servers[0].start()
+        try await servers[0].wait(using: self.prober) { $0 == .notServing }
+        let alone = try await self.diskState(of: servers[0])
+        #expect(alone.verdict == .lost)
+        #expect(alone.snapshots.map(\.name) == ["snapshot.0"])
+        #expect(alone.currentEpoch == 0)
+
+        // An election between two empty members only raises their epochs.
+        try servers[1].start()
+        try await self.waitForQuorum(of: [servers[0], servers[1]])
+        for server in servers.prefix(2) {
+            let elected = try await self.diskState(of: server)
+            #expect(elected.verdict == .lost)
+            #expect(elected.currentEpoch == 1)
+        }
+
+        // The third member receives their empty tree as a later snapshot.
+        try servers[2].start()
+        try await self.waitForQuorum(of: servers)
+        let joined = try await self.diskState(of: servers[2])
+        #expect(joined.verdict == .intact)
+        #expect(joined.lastZxid == .exactly(Zxid(epoch: 1, counter: 0)))
+        #expect(joined.origin == .emptyTree(firstRecordTime: nil))
+
+        try await self.expectCopies(on: servers)
+        for server in servers { server.kill9() }
+        try await self.expectTruncatedLogs(on: servers[1])
+    }
+
+    /// Makes the first member stale, and then wipes it and lets it receive the data.
+    private func expectCopies(on servers: [ZooKeeperServer]) async throws {
+        let began = Int64(Date().timeIntervalSince1970 * 1_000)
+        try await self.create("/first", on: servers[0])
+        servers[0].kill9()
+        try await self.create("/second", on: servers[2])
+        try await waitUntil("the leader's log to have /second") {
+            try await self.diskState(of: servers[1]).lastZxid == .exactly(Zxid(epoch: 1, counter: 6))
+        }
+        let stale = try await self.diskState(of: servers[0])
+        let newest = try await self.diskState(of: servers[2])
+        #expect(stale.verdict == .intact)
+        #expect(newest.verdict == .intact)
+        #expect(stale.lastZxid == .exactly(Zxid(epoch: 1, counter: 3)))
+        #expect(newest.lastZxid == .exactly(Zxid(epoch: 1, counter: 6)))
+        #expect(stale.origin == newest.origin)
+        guard case .emptyTree(let first?) = newest.origin else {
+            throw ZooKeeperServer.SetupFailure(message: "the first record has no time: \(newest.origin)")
+        }
+        let staleTime = try #require(stale.lastRecordTime)
+        let newestTime = try #require(newest.lastRecordTime)
+        let times = [began, first, staleTime, newestTime, Int64(Date().timeIntervalSince1970 * 1_000)]
+        #expect(times == times.sorted())
+        #expect(staleTime < newestTime)
+
+        try FileManager.default.removeItem(at: servers[0].versionDirectory)
+        try servers[0].start()
+        try await self.waitForQuorum(of: servers)
+        let synced = try await self.diskState(of: servers[0])
+        #expect(synced.verdict == .intact)
+        #expect(synced.logNames.isEmpty)
+        #expect(synced.lastZxid == newest.lastZxid)
+        #expect(synced.origin == .unknown)
+    }
+
+    /// Truncates the only log of a member that is down, and whose only snapshot is snapshot.0.
+    private func expectTruncatedLogs(on server: ZooKeeperServer) async throws {
+        let file = server.versionDirectory.appending(path: "log.100000001")
+        let log = try Data(contentsOf: file).prefix(1 << 16)
+        let end = log.lastIndex { $0 != 0 }
+        let used = try #require(end) + 1
+        let doubt = "only the empty snapshot.0 can be read, but other files may have held data"
+        // The cuts are in the last record, in the first record, and after the header.
+        let table: [(length: Int, verdict: ZooKeeperDiskState.Verdict, last: Zxid)] = [
+            (used - 3, .intact, Zxid(epoch: 1, counter: 5)), (60, .unknown(doubt), Zxid(0)), (16, .lost, Zxid(0)),
+        ]
+        for row in table {
+            try log.prefix(row.length).write(to: file)
+            let state = try await self.diskState(of: server)
+            #expect(state.verdict == row.verdict, "\(row.length) bytes")
+            #expect(state.lastZxid == .exactly(row.last), "\(row.length) bytes")
+        }
+    }
+
     // The verdict on a damaged disk matches the real server's behaviour. The test damages the same log in three ways,
     // runs the parser and then starts the server.
     @Test func `the disk verdict agrees with a starting server`() async throws {

@@ -45,6 +45,19 @@ import Testing
         #expect(run.left.first == "ask succeeded: granted by lin and max")
     }
 
+    @Test func `a gate with too few approvers is refused without waiting`() throws {
+        var binding = try Transcript(Self.text()).binding
+        let gate = try #require(binding.plan[Plan.main].states.first?.action.gate)
+        binding.approverShortages = [
+            try #require(ApproverShortage(at: gate, eligible: ["ada", "max"], without: "ada"))
+        ]
+        var run = Transcript(binding: binding)
+        let effects = try run.start()
+        #expect(effects.count == 1 && run.machine.outcome == .escalated && run.machine.openGates.isEmpty)
+        #expect(run.left.first?.hasPrefix("ask refused: the step needs 2 approvals from role:sre, person:max") == true)
+        #expect(run.left.first?.contains("including the requester ada") == true)
+    }
+
     @Test func `one denial closes the gate`() throws {
         var run = try Transcript(Self.text())
         try run.start()

@@ -64,7 +64,7 @@ import Testing
     @Test func `brokers that recover on their own are left alone`() throws {
         let result = try Self.simulateRun(
             """
-            timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3] }, { at: 122s, start: [kafka1, kafka2, kafka3] }]
+            timeline: [{ at: 1m, kill: [kafka1, kafka3] }, { at: 122s, start: [kafka1, kafka3] }]
             durations: { start_broker: 10s }
             """
         )

@@ -246,7 +246,7 @@ import Testing
         #expect(result.isSuccessful && result.outcome == .succeeded)
         #expect(
             result.commands == [
-                "controller3: script", "controller2: script", "controller1: script",
+                "controller2: script", "controller3: script", "controller1: script",
                 "controller2: start kafka_controller", "controller1: start kafka_controller",
             ]
         )

@@ -98,14 +98,6 @@ import Testing
             [""],
             says: "the topic parameter is not set"
         ),
-        Case(runbook: "kraft_quorum_loss", program: "metadata-log", arguments: ["/nowhere"], status: 2, says: ""),
-        Case(
-            runbook: "kraft_quorum_loss",
-            program: "metadata-log",
-            arguments: ["."],
-            status: 1,
-            says: "never formatted"
-        ),
     ]
 
     @Test(arguments: cases)
@@ -266,40 +258,6 @@ import Testing
                     "meta.properties", "__cluster_metadata-0/00000000000000000000.log", "backup/c1-5/quorum-state",
                 ]
             )
-        }
-    }
-
-    @Test func `the longer of two metadata logs sorts later`() async throws {
-        try await Self.withFolder { directory in
-            let log = directory.appending(path: "__cluster_metadata-0")
-            try FileManager.default.createDirectory(at: log, withIntermediateDirectories: true)
-            try await Self.write("version=1\n", directory, "meta.properties")
-            func healthCheck() async throws -> String {
-                let (status, output) = try await Self.run(
-                    "kraft_quorum_loss",
-                    "metadata-log",
-                    [directory.path()],
-                    in: directory
-                )
-                #expect(status == 0)
-                return output
-            }
-            #expect(
-                try await Self.run("kraft_quorum_loss", "metadata-log", [directory.path()], in: directory).status == 1
-            )
-            try await Self.write("", log, "00000000000000000000.log")
-            let first = try await healthCheck()
-            try await Self.write(String(repeating: "x", count: 2_000), log, "00000000000000000000.log")
-            let longer = try await healthCheck()
-            try await Self.write("", log, "00000000000000041290.log")
-            let later = try await healthCheck()
-            try await Self.write(
-                "{\"clusterId\":\"\",\"leaderId\":1,\"leaderEpoch\":12,\"votedId\":-1}",
-                log,
-                "quorum-state"
-            )
-            let newer = try await healthCheck()
-            #expect([newer, first, later, longer].sorted() == [first, longer, later, newer])
         }
     }
 

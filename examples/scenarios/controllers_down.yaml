@@ -17,8 +17,9 @@ timeline:
   - { at: 40s, kill: controller2 }
 
 answers:
-  - { ssh: metadata-log, stdout: "epoch 0000000007 segment 00000000000000041290 size 00000000081920" }
-  - { ssh: metadata-log, on: controller1, stdout: "epoch 0000000006 segment 00000000000000041290 size 00000000040960" }
+  - { kraft_log: metadata_dir, last_epoch: 7, last_offset: 41850 }
+  - { kraft_log: metadata_dir, on: controller1, last_epoch: 6, last_offset: 41290 }
+  - { ssh: try-backup }
 
 people:
   ada: { roles: [sre], answer: grant, after: 2m }

@@ -13,11 +13,7 @@ cluster:
     controller3: { roles: [kraft_controller], service: kafka_controller }
 
 timeline:
-  - { at: 20s, kill: [controller1, controller2] }
-
-answers:
-  - { ssh: metadata-log, stdout: "epoch 0000000007 segment 00000000000000041290 size 00000000081920" }
-  - { ssh: metadata-log, on: [controller1, controller2], exit_status: 1, stdout: it was never formatted }
+  - { at: 20s, wipe: [controller1, controller2] }
 
 people:
   ada: { roles: [sre], answer: grant, after: 2m }

@@ -50,6 +50,8 @@ class Fault:
     deadline: ClassVar[Literal["report_after", "page_after"] | None] = None
     most_pages: ClassVar[int | None] = None
     longest_write_pause: ClassVar[int | None] = None
+    # The seconds by which its repair may exceed the time limit of a fault.
+    extra_seconds: ClassVar[int] = 0
     # A notification must match this pattern.
     cause: str | None = None
     # The address of a Connect worker that the project must include.

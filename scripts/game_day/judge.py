@@ -121,7 +121,7 @@ class Judge:
             if self._since + MONITOR_DELAY < each.at < fault.began
         ]
         if self._course.has_timed_out:
-            problems.append(f"the fault or a run was not over after {self._timers.time_limit} s")
+            problems.append(f"the fault or a run was not over after {self._timers.time_limit + fault.extra_seconds} s")
         if fault.cause and not fault.is_cause_named():
             problems.append(f"no notification names the cause: '{fault.cause}'")
         if fault.is_harmless and self._pages:

@@ -93,7 +93,7 @@ class Night:
         result.binary = stage.binary
         operator = Operator(fault)
         trial = Trial(fault, operator, time.time())
-        trial.play(plan.timers.time_limit)
+        trial.play(plan.timers.time_limit + fault.extra_seconds)
         verdict = judge.Judge(fault, operator, trial.course, stage.judged_until, plan.timers)
         stage.records_lost = verdict.fill_in(result, stage.records_lost, is_rested=is_rested)
         stage.judged_until = verdict.ended

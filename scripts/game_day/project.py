@@ -38,7 +38,6 @@ CONSUMERS_MONITOR = {
     "timeout": "20s",
     "symptoms": {"lagging_group": "result.lag_seconds > 60 ? result.lag_group : ''"},
 }
-MONITORS: list[object] = ["kafka_cluster", "kafka_canary"]
 # A site that lets Selfheal propose to delete records.
 DELETABLE: dict[str, dict[str, object]] = {"broker_disk_full": {"topic": TOPIC, "keep": "1m"}}
 
@@ -59,19 +58,20 @@ def create(
 ) -> Path:
     """Returns the configuration file. Projects in the same parent directory share their store."""
     access.init(binary, lab, directory, *(["--connect", connect] if connect else []))
-    watched = re.findall(r"builtin:(\w+)", (directory / "kafka.yaml").read_text().partition("manual:")[0])
+    written = (directory / "kafka.yaml").read_text()
+    watched = re.findall(r"builtin:(\w+)", written.partition("manual:")[0])
     watch: dict[str, object] = {"unattended_repairs": True}
-    monitors, defaults = MONITORS, DELETABLE
+    site, defaults = dict(access.SCRIPTED), DELETABLE
     if timers == SHORTENED:
         _copy_runbooks(binary, watched, directory / "runbooks", runbooks)
         watch |= WATCH | {"runbooks": [f"runbooks/{name}.yaml" for name in watched]}
-        monitors, defaults = [*MONITORS, CONSUMERS_MONITOR], WAITS | DELETABLE
+        monitors = re.findall(r"monitors: \[(.*)\]", written)[0].split(", ")
+        site["monitoring"], defaults = {"monitors": [*monitors, CONSUMERS_MONITOR]}, WAITS | DELETABLE
     brokers = [{"name": f"kafka{broker}", "ports": {"clients": lab.setup.client_port}} for broker in lab.brokers]
-    site = access.SCRIPTED | {
+    site |= {
         "include": ["selfheal.yaml"],
         "store": {"folder": str(directory.parent / "store")},
         "cluster": {"kafka_brokers": brokers, "nodes": [access.CONSUMER]},
-        "monitoring": {"monitors": monitors},
         "defaults": {name: values for name, values in defaults.items() if name in watched},
         "watch": watch,
     }

@@ -4,6 +4,7 @@ from . import faults as plain
 from . import operations
 from . import overlapping_faults as overlapping
 from . import partial_faults as partial
+from . import quorum_faults as quorum
 from .fault import Fault
 
 # Faults that the daemon should repair alone alternate with others, so that the shortened hour passes meanwhile.
@@ -65,6 +66,8 @@ OTHERS: list[type[Fault]] = [
     *(plain.ConsumerKilled, plain.MirrorTaskFailed, plain.PlannedReassignment, plain.SlowStart, plain.Maintenance),
     *(plain.NewClusterCrash, plain.NewClusterEmptyDisk),
     *(overlapping.CrashDuringSlowStart, overlapping.MemberHostLostAndCrash, overlapping.StaleReplica),
+    *(quorum.AllBrokersCutOff, quorum.TwoBrokersCutOff, quorum.MembersWiped, quorum.ControllersReformatted),
+    quorum.RecordsRemoved,
     *(operations.CertificatesExpire, operations.PasswordChanged),
     *(operations.RebootWithoutUnit, operations.Administration),
 ]

@@ -105,6 +105,14 @@ class Host:
         chain = f"chain input {{ type filter hook input priority 0; tcp dport {port} drop; }}"
         self.run("nft", f"table inet lab {{ {chain}; }}")
 
+    def block_hosts(self, addresses: list[str]) -> None:
+        """Drops the packets from and to these addresses, until unblock."""
+        chains = (
+            f"chain {hook} {{ type filter hook {hook} priority 0; ip {field} {{ {', '.join(addresses)} }} drop; }};"
+            for hook, field in (("input", "saddr"), ("output", "daddr"))
+        )
+        self.run("nft", f"table inet lab {{ {' '.join(chains)} }}")
+
     def unblock(self) -> None:
         self.run("nft", "add table inet lab; delete table inet lab")
 

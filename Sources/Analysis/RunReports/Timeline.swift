@@ -187,9 +187,11 @@ package struct Timeline: Sendable {
     private mutating func lines(for note: RunNote, at: Instant) -> [Line] {
         switch note {
         case .entered(let step, let verb, let label):
+            let warnings: [String] = self.entered.isEmpty ? label?.approverWarnings ?? [] : []
             self.entered[step] = at
             let headings = label.map { self.narration.enter($0) } ?? []
-            let lines = headings.map { Line(at: at, weight: .main, text: $0) }
+            var lines = warnings.map { Line(at: at, weight: .alarm, text: $0) }
+            lines += headings.map { Line(at: at, weight: .main, text: $0) }
             // These steps are instantaneous, so one line at their end is enough.
             guard !Self.isInstantaneous(verb) else {
                 return lines

@@ -243,6 +243,7 @@ package struct Verification: Sendable {
                 runState.machine.nodes(selectedBy: $0)
             }
         }.filter { !spared.contains($0) }
+        let readsLogs = binding.plan.states.contains { $0.state.action.probes.contains { $0.descriptor == .kraftLog } }
         var choices = rules.kinds.enumerated().map { index, kind -> [Assumptions.InitialState] in
             let isMember = kind == .member || !rules.declaredVoters(for: index).isEmpty
             let isSuspect = triggering.isEmpty ? isMember : triggering.contains(rules.name(index))
@@ -251,6 +252,7 @@ package struct Verification: Sendable {
             }
             switch kind {
             case .member: return [.up, .down, .lost, .cut]
+            case .host where readsLogs && rules.keepsLog(index): return [.up, .down, .lost, .wiped, .cut]
             case .broker, .host: return [.up, .down, .cut]
             }
         }

@@ -21,6 +21,8 @@ package enum NodeInitialState: String, Hashable, Sendable, Codable, CaseIterable
     case behind = "behind"
     /// Down, and its disk is empty.
     case lost = "lost"
+    /// Wiped, and then started by its service manager, so that it runs without a record and can vote.
+    case wiped = "wiped"
     /// Unreachable.
     case cut = "cut"
 }

@@ -15,6 +15,8 @@ extension Diagnostic {
         /// An unknown variable or selection.
         case unknownName(String)
         case unknownField(String, record: String)
+        /// The configuration lacks approvers for a gate.
+        case missingApprovers
     }
 
     /// The kind of YAML value that a key needs.

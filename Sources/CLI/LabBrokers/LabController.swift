@@ -47,18 +47,20 @@ package final class LabController: Sendable {
         guard let directory = setting.metadataDirectory, access(directory, F_OK) != 0 else {
             return
         }
-        let files = [
-            "meta.properties": "version=1\ncluster.id=\(setting.clusterID)\nnode.id=\(setting.id)\n",
-            "__cluster_metadata-0/00000000000000000000.log": "stand-in\n",
-            "__cluster_metadata-0/quorum-state": #"{"leaderEpoch":0}"#,
+        // Only a log with a valid record counts as a copy.
+        let record = StoredRecord(time: 0, value: Array("stand-in".utf8))
+        let files: [String: [UInt8]] = [
+            "meta.properties": Array("version=1\ncluster.id=\(setting.clusterID)\nnode.id=\(setting.id)\n".utf8),
+            "__cluster_metadata-0/00000000000000000000.log": LabRecordBatch.encode([record]),
+            "__cluster_metadata-0/quorum-state": Array(#"{"leaderEpoch":0}"#.utf8),
         ]
         do {
             try FileManager.default.createDirectory(
                 atPath: "\(directory)/__cluster_metadata-0",
                 withIntermediateDirectories: true
             )
-            for (name, text) in files {
-                try text.write(toFile: "\(directory)/\(name)", atomically: false, encoding: .utf8)
+            for (name, bytes) in files {
+                try Data(bytes).write(to: URL(fileURLWithPath: "\(directory)/\(name)"))
             }
         } catch {
             throw BrokerRegistry.Refusal(description: "'\(directory)' cannot be created: \(error)")

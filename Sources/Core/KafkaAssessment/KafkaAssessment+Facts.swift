@@ -37,12 +37,18 @@ extension KafkaAssessment {
         guard let member = self.secondFindings[name], self.focus != .brokers else {
             return false
         }
-        return self.findings[name].map { $0.repair == nil && member.repair != nil } ?? true
+        guard let broker = self.findings[name] else {
+            return true
+        }
+        // The partition that cuts the broker off also keeps the member out of the quorum.
+        return broker.kind == .cutOff ? member.repair == .start : broker.repair == nil && member.repair != nil
     }
 
     /// One sentence for each fault, the most basic first.
     package var sentences: [String] {
-        let own = self.observations.servers.compactMap { self[$0] }.map { finding in
+        var seen: Set<String> = []
+        let findings = self.observations.servers.compactMap { self[$0] }.filter { seen.insert($0.evidence).inserted }
+        let own: [String] = findings.map { finding in
             guard let repair = finding.repair else {
                 return "\(finding.evidence)."
             }

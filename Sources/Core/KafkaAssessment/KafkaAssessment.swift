@@ -40,7 +40,7 @@ package struct KafkaAssessment: Hashable, Sendable {
         for server in observations.servers {
             self[server] = ServerAssessment(server: server, cluster: observations, survey: survey).finding
         }
-        if !observations.mayStartVoters {
+        if !VoterCopies(observations).allowStarts {
             for server in observations.servers where server.isVoter && self[server]?.repair == .start {
                 self[server]?.repair = nil
             }
@@ -107,17 +107,5 @@ package struct KafkaAssessment: Hashable, Sendable {
         case .format: return self.focus != .nodes || self.observations.partitions == nil || hasOtherFault
         case .freeSpace, nil: return false
         }
-    }
-}
-
-extension KafkaObservations {
-    /// While a voter of a lost quorum cannot be read, others are started only if a majority of all has data.
-    ///
-    /// Kafka does not start on an unformatted directory, so a directory that is not configured counts as data.
-    fileprivate var mayStartVoters: Bool {
-        let voters = self.servers.filter(\.isVoter)
-        let readable = voters.filter { $0.port != .silent && $0.storage != .unknown }
-        return self.hasQuorum == true || readable.count == voters.count
-            || readable.count { $0.storage != .empty } * 2 > voters.count
     }
 }

@@ -16,14 +16,17 @@ package struct KafkaFinding: Hashable, Sendable {
         case unknownData = "unknown_data"
         case fullDisk = "full_disk"
         case hung
+        /// It answers, but the brokers' metadata lacks it, or it is a voter outside its quorum.
         case unregistered
+        /// It is a broker that answers, but the quorum does not list it.
+        case cutOff = "cut_off"
         case sickLeader = "sick_leader"
         case offlineDirectory = "offline_directory"
         case lagging
 
         /// Whether the server works, although some of its replicas do not.
         package var isServing: Bool { [.sickLeader, .offlineDirectory, .lagging].contains(self) }
-        package var isRunning: Bool { self.isServing || [.starting, .hung, .unregistered].contains(self) }
+        package var isRunning: Bool { self.isServing || [.starting, .hung, .unregistered, .cutOff].contains(self) }
     }
 
     package enum Repair: String, Sendable {

@@ -33,6 +33,8 @@ package struct KafkaObservations: Hashable, Sendable {
         package var isListed: Bool?
         /// Whether the quorum itself lists this broker's id; `nil` if that is unknown, or it is not a broker.
         package var isMember: Bool?
+        /// Whether it is a broker that has answered without being a member, and has not been seen as one since.
+        package private(set) var isCutOff = false
         /// Whether it left a request unanswered.
         package var isUnresponsive = false
         package var service: ServiceState?
@@ -43,6 +45,10 @@ package struct KafkaObservations: Hashable, Sendable {
         package var hasServed = false
         package var storage = Storage.unconfigured
         package var storageText = ""
+        /// Whether it has its ids, and lacks the records of a partition that had some when it was last seen.
+        package var lacksRecords = false
+        /// A KRaft voter's copy of the metadata log, if it was read.
+        package var metadataLog: MetadataLog?
         package var usedPercent: Int64?
         /// The paths of its offline log directories, if it has named them.
         package var failedDirectories: [String] = []
@@ -52,7 +58,15 @@ package struct KafkaObservations: Hashable, Sendable {
         }
 
         /// Whether nothing shows that it has failed.
-        package var isUp: Bool { self.port == .open && self.isListed != false }
+        package var isUp: Bool { self.port == .open && self.isListed != false && !self.isCutOff }
+
+        /// Records whether the quorum lists this broker.
+        ///
+        /// A broker stays cut off while its membership is unknown, and while its requests wait for the quorum.
+        package mutating func take(isMember: Bool?, answers: Bool, wasCutOff: Bool) {
+            self.isMember = isMember
+            self.isCutOff = self.port == .open && isMember != true && (wasCutOff || answers && isMember == false)
+        }
 
         /// Records the result of the `service` probe.
         package mutating func take(service facts: [String: Fact]) {
@@ -64,7 +78,10 @@ package struct KafkaObservations: Hashable, Sendable {
         /// Records the result of the `kafka_storage` probe.
         package mutating func take(storage facts: [String: Fact]) {
             let problem = facts["problem"]?.text ?? ""
-            let hasData = problem.isEmpty ? facts["has_data"] : nil
+            if case .strings(let lacking)? = facts["lacking_partitions"] {
+                self.lacksRecords = !lacking.isEmpty
+            }
+            let hasData = self.lacksRecords ? .bool(true) : problem.isEmpty ? facts["has_data"] : nil
             self.storage = hasData.map { $0 == .bool(true) ? .own : .empty } ?? .unknown
             self.storageText = problem.isEmpty ? facts["details"]?.text ?? "" : problem
             if case .int(let percent)? = facts["used_percent"] {
@@ -146,5 +163,12 @@ package struct KafkaObservations: Hashable, Sendable {
 
     package init(servers: [Server], hasQuorum: Bool?) {
         (self.servers, self.hasQuorum) = (servers, hasQuorum)
+    }
+
+    /// Whether the logs of running voters decide about a start: a voter is down, and the others could elect or erase it.
+    ///
+    /// A ZooKeeper member refuses to join a quorum with an earlier epoch, but a KRaft controller does not.
+    package func needsRunningCopies(isKRaft: Bool) -> Bool {
+        self.servers.contains { $0.isVoter && $0.port == .refused } && (isKRaft || self.hasQuorum != true)
     }
 }

@@ -49,6 +49,10 @@ struct ServerAssessment {
             return KafkaFinding(.unknownData, "\(name) is down, and may not have its data: \(server.storageText)")
         case .own, .unconfigured: break
         }
+        // Only a leader can give a voter its log back, and until then its vote could elect a stale copy.
+        if server.metadataLog == .empty, self.cluster.hasQuorum != true {
+            return KafkaFinding(.emptyDisk, "\(name) is down, and its metadata log has no record")
+        }
         var finding =
             switch server.service {
             case _ where server.usedPercent ?? 0 >= Self.fullDisk:
@@ -63,20 +67,31 @@ struct ServerAssessment {
             default: KafkaFinding(.down, "\(name) is down\(cause)", repair: .start)
             }
         let stale = StaleReplicas(server: server, cluster: self.cluster, survey: self.survey)
-        finding.dataRisk = stale.risk
-        let unchecked =
-            server.storage == .own ? nil : "the data of \(name) cannot be checked without the label 'log_dirs'"
-        let reasons = [finding.dataRisk ?? stale.doubt, self.cluster.objection, self.doubtAboutCrash ?? unchecked]
-            .compactMap { $0 }
+        let copies = VoterCopies(self.cluster)
+        let risks = [copies.risk(of: server), self.riskOfEmptyLeader, stale.risk].compactMap { $0 }
+        finding.dataRisk = risks.isEmpty ? nil : risks.joined(separator: "; ")
+        let doubts = [
+            finding.dataRisk ?? stale.doubt, copies.doubt(about: server), self.cluster.objection,
+            server.lacksRecords ? "\(name) may not have its data: \(server.storageText)" : nil,
+            self.doubtAboutCrash ?? self.doubtAboutLabels,
+        ]
+        let reasons = doubts.compactMap { $0 }
         finding.objection = reasons.isEmpty ? nil : reasons.joined(separator: "; ")
         return finding
     }
 
     private var runningFinding: KafkaFinding {
         let (name, server) = (self.name, self.server)
+        // A broker that cannot reach the quorum neither stops cleanly nor starts.
+        if server.isCutOff {
+            let names = self.cluster.servers.filter(\.isCutOff).map(\.name)
+            let verbs = names.count == 1 ? "answers, but is" : "answer, but are"
+            return KafkaFinding(.cutOff, "\(names.abbreviatedList) \(verbs) cut off from the quorum")
+        }
         if server.port == .open, !server.isUnresponsive {
             let group = server.isBroker ? "the cluster does not list it as alive" : "it is not in the quorum"
-            return KafkaFinding(.unregistered, "\(name) responds, but \(group)", repair: .restart)
+            let repair: KafkaFinding.Repair? = server.isMember == false ? nil : .restart
+            return KafkaFinding(.unregistered, "\(name) responds, but \(group)", repair: repair)
         }
         guard server.isBroker, server.isListed == false, server.isRunning == true else {
             return KafkaFinding(.unreachable, "\(name) does not answer, and may still be serving clients")
@@ -111,6 +126,18 @@ struct ServerAssessment {
     }
 
     // MARK: Evidence
+
+    private var riskOfEmptyLeader: String? {
+        let mayLead = self.cluster.partitions == nil || self.server.id == nil || self.replicas.hasLastCopy
+        guard self.server.lacksRecords, mayLead, self.cluster.servers.count(where: \.isBroker) > 1 else {
+            return nil
+        }
+        return "\(ProblemPhrase.dataRisk): \(self.name) could lead partitions whose records it no longer has"
+    }
+
+    private var doubtAboutLabels: String? {
+        self.server.storage == .own ? nil : "the data of \(self.name) cannot be checked without the label 'log_dirs'"
+    }
 
     private var doubtAboutCrash: String? {
         switch self.server.service {

@@ -25,7 +25,8 @@ struct StaleReplicas {
     }
 
     private var endangered: String? {
-        guard self.server.isBroker || !self.hasQuorum && self.brokers.contains(where: \.isUp) else {
+        let hasRunningBroker = self.brokers.contains { $0.isUp || $0.isCutOff }
+        guard self.server.isBroker || !self.hasQuorum && hasRunningBroker else {
             return nil
         }
         guard !self.hasView else {

@@ -89,6 +89,8 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
 
     /// A run that has stopped a node and failed to start it again escalates, even if its steps succeed.
     case escalatesFailedStart
+    /// The timeout of a wait with `if_timed_out: continue` does not count as a failure.
+    case expectsTimeoutsOfWaits
     /// The reason of a run's ending mentions the loops and selections that were empty.
     case reportsEmptyLoops
     /// A failure in `finally` can change the run's outcome.
@@ -163,6 +165,8 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
         case .treatsManualStepAsConsent: (.fourth, .newest)
         case .trimsEndingMessage: (.fourth, .newest)
         case .waitsForBlastRadius: (.fourth, .newest)
+
+        case .expectsTimeoutsOfWaits: (.fifth, .newest)
         }
     }
 }

@@ -79,6 +79,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var monitorInterval: Milliseconds?
     /// The facts on which its trigger's condition fired, by the node's name; `nil` unless a condition has started it.
     package var triggerFacts: [String: [String: Fact]]?
+    /// The needs of its gates that the people configured at its start cannot meet, or `nil` if there are none.
+    package var approverShortages: [ApproverShortage]?
 
     package init(
         run: RunID,
@@ -129,7 +131,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
             headline: self.headline,
             revision: self.revision,
             monitorInterval: self.monitorInterval,
-            triggerFacts: self.triggerFacts
+            triggerFacts: self.triggerFacts,
+            approverShortages: self.approverShortages
         )
         let values = try JSONEncoding.encode(rest).members ?? []
         var members = values.map { (name: $0.name, bytes: $0.value.canonicalBytes) }
@@ -167,6 +170,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let revision: ProjectRevision?
         let monitorInterval: Milliseconds?
         let triggerFacts: [String: [String: Fact]]?
+        let approverShortages: [ApproverShortage]?
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -188,6 +192,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case revision = "revision"
             case monitorInterval = "monitorInterval"
             case triggerFacts = "triggerFacts"
+            case approverShortages = "approverShortages"
         }
     }
 
@@ -221,6 +226,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case revision = "revision"
         case monitorInterval = "monitorInterval"
         case triggerFacts = "triggerFacts"
+        case approverShortages = "approverShortages"
     }
 }
 

@@ -94,10 +94,10 @@ package struct MonitorSettings: Hashable, Settings {
     /// The symptoms that are outages; the defaults are those of the monitors that `init --kafka` writes.
     package var faults = [
         "hung", "unregistered", "offline_directory", "disk_full", "empty_disk", "hanging_transaction", "failed_task",
-        "sick_leader", "unknown_broker",
+        "sick_leader", "unknown_broker", "cut_off",
     ]
     /// The symptoms that mean that clients are refused.
-    package var lostService = ["offline_partitions", "refused_writes", "refused_clients"]
+    package var lostService = ["offline_partitions", "refused_writes", "refused_clients", "cut_off"]
     /// A waiting alert expires when its sender has not repeated it for this long.
     package var alertExpiry = Milliseconds.minutes(30)
     /// The retention policy.

@@ -51,7 +51,8 @@ extension Diagnostic {
             650,
             "'\(state)' is not a valid initial state for the role '\(role)'",
             at: span,
-            help: "only ZooKeeper members can be 'behind' or 'lost'; other nodes start as 'up', 'down' or 'cut'"
+            help: "only ZooKeeper members can be 'behind', and only they and KRaft controllers 'lost' or 'wiped'; "
+                + "other nodes start as 'up', 'down' or 'cut'"
         )
     }
 

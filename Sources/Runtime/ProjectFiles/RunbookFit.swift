@@ -57,13 +57,16 @@ package enum RunbookFit {
         of binding: RunBinding,
         in runbook: RunbookFile,
         _ configuration: SelfhealConfiguration,
-        incomplete: [IncompleteChannel]
+        incomplete: [IncompleteChannel],
+        isDryRun: Bool = false
     ) -> [Diagnostic] {
+        let purpose: Preflight.Purpose = binding.run == Self.noRun ? .check : isDryRun ? .dryRun : .run
         let fit = Preflight(
             preview,
             of: binding,
             people: configuration.possibleApprovers,
-            channels: configuration.channels.map(\.name) + incomplete.map(\.name)
+            channels: configuration.channels.map(\.name) + incomplete.map(\.name),
+            for: purpose
         )
         let roles = Set(binding.inventory.nodes.flatMap(\.roles))
         let mismatches = fit.mismatches.filter { mismatch in
@@ -147,7 +150,8 @@ extension Diagnostic {
             severity: mismatch.isWarning ? .warning : .error,
             message: mismatch.message,
             span: place ?? selection ?? .wholeFile(runbook.file.path),
-            help: mismatch.help
+            help: mismatch.help,
+            cause: mismatch.concernsApprovers ? .missingApprovers : nil
         )
     }
 }

@@ -229,11 +229,12 @@ package enum WatchRules {
         let manual = configuration.manualRunbooks.flatMap {
             self.firstError(of: RunbookFile.load($0.value).diagnostics, in: $0)
         }
-        return (watched + manual + self.ineffectiveAutonomy(configuration)).filter {
+        let problems = (watched + manual + self.ineffectiveAutonomy(configuration)).filter {
             $0.severity == .error || $0.code == .unmetNeed
         }
-        .map { Finding("runbook", .wrong, $0.message, remedy: $0.help) }
-            + self.omissions(configuration, incomplete).map { Finding("runbook", .note, $0) }
+        var findings = problems.map { Finding("runbook", .wrong, $0.message, remedy: $0.help) }
+        findings += self.omissions(configuration, incomplete).map { Finding("runbook", .note, $0) }
+        return findings + ApproverCheck.findings(in: configuration, incomplete)
     }
 
     /// Returns a message for each cluster that has nodes for a watched runbook but does not fit it.
@@ -285,7 +286,11 @@ package enum WatchRules {
                 return mismatch
             }
         }
-        let needs = mismatches.filter { $0.code == .unmetNeed || $0.code == .lateEscalation }.map { $0.moved(to: path) }
+        let needs = mismatches.filter { mismatch in
+            let lacksApprovers = mismatch.cause == .missingApprovers && mismatch.severity == .warning
+            return lacksApprovers || mismatch.code == .unmetNeed || mismatch.code == .lateEscalation
+        }
+        .map { $0.moved(to: path) }
         let superseded = file.diagnostics.filter { $0.code == .supersededCopy }.map { $0.moved(to: path) }
         return settled.diagnostics + self.firstError(of: mismatches, in: path) + needs + superseded
             + [Diagnostic.ignoredThreshold(of: settled.plan, at: path.span)].compactMap { $0 }

@@ -15,6 +15,7 @@ struct SpanBuilder: Sendable {
     private struct Step {
         var span: Span
         let parent: StepKey?
+        let label: StepLabel?
     }
 
     private struct Command {
@@ -90,7 +91,7 @@ struct SpanBuilder: Sendable {
     mutating func add(_ effect: RunEffect, at moment: Instant) {
         let entered = self.justEntered.take()
         switch effect {
-        case .note(.entered(let step, let verb, _)): self.startStep(step, verb: verb, at: moment)
+        case .note(.entered(let step, let verb, let label)): self.startStep(step, verb: verb, label: label, at: moment)
         case .note(.left(let step, let outcome, _)): self.endStep(step, outcome, at: moment)
         case .act(let action): self.startCommand(action, id: self.trace.spanID(of: action.effect), at: moment)
         case .inquire(let action) where self.commands[action.effect] == nil:
@@ -159,11 +160,11 @@ struct SpanBuilder: Sendable {
 
     // MARK: Steps and approvals
 
-    private mutating func startStep(_ key: StepKey, verb: String, at moment: Instant) {
+    private mutating func startStep(_ key: StepKey, verb: String, label: StepLabel?, at moment: Instant) {
         let parent = self.parent(of: key)
         let attributes = [Attribute("selfheal.step", key.text), Attribute("selfheal.verb", verb)]
         let span = self.span("step \(key.stepName)", id: self.spanID(of: key), under: parent, at: moment, attributes)
-        self.steps[key] = Step(span: span, parent: parent)
+        self.steps[key] = Step(span: span, parent: parent, label: label)
         self.children[parent, default: []].insert(key)
         // A pause is followed by no effect of its own, so the next one may belong to another branch.
         (self.subject, self.justEntered) = (nil, verb == "pause" ? nil : key)
@@ -176,7 +177,8 @@ struct SpanBuilder: Sendable {
         self.children[step.parent]?.remove(key)
         self.children[key] = nil
         self.subject = nil
-        let isFailure = ![.succeeded, .skipped, .cancelled].contains(outcome)
+        let isExpected = step.label?.isExpectedTimeout(outcome) == true
+        let isFailure = ![.succeeded, .skipped, .cancelled].contains(outcome) && !isExpected
         for span in [self.gates.removeValue(forKey: key), step.span].compactMap({ $0 }) {
             self.finished.append(span.ended(at: moment, outcome: outcome.rawValue, isFailure: isFailure))
         }

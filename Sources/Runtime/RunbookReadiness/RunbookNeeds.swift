@@ -38,10 +38,7 @@ package struct RunbookNeeds: Sendable {
     package mutating func add(_ written: Plan, in configuration: SelfhealConfiguration) {
         let plan = ResolvedPlan(written, by: configuration).plan
         var binding = RunbookFit.binding(of: plan, requestedBy: Engine.daemonName, configuration)
-        let supplied =
-            plan.triggers.flatMap { ($0.parameters ?? []).map(\.name) }
-            + (plan.alerts ?? []).flatMap { $0.parameters.map(\.name) }
-        binding.parameters = binding.parameters.filter { !supplied.contains($0.key) }
+        binding.parameters = binding.parametersBeforeTrigger
         let settings = Dictionary(grouping: plan.allSettings, by: \.runbook).mapValues { $0.map(\.setting) }
         var parameters = [plan.runbook: binding.parameters]
         var followsChange = false

@@ -34,6 +34,7 @@ extension LiveProbeRunner {
         case .mirror: await self.askMirror(call, of: node, in: inventory, timeout)
         case .failover, .takeover: await self.askPair(call, in: inventory, timeout)
         case .kafkaStorage: await self.askKafkaStorage(call, of: node, in: inventory, timeout)
+        case .kraftLog: await self.askKRaftLog(call, of: node, in: inventory, timeout)
         case .kafkaCanary: await self.askKafkaCanary(call, of: node, in: inventory, timeout)
         case .service: await self.askService(call, of: node, in: inventory, timeout)
         case .redis: await self.probe(call, on: node, timeout, with: RedisProbe.probe)

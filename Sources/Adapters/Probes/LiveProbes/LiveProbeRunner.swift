@@ -248,6 +248,10 @@ extension ZooKeeperReport {
         if self.data != .unknown {
             facts["data"] = .string(self.data.rawValue)
         }
+        if case .emptyTree(let time) = self.origin {
+            facts["first_record_time"] = .int(time ?? .max)
+        }
+        facts["last_record_time"] = self.lastRecordTime.map { .int($0) }
         return facts
     }
 }

@@ -264,6 +264,17 @@ extension DescribeQuorumRequest.Reply {
         return self.voters.contains { $0.id == id && $0.lastCaughtUp < time - Self.missedFetches }
     }
 
+    /// The nodes that have fetched from the leader within a broker's session; `nil` if Kafka reports no times.
+    var nodesInContact: Set<Int32>? {
+        guard let time = self.leaderTime else {
+            return nil
+        }
+        let nodes = (self.voters + self.observers).filter {
+            max($0.lastFetch, $0.lastCaughtUp) >= time - Self.sessionTimeout
+        }
+        return Set(nodes.map(\.id))
+    }
+
     /// Whether a broker has stopped fetching metadata from the leader.
     ///
     /// A new leader lists no observers at first.

@@ -42,6 +42,8 @@ struct DiskListing: Hashable, Sendable {
     var logs: [File] = []
     var snapshotCount = 0
     var logCount = 0
+    /// The time of the oldest log's first record in Unix milliseconds, if it has one.
+    var firstRecordTime: Int64?
     var problems: [String] = []
 
     init(parsing output: [UInt8]) throws(UnreadableAnswer) {
@@ -78,6 +80,7 @@ struct DiskListing: Hashable, Sendable {
         case ("myid", 2): self.myID = words[1]
         case ("currentEpoch", 2): self.currentEpoch = words[1]
         case ("acceptedEpoch", 2): self.acceptedEpoch = words[1]
+        case ("began", 2): self.firstRecordTime = Int64(words[1], radix: 16).flatMap { $0 > 0 ? $0 : nil }
         case ("unfinished", 2): self.hasUnfinishedEpoch = true
         case ("initialize", 2): self.initializeMarkers.append(words[1])
         case ("snapshot", 3), ("log", 3):

@@ -156,6 +156,7 @@ package enum DiskStateScript {
                 enough=no
                 while read -r _ name size; do
                     count=$((count + 1))
+                    oldest=$name
                     [ "$count" -le 100 ] && printf '%s %s %s\n' "$1" "$name" "$size"
                     if [ "$count" -le 3 ] && [ "$enough" = no ]; then
                         [ -r "$2/$name" ] || problem "cannot read $name"
@@ -163,6 +164,10 @@ package enum DiskStateScript {
                     fi
                 done
                 printf 'count %s %s\n' "$1" "$count"
+                # The time in the first record of the oldest log.
+                if [ "$1" = log ]; then
+                    printf 'began %s\n' "$(od -A n -j 48 -N 8 -t x1 "$2/$oldest" 2>/dev/null | tr -d ' \n')"
+                fi
             }
         }
 

@@ -28,6 +28,10 @@ struct JuteReader {
         try self.readNumber(bytes: 1) != 0
     }
 
+    mutating func skip(_ count: Int) throws(JuteError) {
+        _ = try self.readNumber(bytes: count)
+    }
+
     /// Reads a buffer.
     ///
     /// An absent one (length -1) is returned as empty.

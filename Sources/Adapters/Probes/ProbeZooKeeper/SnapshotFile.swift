@@ -21,6 +21,8 @@ package struct SnapshotFile: Hashable, Sendable {
     private static let checksumLength = 8
     /// Magic, version and database number.
     private static let headerLength = 16
+    /// A znode's ACL number and statistics.
+    private static let nodeTrailerLength = 68
 
     package var name: String
     package var zxid: Zxid
@@ -46,5 +48,26 @@ package struct SnapshotFile: Hashable, Sendable {
             $0 << 8 | UInt64($1)
         }
         return stored == UInt64(Adler32.of(body)) ? .checksum : .broken("the checksum is wrong")
+    }
+
+    /// Whether a whole snapshot has no znode besides those that ZooKeeper creates itself.
+    static func hasEmptyTree(_ bytes: [UInt8]) throws(JuteError) -> Bool {
+        var reader = JuteReader(bytes.dropFirst(self.headerLength))
+        for _ in 0..<max(try reader.readInt32(), 0) {
+            _ = (try reader.readInt64(), try reader.readInt32())  // a session and its timeout
+        }
+        for _ in 0..<max(try reader.readInt32(), 0) {
+            _ = try reader.readInt64()  // the number of a list of ACLs
+            for _ in 0..<max(try reader.readInt32(), 0) {
+                _ = (try reader.readInt32(), try reader.readBuffer(), try reader.readBuffer())
+            }
+        }
+        // The root is written with an empty path, and "/" ends the tree.
+        while case let path = try reader.readString(), path != "/" {
+            guard path.isEmpty || path == "/zookeeper" || path.hasPrefix("/zookeeper/") else { return false }
+            _ = try reader.readBuffer()
+            try reader.skip(self.nodeTrailerLength)
+        }
+        return true
     }
 }

@@ -34,6 +34,8 @@ package struct TransactionLog: Hashable, Sendable {
     package var firstZxid: Zxid?
     /// The zxid of the last complete record with a valid checksum.
     package var lastZxid: Zxid?
+    /// The time of that record, in Unix milliseconds.
+    package var lastTime: Int64?
     package var end = End.clean
 
     /// Reads a log from its first byte; bytes that are missing at the end must have been zeros.
@@ -64,10 +66,10 @@ package struct TransactionLog: Hashable, Sendable {
         var position = start
         while true {
             switch Self.record(in: bytes, at: position) {
-            case .whole(let zxid, let next):
+            case .whole(let zxid, let time, let next):
                 self.recordCount += 1
                 self.firstZxid = self.firstZxid ?? zxid
-                self.lastZxid = zxid
+                (self.lastZxid, self.lastTime) = (zxid, time)
                 position = next
             case .none:
                 self.end = .clean
@@ -89,7 +91,7 @@ package struct TransactionLog: Hashable, Sendable {
     // MARK: One record
 
     private enum Record {
-        case whole(Zxid, next: Int)
+        case whole(Zxid, time: Int64, next: Int)
         case none
         case cutShort
         case bad(String)
@@ -111,9 +113,9 @@ package struct TransactionLog: Hashable, Sendable {
         }
         guard checksum == Int64(Adler32.of(bytes[entry..<mark])) else { return .bad("a record with a wrong checksum") }
         guard length >= self.entryHeaderLength else { return .bad("a record of \(length) bytes") }
-        var header = JuteReader(bytes[(entry + 12)..<(entry + 20)])
-        guard let zxid = try? header.readInt64() else { return .cutShort }
-        return .whole(Zxid(zxid), next: mark + 1)
+        var header = JuteReader(bytes[(entry + 12)..<(entry + 28)])
+        guard let zxid = try? header.readInt64(), let time = try? header.readInt64() else { return .cutShort }
+        return .whole(Zxid(zxid), time: time, next: mark + 1)
     }
 
     // MARK: Finding a record

@@ -8,7 +8,9 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
     package enum Verdict: Hashable, Sendable {
         /// A server would start from this.
         case intact
-        /// The directories are readable and contain neither a snapshot nor a log.
+        /// The directories are readable and hold no record.
+        ///
+        /// A server that starts on them writes `snapshot.0` and its epochs, which are not data.
         case lost
         /// There is data, but a server would refuse to start from it or would drop part of it.
         case damaged(String)
@@ -32,6 +34,14 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
         }
     }
 
+    /// The start of the history that the disk holds.
+    package enum Origin: Hashable, Sendable {
+        /// The oldest log continues a snapshot with data, or that could not be ruled out.
+        case unknown
+        /// The history grew from an empty tree; the time is that of its first record, if it has one.
+        case emptyTree(firstRecordTime: Int64?)
+    }
+
     package var verdict: Verdict
     package var myID: Int?
     /// The first criterion by which votes are compared.
@@ -40,6 +50,9 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
     package var currentEpoch: Int64?
     package var acceptedEpoch: Int64?
     package var lastZxid: LastZxid?
+    package var origin = Origin.unknown
+    /// The time of the last transaction in the logs, in Unix milliseconds.
+    package var lastRecordTime: Int64?
     /// The inspected snapshots, newest first.
     package var snapshots: [SnapshotFile] = []
     /// The names of the logs, newest first, at most a hundred.
@@ -75,6 +88,18 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
         self.initializeMarkers = listing.initializeMarkers
         self.logNames = listing.logs.map(\.name)
         self.verdict = self.judge(listing)
+        self.origin = self.verdict == .intact ? Self.origin(of: listing) : .unknown
+    }
+
+    private static func origin(of listing: DiskListing) -> Origin {
+        let oldestLog = listing.logs.last
+        guard listing.logs.count == listing.logCount, oldestLog == nil || listing.firstRecordTime != nil,
+            let base = listing.snapshots.first(where: { file in oldestLog.map { file.zxid < $0.zxid } ?? true })
+        else { return .unknown }
+        let isEmpty =
+            base.zxid.rawValue == 0
+            || base.parts.count == 1 && (try? SnapshotFile.hasEmptyTree(base.parts[0].bytes)) == true
+        return isEmpty ? .emptyTree(firstRecordTime: listing.firstRecordTime) : .unknown
     }
 
     // MARK: The verdict
@@ -92,11 +117,22 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
         let snapshots = self.checkSnapshots(listing)
         let logs = self.checkLogs(listing, from: snapshots.zxid)
         if let damage = snapshots.damage ?? logs ?? self.checkEpochs(listing) { return damage }
-        guard listing.snapshots.isEmpty else { return .intact }
-        return .unknown(
-            "there are transaction logs and no snapshot; ZooKeeper 3.4 starts from them, "
-                + "and later versions only with snapshot.trust.empty=true"
-        )
+        guard !listing.snapshots.isEmpty else {
+            return .unknown(
+                "there are transaction logs and no snapshot; ZooKeeper 3.4 starts from them, "
+                    + "and later versions only with snapshot.trust.empty=true"
+            )
+        }
+        guard self.lastZxid?.value.rawValue == 0 else { return .intact }
+        // A start creates this directory, so the log's disk may not be mounted.
+        guard listing.directories["log-version-2"] != .absent else {
+            return .unknown("there is only the empty snapshot.0, and the log directory has no version-2")
+        }
+        let isUnwritten = listing.logs.allSatisfy { file in
+            file.parts.first?.bytes.dropFirst(TransactionLog.headerLength).allSatisfy { $0 == 0 } == true
+        }
+        return isUnwritten && listing.snapshotCount == 1
+            ? .lost : .unknown("only the empty snapshot.0 can be read, but other files may have held data")
     }
 
     private static func unobservedReason(_ listing: DiskListing) -> String? {
@@ -192,6 +228,7 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
             }
             if let last = log.lastZxid {
                 self.lastZxid = .exactly(max(snapshot ?? last, last))
+                self.lastRecordTime = log.lastTime
                 return damage
             }
         }

@@ -30,6 +30,9 @@ package struct ZooKeeperReport: Hashable, Sendable {
     /// The epoch that this member would vote with: the one on its disk, or else that of its last transaction.
     package var epoch: Int64?
     package var data = Data.unknown
+    package var origin = ZooKeeperDiskState.Origin.unknown
+    /// The time of the last transaction on its disk, in Unix milliseconds.
+    package var lastRecordTime: Int64?
     package var clusterID: String?
     /// On the leader only.
     package var syncedFollowers: Int?
@@ -202,6 +205,7 @@ extension ZooKeeperReport {
             self.data = .unknown
             self.problems.append("disk: \(reason)")
         }
+        (self.origin, self.lastRecordTime) = (disk.origin, disk.lastRecordTime)
         if self.zxid == nil, let last = disk.lastZxid {
             self.zxid = last.value
             self.isZxidLowerBound = !last.isExact

@@ -220,13 +220,17 @@ package struct DryRunReport: Sendable {
             case .manualStep: "would wait for \(gate.awaited), assuming that it is done\(inputs)"
             case .failure: "would wait for \(gate.awaited)"
             }
+        var details = gate.message.split(separator: "\n").map { "  | \($0)" }
+        if gate.kind == .approval, let shortage = self.binding.shortage(of: gate.needed, from: gate.from) {
+            details.append("  warning: a real run cannot pass this step, which \(shortage.text)")
+        }
         self.add(
             gate.kind == .approval ? .approval : .manualStep,
             at: gate.step,
             under: conditions,
             text,
             notes: [self.note(naming: gate.step)],
-            details: gate.message.split(separator: "\n").map { "  | \($0)" }
+            details: details
         )
         if gate.kind == .approval {
             let need = "\(gate.needed) from \(gate.from.text)\(conditions.isEmpty ? "" : ", conditional")"
@@ -375,6 +379,7 @@ package struct DryRunReport: Sendable {
         switch (result.kind, state.action) {
         case (.failed, _): symbol = "✗"
         case (.skipped, _) where isOwn && self.binding.plan.holds(in: state) { $0.action.acting != nil }: symbol = "–"
+        case (.decided, .wait): symbol = "◆"
         case (.decided, _) where isOwn && self.decided.contains(step): symbol = "◆"
         case (.succeeded, .choose) where isOwn && self.decided.contains(step): symbol = "✓"
         case (.succeeded, .probe) where isOwn && !self.described.contains(step),

@@ -82,4 +82,25 @@ extension SimulatedCluster {
             voters: self.controllerSeats.map { .init(place: $0.place, id: $0.id, process: self.process(at: $0.place)) }
         )
     }
+
+    /// Lets empty controllers catch up, or elect each other if no voting one has the log.
+    mutating func settleControllers() {
+        let controllers = self.controllers
+        let holders = controllers.voters.filter { !$0.process.hasLostLog }
+        if !self.isMetadataForked, controllers.leader != nil, !holders.isEmpty, !holders.contains(where: \.votes) {
+            self.isMetadataForked = true
+            self.record([], ["controllers without the metadata log elect a leader, who truncates the other logs"])
+        }
+        for place in self.isMetadataForked ? holders.filter(\.votes).map(\.place) : controllers.catchingUp {
+            self.change(place) { [isForked = self.isMetadataForked] in $0.hasLostLog = isForked }
+        }
+    }
+}
+
+extension SimulatedProcess {
+    /// The facts of the `kraft_log` probe; all logs that have records are equally long.
+    var metadataLogFacts: [String: Fact] {
+        let log: MetadataLog = self.hasLostLog ? .empty : .copy(epoch: 1, offset: 1)
+        return log.facts.merging(["answered": .bool(true), "problem": .string("")]) { $1 }
+    }
 }

@@ -40,6 +40,8 @@ struct Ensemble: Hashable, Sendable {
         let isVoter: Bool
         var process: SimulatedProcess
         var tree: Tree?
+        /// Whether a start on its empty disk has left `snapshot.0` and an epoch of 0.
+        let hasFirstFiles: Bool
         var role = Role.looking
         /// The leader term in which a join was last attempted, so that it is not repeated.
         var triedTerm: Int?
@@ -68,8 +70,9 @@ struct Ensemble: Hashable, Sendable {
                 id: index + 1,
                 isVoter: member.isVoter,
                 process: SimulatedProcess(member.process == .up ? .up : .down),
-                tree: member.holding == .lost
-                    ? nil : Tree(epoch: member.epoch, zxid: zxid, history: Tree.original, content: zxid)
+                tree: member.holding.hasRecords
+                    ? Tree(epoch: member.epoch, zxid: zxid, history: Tree.original, content: zxid) : nil,
+                hasFirstFiles: member.holding == .wiped
             )
         }
     }

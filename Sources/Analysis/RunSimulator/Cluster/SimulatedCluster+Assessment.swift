@@ -11,6 +11,7 @@ extension SimulatedCluster {
     var assessment: KafkaAssessment {
         let servers = self.inventory.nodes.filter(\.isKafkaServer).compactMap(self.observedServer)
         var observations = KafkaObservations(servers: servers, hasQuorum: self.missingQuorum == nil)
+        observations.servers = servers.map { self.addingCopy(to: $0, in: observations) }
         if servers.contains(where: { $0.isBroker && $0.isUp && !$0.isUnresponsive }) {
             observations.partitions = self.group.listedPartitions
         }
@@ -39,6 +40,7 @@ extension SimulatedCluster {
         server.isUnresponsive = process.isFrozen
         if case .broker(let index) = place {
             (server.id, server.isListed) = (Int32(index + 1), self.group.brokers[index].isListed)
+            server.isMember = self.missingQuorum == nil ? server.isListed : nil
         } else {
             let question: ProbeRequest.Question = node.has(.zookeeper) ? .zookeeper([.srvr]) : .kafka([.quorum])
             server.isListed = self.facts(of: node.name, asking: question)["serving"].map { $0 == .bool(true) }
@@ -51,11 +53,30 @@ extension SimulatedCluster {
         guard server.port == .refused else {
             return server
         }
-        if case .member = place {
-            server.take(memberDisk: self.facts(of: node.name, asking: .zookeeper([.diskEpoch])))
-        } else if node.labels["log_dirs"] != nil || node.labels["metadata_dir"] != nil {
+        if !node.has(.zookeeper), node.labels["log_dirs"] != nil || node.labels["metadata_dir"] != nil {
             let question = ProbeRequest.Question.generic(ProbeCall(.kafkaStorage, [:]))
             server.take(storage: ReleasedAnswers.completing(self.facts(of: node.name, asking: question), for: question))
+        }
+        return server
+    }
+
+    /// Reads a voter's copy of the quorum's data.
+    private func addingCopy(
+        to server: KafkaObservations.Server,
+        in cluster: KafkaObservations
+    ) -> KafkaObservations.Server {
+        var server = server
+        guard let node = self.inventory[server.name], server.port != .silent,
+            server.port == .refused || server.isVoter && cluster.needsRunningCopies(isKRaft: !node.has(.zookeeper))
+        else {
+            return server
+        }
+        if node.has(.zookeeper) {
+            server.take(memberDisk: self.facts(of: node.name, asking: .zookeeper([.diskEpoch])))
+        } else if server.isVoter, node.labels["log_dirs"] != nil || node.labels["metadata_dir"] != nil {
+            let question = ProbeRequest.Question.generic(ProbeCall(.kraftLog, [:]))
+            let facts = self.facts(of: node.name, asking: question)
+            server.metadataLog = MetadataLog(ReleasedAnswers.completing(facts, for: question))
         }
         return server
     }
@@ -67,6 +88,6 @@ extension ProbeRequest.Question {
         guard case .kafka(let asked) = self, asked.contains(.assessment) else {
             return []
         }
-        return [.generic(ProbeCall(.service, [:])), .generic(ProbeCall(.kafkaStorage, [:]))]
+        return [.service, .kafkaStorage, .kraftLog].map { .generic(ProbeCall($0, [:])) }
     }
 }

@@ -54,6 +54,9 @@ extension SimulatedCluster {
         where call.descriptor == .kafkaStorage && !process.isCut && self.answer(of: node, to: question) == nil:
             return self.storageFacts(of: index)
         case (.generic(let call), _)
+        where call.descriptor == .kraftLog && !process.isCut && self.answer(of: node, to: question) == nil:
+            return process.metadataLogFacts
+        case (.generic(let call), _)
         where call.descriptor == .service && !process.isCut && self.answer(of: node, to: question) == nil:
             return self.serviceFacts(of: node, asking: call, process)
         case (.generic(let call), _)
@@ -154,6 +157,11 @@ extension SimulatedCluster {
         if let tree = member.tree {
             facts["epoch"] = .int(tree.epoch)
             facts["zxid"] = .int(tree.zxid)
+            // Only the order of the histories matters.
+            facts["first_record_time"] = .int(Int64(min(tree.history, 1)))
+            facts["last_record_time"] = facts["first_record_time"]
+        } else if member.hasFirstFiles {
+            (facts["epoch"], facts["zxid"]) = (.int(0), .int(0))
         }
     }
 }

@@ -184,7 +184,8 @@ extension SimulatedCluster {
     func storageFacts(of index: Int) -> [String: Fact] {
         let broker = self.group.brokers[index]
         return Self.answered().merging([
-            "has_data": .bool(!broker.isDiskEmpty), "used_percent": .int(broker.isDiskFull ? 100 : 0),
+            "has_data": .bool(!broker.isDiskEmpty), "lacking_partitions": .strings([]),
+            "used_percent": .int(broker.isDiskFull ? 100 : 0),
             "details": .string(broker.isDiskEmpty ? "the log directory is empty" : "the log directory has its data"),
         ]) { $1 }
     }

@@ -58,6 +58,8 @@ package struct SimulatedCluster: Sendable {
     let scripts: [Scenario.Script]
     let controllerSeats: [(place: Place, id: Int)]
     var retention = Retention()
+    /// Whether controllers without the metadata log have elected a leader, who then truncates the others.
+    var isMetadataForked = false
     /// If false, a host that is started waits until its driver lets it run.
     var startsHostsAtOnce = true
     private(set) var queue = EventQueue<Change>()
@@ -173,9 +175,7 @@ package struct SimulatedCluster: Sendable {
             self.plan(.ensemble(plan), after: self.durations.election)
         }
         self.record(notes, [])
-        for place in self.controllers.catchingUp {
-            self.change(place) { $0.hasLostLog = false }
-        }
+        self.settleControllers()
         self.settleDeclaredQuorums()
         self.settleBrokers()
         self.planRetentionCheck()

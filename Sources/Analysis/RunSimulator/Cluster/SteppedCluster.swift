@@ -64,6 +64,11 @@ package struct SteppedCluster: Sendable {
                 self.clusterState.group.empty(index)
             }
         }
+        for (node, beginning) in zip(inventory.nodes, initialStates) where beginning == .lost || beginning == .wiped {
+            if case .host(let index) = self.clusterState.place(of: node.name), node.has(.kraftController) {
+                self.clusterState.hosts[index].hasLostLog = true
+            }
+        }
         self.takeStock()
     }
 
@@ -208,11 +213,11 @@ extension Ensemble {
 
 extension Scenario.Cluster {
     fileprivate mutating func add(_ node: Node, _ beginning: NodeInitialState) {
-        let process: Scenario.Process = beginning == .up || beginning == .cut ? .up : .down
+        let process: Scenario.Process = [.up, .cut, .wiped].contains(beginning) ? .up : .down
         if node.has(.zookeeper) {
             var member = Scenario.Member(name: node.name)
             (member.process, member.isVoter) = (process, node.isVoter)
-            member.holding = beginning == .lost ? .lost : .intact
+            member.holding = beginning == .lost || beginning == .wiped ? .lost : .intact
             // Use the verifier's numbers, because its injected wrong answers are compared with these.
             (member.epoch, member.zxid) = (1, 1 << 32 | (beginning == .behind ? 1 : 2))
             self.members.append(member)

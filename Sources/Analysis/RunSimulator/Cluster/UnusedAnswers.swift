@@ -43,7 +43,7 @@ extension Scenario.Answer.Question {
             (question.url ?? question.path).map { Self.mayBePlace(place, of: $0) } ?? (place == "/")
         case (.kafka, .kafka): true
         case (.generic(let descriptor, _), .kafka(let asked)):
-            asked.contains(.assessment) && [.service, .kafkaStorage].contains(descriptor)
+            asked.contains(.assessment) && [.service, .kafkaStorage, .kraftLog].contains(descriptor)
         case (.ssh(let words), .kafka(let asked)):
             asked.contains(.assessment) && words.first == ReleasedAnswers.storageScript
         case (.ssh(let words), .generic(let call)):

@@ -74,7 +74,7 @@ extension KeyTable {
                 "data",
                 .word(of: Scenario.DiskContents.self),
                 default: member.holding.rawValue,
-                "The initial state of its data."
+                "The initial state of its data. With 'wiped' it has lost its data, and has been started once since."
             ),
             Key("epoch", .int(1...0x7FFF_FFFF), default: JSON.int(member.epoch), "The epoch on its disk."),
             Key("zxid", .int(0...Int.max), "The last transaction id on its disk."),

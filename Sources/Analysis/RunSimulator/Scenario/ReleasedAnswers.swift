@@ -5,14 +5,17 @@ import RunActions
 import RunPlan
 import RunVocabulary
 
-/// Keeps the scenarios working that were written for the built-in Kafka runbooks of version 0.2.0.
+/// Keeps the scenarios working that were written for the built-in Kafka runbooks of earlier versions.
 enum ReleasedAnswers {
     /// The script that the `kafka_storage` probe replaced, which exited with 0 for an empty directory, and with 1 for none.
     static let storageScript = "has-empty-directory"
+    /// The script that the `kraft_log` probe replaced, which exited with 0 for a log, and with 1 for none.
+    private static let metadataScript = "metadata-log"
 
     /// Whether a probe has taken the place of the command that begins with these words.
     static func isReplaced<Text>(_ words: [String], by call: ProbeCall<Text>) -> Bool {
         call.descriptor == .kafkaStorage && words.first == self.storageScript
+            || call.descriptor == .kraftLog && words.first == self.metadataScript
             || call.descriptor == .service && call.texts["unit"] != nil
                 && ["systemctl", "is-active"].starts(with: words.prefix(2))
     }
@@ -26,6 +29,17 @@ enum ReleasedAnswers {
             facts["has_data"] = status > 1 ? nil : .bool(status == 1)
             facts["details"] = given["stdout"]
             facts["problem"] = .string(status > 1 ? "a log directory cannot be read" : "")
+        case .generic(let call) where call.descriptor == .kraftLog:
+            guard let output = given["stdout"]?.text else { break }
+            // The script printed the epoch, the first offset of the last segment, and its size.
+            let numbers = output.split(whereSeparator: { !$0.isNumber }).compactMap { Int64($0) }
+            let log: MetadataLog =
+                switch given["exit_status"] {
+                case .int(0)?, nil: .copy(epoch: numbers.first ?? 0, offset: numbers.dropFirst().reduce(0, &+))
+                case .int(1)?: .empty
+                default: .unknown("the metadata log cannot be read")
+                }
+            facts.merge(log.facts) { $1 }
         case .generic(let call) where call.descriptor == .service:
             guard case .int(let status) = given["exit_status"] else { break }
             facts["running"] = [0, 3].contains(status) ? .bool(status == 0) : nil

@@ -138,6 +138,10 @@ extension Scenario {
         /// Intact, and behind the others.
         case stale
         case lost
+        /// Wiped, and started once: it has the files of a first start, and no record.
+        case wiped
+
+        var hasRecords: Bool { self == .intact || self == .stale }
     }
 
     /// A ZooKeeper member.

@@ -35,7 +35,7 @@ extension ScenarioReader {
                 )
             )
         }
-        for (member, pair) in zip(cluster.members, pairs) where member.holding == .lost {
+        for (member, pair) in zip(cluster.members, pairs) where !member.holding.hasRecords {
             for key in ["zxid", "epoch"] {
                 if let said = pair.value.pair(key) {
                     self.mistakes.report(

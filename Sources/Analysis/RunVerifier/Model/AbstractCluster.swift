@@ -163,7 +163,7 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
         set { self.set(12, 1, to: newValue ? 1 : 0) }
     }
 
-    /// Whether an action of the run started it with an empty disk.
+    /// Whether an action of the run started it with an empty disk, or with stale data beside an empty member.
     var isEmptyByUs: Bool {
         get { self.field(13, 1) == 1 }
         set { self.set(13, 1, to: newValue ? 1 : 0) }
@@ -187,6 +187,7 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
     static let monitoredBits: UInt16 = 0x0807
     static let cutBit: UInt16 = 0x0004
     static let diskFullBit: UInt16 = 0x0010
+    static let emptiedBit: UInt16 = 0x0010
     static let roleBits: UInt16 = 0x0c00
     static let followingBit: UInt16 = 0x0400
     /// The `content` of a member that has all data from before the run.

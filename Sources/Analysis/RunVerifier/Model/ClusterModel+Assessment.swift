@@ -16,6 +16,9 @@ extension ClusterModel {
         seen[index] = node
         let servers = self.kinds.indices.filter { self.inventory.nodes[$0].isKafkaServer }.map { self.server($0, seen) }
         var observations = KafkaObservations(servers: servers, hasQuorum: self.hasLeaders(clusterState))
+        for index in servers.indices where observations.hasQuorum == true {
+            observations.servers[index].isMember = servers[index].isListed
+        }
         let ids = { (brokers: [Int]) in brokers.map { Int32($0) } }
         if servers.contains(where: { $0.isBroker && $0.isUp }) {
             observations.partitions = self.partitions.enumerated().map { number, partition in

@@ -52,6 +52,9 @@ extension ClusterModel {
                 "answered": .bool(true), "exit_status": .int(kind == .broker && node.isDiskFull ? 1 : 0),
                 "stdout": .string(""), "stderr": .string(""), "problem": .string(""),
             ]
+        case (.generic(let call), _) where call.descriptor == .kraftLog:
+            let log: MetadataLog = self.keepsLog(index) && node.isEmptied ? .empty : .copy(epoch: 1, offset: 1)
+            return log.facts.merging(["answered": .bool(true), "problem": .string("")]) { $1 }
         // Site programs are not modelled, so the explorer tries every answer.
         case (.http, _), (.ssh, _), (.generic, _): return Self.silence
         }
@@ -119,6 +122,9 @@ extension ClusterModel {
             if node.holdsData {
                 facts["epoch"] = .int(Int64(node.epoch))
                 facts["zxid"] = .int(node.zxid)
+                // A forked history begins after the last write of the original one.
+                facts["first_record_time"] = .int(node.isForked ? 1 : 0)
+                facts["last_record_time"] = facts["first_record_time"]
             }
         }
         guard ask.contains(where: { $0 != .diskEpoch }) else {
@@ -180,6 +186,9 @@ extension ClusterModel {
             ]
         case .broker, .host:
             up.isListed = self.kinds[index] == .broker
+            if self.keepsLog(index) {
+                (up.isEmptied, down.isEmptied) = (false, false)
+            }
             return [(up, "is up"), (down, "is down"), (silent, "does not respond")]
         }
     }

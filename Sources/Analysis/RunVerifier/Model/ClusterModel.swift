@@ -102,10 +102,11 @@ struct ClusterModel: Sendable {
         var clusterState = AbstractCluster()
         for (index, beginning) in initialStates.enumerated() {
             var node = NodeState()
-            node.phase = beginning == .up || beginning == .cut ? .up : .down
+            let isEmpty = beginning == .lost || beginning == .wiped
+            node.phase = [.up, .cut, .wiped].contains(beginning) ? .up : .down
             node.isCut = beginning == .cut
-            node.holdsData =
-                self.kinds[index] == .member ? beginning != .lost : self.kinds[index] == .host && node.isReachable
+            node.holdsData = self.kinds[index] == .member ? !isEmpty : self.kinds[index] == .host && node.isReachable
+            node.isEmptied = self.keepsLog(index) && isEmpty
             if self.kinds[index] == .member, node.holdsData {
                 node.epoch = 1
                 node.content = beginning == .behind ? 1 : NodeState.wholeContent
@@ -127,6 +128,13 @@ struct ClusterModel: Sendable {
             return nil
         }
         let electors = self.electors(clusterState)
+        // A node that runs beside a leader is not empty any more.
+        let hasLeader = { (index: Int) in
+            self.kinds[index] == .member ? electors.count >= self.needed : self.leadingController(clusterState) != nil
+        }
+        guard !initialStates.indices.contains(where: { initialStates[$0] == .wiped && hasLeader($0) }) else {
+            return nil
+        }
         if electors.count >= self.needed,
             let winner = electors.max(by: { self.vote($0, clusterState) < self.vote($1, clusterState) })
         {
@@ -298,25 +306,38 @@ struct ClusterModel: Sendable {
                 partition.shrink(&clusterState)
             }
         }
-        // A controller has caught up as soon as it runs beside one that has the log.
-        if self.controllers.contains(where: {
-            clusterState[$0].isReachable && !clusterState[$0].isIsolated && !clusterState[$0].isEmptied
-        }) {
+        self.settleLogs(&clusterState)
+    }
+
+    /// A controller has caught up as soon as it runs beside one that has the log; empty ones alone elect each other.
+    private func settleLogs(_ clusterState: inout AbstractCluster) {
+        let voting = self.controllers.filter { clusterState[$0].isReachable && !clusterState[$0].isIsolated }
+        if voting.contains(where: { !clusterState[$0].isEmptied }) {
             for index in self.controllers where self.keepsLog(index) && clusterState[index].isReachable {
                 clusterState[index].isEmptied = false
+                clusterState[index].isEmptyByUs = false
             }
+        } else if let ours = voting.first(where: { clusterState[$0].isEmptyByUs }),
+            self.leadingController(clusterState) != nil,
+            self.controllers.contains(where: { !clusterState[$0].isEmptied })
+        {
+            clusterState[ours].isHarmedByUs = true
         }
     }
 
     // MARK: Injected faults
 
-    func faults(at index: Int, in clusterState: AbstractCluster) -> [Fault] {
+    /// A member that already runs empty has used one of the `allowed` faults that empty a disk.
+    func faults(at index: Int, in clusterState: AbstractCluster, of allowed: Int) -> [Fault] {
         let node = clusterState[index]
+        let runsEmpty = self.electors(clusterState).contains {
+            !clusterState[$0].holdsData && !clusterState[$0].isEmptyByUs
+        }
         var all: [Fault] = []
         if node.phase != .down {
             all.append(.dies)
         }
-        if self.kinds[index] == .member, node.holdsData {
+        if self.kinds[index] == .member, node.holdsData, allowed > 1 || !runsEmpty {
             all.append(.losesItsData)
         }
         all.append(node.isCut ? .isBack : .isCutOff)
@@ -394,7 +415,7 @@ struct ClusterModel: Sendable {
     }
 
     /// Whether its disk holds the KRaft log and no partitions.
-    private func keepsLog(_ index: Int) -> Bool {
+    func keepsLog(_ index: Int) -> Bool {
         self.kinds[index] == .host && self.controllers.contains(index)
     }
 
@@ -408,7 +429,18 @@ struct ClusterModel: Sendable {
             return
         }
         clusterState[index].phase = .starting
-        clusterState[index].isEmptyByUs = self.kinds[index] == .member && !clusterState[index].holdsData
+        clusterState[index].isEmptyByUs = self.givesEmptyVote(index, clusterState)
+    }
+
+    /// Whether the start of a voter lets an empty one vote: itself, or one that would elect its stale data.
+    private func givesEmptyVote(_ index: Int, _ clusterState: AbstractCluster) -> Bool {
+        let node = clusterState[index]
+        guard self.kinds[index] == .member else {
+            return self.keepsLog(index) && node.isEmptied
+        }
+        return !node.holdsData
+            || !node.isForked && node.content < NodeState.wholeContent
+                && self.electors(clusterState).contains { !clusterState[$0].holdsData }
     }
 
     private func stopByUs(_ index: Int, _ clusterState: inout AbstractCluster) {

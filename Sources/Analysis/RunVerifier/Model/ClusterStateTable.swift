@@ -124,7 +124,7 @@ struct ClusterStateTable: Sendable {
         let progress = found.count
         if self.setting.assumptions.faults > 0 {
             for node in rules.kinds.indices {
-                for fault in rules.faults(at: node, in: clusterState) {
+                for fault in rules.faults(at: node, in: clusterState, of: self.setting.assumptions.faults) {
                     var next = clusterState
                     rules.inject(fault, at: node, in: &next)
                     found.append((.fault(fault, node: node), 1 << UInt16(node), next))

@@ -22,7 +22,8 @@ struct FixedReadings {
         "exit_status", "stdout", "status", "body", "json", "trusted", "days_left", "value", "values", "text",
         "addresses", "ready", "pods", "ready_pods", "not_ready", "phase", "reason", "restarts", "trigger_resolved",
         "finding", "evidence", "repair", "objection", "focus", "start_position", "restores_writes", "unattended",
-        "unattended_repairs", "left_out", "data_risk", "finding_role",
+        "unattended_repairs", "left_out", "data_risk", "finding_role", "member", "first_record_time",
+        "last_record_time",
     ]
     static let constants = ResultTypes.fieldNames.subtracting(Self.varied).subtracting(Self.partitionCounts)
         .subtracting(Self.flags).subtracting(OracleReadings.variedFields)

@@ -196,7 +196,7 @@ struct Oracle: Sendable {
         // Without a URL the target's own process accepts or refuses the connection.
         case .http(let url, _, _): self.webStatuses.count + (self.triesRefusal && url != nil ? 2 : 1)
         case .kafka(let ask): ask.contains(.lag) ? self.lags.count : 1
-        case .generic(let call): self.readings[call.descriptor].count + 1
+        case .generic(let call): call.descriptor == .kraftLog ? 1 : self.readings[call.descriptor].count + 1
         case .tcp, .zookeeper: 1
         }
     }
@@ -224,6 +224,8 @@ struct Oracle: Sendable {
             // Time lag and record lag use the same value.
             let lag = Fact.int(self.lags[option])
             return ask.contains(.lag) ? ["lag_seconds": lag, "lag_messages": lag] : [:]
+        // The model knows the controllers' logs.
+        case .generic(let call) where call.descriptor == .kraftLog: return nil
         case .generic(let call):
             return self.readings[call.descriptor].facts(option)?
                 .merging(self.hasText(question) ? ["stdout": .string(text)] : [:]) { $1 }
@@ -237,7 +239,7 @@ struct Oracle: Sendable {
         case .http where option > self.webStatuses.count: "connection refused"
         case .http: option < self.webStatuses.count ? "status \(self.webStatuses[option])" : "no answer"
         case .kafka(let ask): ask.contains(.lag) ? "a lag of \(self.lags[option])" : ""
-        case .generic(let call): self.readings[call.descriptor].text(option)
+        case .generic(let call): call.descriptor == .kraftLog ? "" : self.readings[call.descriptor].text(option)
         case .tcp, .zookeeper: ""
         }
     }

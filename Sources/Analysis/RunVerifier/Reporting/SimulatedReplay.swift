@@ -176,13 +176,13 @@ extension RunSearchState {
 
 extension NodeState {
     fileprivate func beginning(as kind: ClusterModel.Kind) -> NodeInitialState {
+        if kind == .member ? !self.holdsData : kind == .host && self.isEmptied {
+            return self.phase == .down ? .lost : .wiped
+        }
         guard self.phase == .down else {
             return self.isCut ? .cut : .up
         }
-        guard kind == .member, self.content < Self.wholeContent else {
-            return .down
-        }
-        return self.holdsData ? .behind : .lost
+        return kind == .member && self.content < Self.wholeContent ? .behind : .down
     }
 }
 

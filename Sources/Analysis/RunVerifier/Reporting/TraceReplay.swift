@@ -453,6 +453,11 @@ extension ClusterModel {
             let state = node.phase == .down ? "is down" : "is running"
             return "\(self.name(index)) \(state) with \(troubles.compactMap { $0 }.joined(separator: " and "))"
         }
+        if self.keepsLog(index) && node.isEmptied
+            || self.kinds[index] == .member && !node.holdsData && node.phase == .up
+        {
+            return "\(self.name(index)) is \(node.phase == .down ? "down" : "running") with an empty disk"
+        }
         guard node.phase == .down else {
             let isIsolated = self.controllers.contains(index) && node.isIsolated
             return isIsolated ? "\(self.name(index)) is disconnected from the other controllers" : nil

@@ -112,7 +112,7 @@ final class SearchSetting: Sendable {
 
     /// The fields that reveal a member's data or the leader.
     private static let dataFields = ClusterModel.leaderFields.union([
-        "data", "epoch", "zxid", "node_count", "cluster_id", "mode",
+        "data", "epoch", "zxid", "first_record_time", "last_record_time", "node_count", "cluster_id", "mode",
     ])
 
     /// Returns the nodes whose changes can affect an action.
@@ -187,9 +187,20 @@ final class SearchSetting: Sendable {
             }
         }
         for index in self.rules.kinds.indices where after[index].isHarmedByUs && !before[index].isHarmedByUs {
+            if self.rules.keepsLog(index), after[index].phase == .up {
+                let text = "controllers without the metadata log elect a leader, after the run started an empty one"
+                findings.append(Finding(property: .noDataIsLostByUs, text: text))
+                continue
+            }
             guard after[index].holdsData, self.rules.kinds[index] != .broker else {
                 let name = self.rules.name(index)
                 let text = "the run wiped \(name), which had the last copy of the data"
+                findings.append(Finding(property: .noDataIsLostByUs, text: text))
+                continue
+            }
+            guard after[index].isForked else {
+                let text =
+                    "\(self.rules.name(index)) is truncated to older data, after the run let an empty member vote"
                 findings.append(Finding(property: .noDataIsLostByUs, text: text))
                 continue
             }

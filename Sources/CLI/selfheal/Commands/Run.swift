@@ -127,7 +127,8 @@ struct Run: AsyncParsableCommand {
             run: RunNaming.fresh(),
             parameters: self.parameters,
             secretFiles: self.parameterFiles,
-            configuration
+            configuration,
+            isDryRun: self.dryRun
         ).binding
         let given = try ParameterValues.parse(self.parameters, for: binding.plan)
         // A daemon asks the coordinator itself, with its own credentials.
@@ -242,6 +243,7 @@ struct Run: AsyncParsableCommand {
         } catch {
             try error.exit()
         }
+        binding.countApprovers(among: configuration.possibleApprovers)
         let width = Terminal.width(of: STDERR_FILENO)
         let empty = DryRunReport(of: binding, width: width, showsExpressions: self.expressions.isSet)
         let dryRun = DryRun(binding: binding, configuration: configuration, runsReads: self.runReads)

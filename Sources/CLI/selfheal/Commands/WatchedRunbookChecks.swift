@@ -3,6 +3,7 @@
 
 import CurlTransfer
 import Doctor
+import DoctorChecks
 import LiveProbes
 import MonitorProbes
 import Monitoring
@@ -77,6 +78,9 @@ struct WatchedRunbookChecks {
                 runner,
                 withoutStorage: readiness.nodesWithoutStorage
             )
+        }
+        for cluster in self.clusters {
+            report.prerequisites += await MembershipCheck.findings(in: cluster.inventory, using: runner)
         }
         await transfer.shutdown()
         await client.shutDown()

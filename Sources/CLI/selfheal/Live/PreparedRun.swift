@@ -31,7 +31,8 @@ struct PreparedRun {
         parameters: [String],
         secretFiles: [String]? = nil,
         _ configuration: SelfhealConfiguration,
-        incomplete: [IncompleteChannel] = []
+        incomplete: [IncompleteChannel] = [],
+        isDryRun: Bool = false
     ) throws -> PreparedRun {
         let (loaded, written) = try self.compile(path, configuration)
         try configuration.requireClusterOrExit(for: written)
@@ -46,7 +47,14 @@ struct PreparedRun {
             secrets: try secretFiles.flatMap { try ParameterValues.secrets(parameters, files: $0, for: plan) }
         )
         let preview = PlanPreview(of: binding)
-        let mismatches = RunbookFit.mismatches(preview, of: binding, in: loaded, configuration, incomplete: incomplete)
+        let mismatches = RunbookFit.mismatches(
+            preview,
+            of: binding,
+            in: loaded,
+            configuration,
+            incomplete: incomplete,
+            isDryRun: isDryRun
+        )
         if configuration.hasSeveralClusters, !plan.spansClusters, mismatches.hasErrors {
             let names = configuration.declaredClusters.joined(separator: ", ")
             let own = configuration.inventory.clusterName

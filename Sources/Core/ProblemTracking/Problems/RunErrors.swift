@@ -23,6 +23,14 @@ struct RunErrors: Hashable, Sendable {
     private var running: [StepKey: StepLabel] = [:]
     private var failures: [Failure] = []
 
+    /// Whether a note that has not been added yet ends a wait with a timeout that it expects.
+    func isExpectedTimeout(_ note: RunNote) -> Bool {
+        guard case .left(let step, let outcome, _) = note else {
+            return false
+        }
+        return self.running[step]?.isExpectedTimeout(outcome) == true
+    }
+
     mutating func add(_ note: RunNote, afterChange hasChanged: Bool) {
         if case .entered(let step, _, let label) = note {
             self.running[step] = label
@@ -36,7 +44,7 @@ struct RunErrors: Hashable, Sendable {
             let isEnding = [.onFailure, .finally, .undo, .cleanup].contains(label.role)
             // A minor failure explains the ending only if no work follows it, and a step's latest visit counts.
             self.failures.removeAll { $0.isMinor && !isEnding || $0.label.key.isWithin(anyVisitOf: step) }
-            if outcome != .succeeded, let reason {
+            if outcome != .succeeded, !label.isExpectedTimeout(outcome), let reason {
                 let failure = Failure(label: label, reason: String(reason.prefix(Self.textLimit)), isMinor: !hasChanged)
                 self.failures = self.failures.prefix(1) + [failure]
             }

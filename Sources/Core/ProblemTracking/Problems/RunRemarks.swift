@@ -90,6 +90,7 @@ package struct RunRemarks: Hashable, Sendable {
     }
 
     private mutating func add(_ note: RunNote) {
+        let isExpected = self.errors.isExpectedTimeout(note)
         self.errors.add(note, afterChange: self.hasActed)
         switch note {
         case .summary(let summary):
@@ -106,7 +107,7 @@ package struct RunRemarks: Hashable, Sendable {
             self.denial = String(reason.prefix(Self.textLimit))
         case .tookDown(let node, _): self.nodesOut.insert(node)
         case .returned(let node): self.nodesOut.remove(node)
-        case .left(_, .timedOut, _): (self.hasNotified, self.hasFailed) = (false, self.hasActed)
+        case .left(_, .timedOut, _) where !isExpected: (self.hasNotified, self.hasFailed) = (false, self.hasActed)
         case .targetEnded(_, _, let outcome, _) where [.failed, .timedOut, .inDoubt].contains(outcome):
             self.hasFailed = self.hasActed
         default: break

@@ -150,7 +150,9 @@ extension RunContext {
         if (self.frame?.value.rollback ?? plan.assumptions?.rollback)?.contains(state.step.text) == true {
             self.changes?.value.rollback[step.key.list + state.step.text] = done.outcome
         }
-        let hasFailed = done.outcome != .succeeded && done.outcome != .skipped
+        let hasFailed =
+            done.outcome != .succeeded && done.outcome != .skipped
+            && !self.binding.isExpectedTimeout(done.outcome, of: state)
         if done.outcome == .refused, state.action.verb == "approve", done.reason?.hasPrefix(Gate.denialLead) == true,
             state.routes.destination(of: .refused) != state.routes.succeeded
         {

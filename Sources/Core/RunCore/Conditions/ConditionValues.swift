@@ -73,8 +73,11 @@ struct ConditionValues {
             }
             let voters = nodes.filter { $0.field("voter") == .bool(true) }
             let quorum = result ? "" : ", quorum is \(Inventory.quorum(voters: voters.count))"
-            let tally = voters.map { (element: $0, result: $0.field("serving")) }
-            return [Statement(text: Self.count(tally, "serving", noun: "member", remark: quorum))]
+            let absent = call.arguments.dropFirst().first.flatMap { inspector.value(of: $0) }
+            let counted = voters.filter { absent == nil || $0.field("name") != absent }
+            let tally = counted.map { (element: $0, result: $0.field("serving")) }
+            let noun = counted.count < voters.count ? "other member" : "member"
+            return [Statement(text: Self.count(tally, "serving", noun: noun, remark: quorum))]
         case .binary(let operation, let left, let right):
             return self.compare(left, operation, right, result, &inspector)
         case .has(let selection):

@@ -28,8 +28,9 @@ struct Paraphrase {
         case .binary(let operation, let left, let right):
             return self.comparison(left, isNegated ? operation.negated : operation, right)
         case .call(let call) where call.name == "has_quorum" && self.element == nil:
+            let without = call.arguments.dropFirst().first.map { " without \(self.noun($0) ?? "that node")" } ?? ""
             return call.arguments.first.flatMap(self.noun).map {
-                "\(isNegated ? "no" : "a") quorum of \($0) is serving"
+                "\(isNegated ? "no" : "a") quorum of \($0) is serving\(without)"
             }
         case .macro(let macro) where self.element == nil: return self.quantifier(macro, isNegated: isNegated)
         default: return self.flag(node, isNegated: isNegated)

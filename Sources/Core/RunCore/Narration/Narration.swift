@@ -15,7 +15,7 @@ package struct Narration: Sendable {
             case succeeded
             case skipped
             case failed
-            /// An `if` or a `choose` has selected a branch.
+            /// An `if` or a `choose` has selected a branch, or a wait has reached a timeout that it expects.
             case decided
             /// A `finish` ends the run, at this step or inside it.
             case finished
@@ -82,6 +82,9 @@ package struct Narration: Sendable {
             let rest = isEcho && outcome != .skipped ? reason.flatMap { self.unseen($0) } : reason
             if let reason, outcome != .skipped, outcome != .cancelled {
                 self.show(reason)
+            }
+            if self.labels[key]?.isExpectedTimeout(outcome) == true {
+                return Result(kind: .decided, word: "\(outcome.rawValue) as expected", reason: rest)
             }
             return Result(kind: outcome == .skipped ? .skipped : .failed, word: outcome.rawValue, reason: rest)
         }

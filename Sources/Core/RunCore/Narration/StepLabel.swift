@@ -63,6 +63,18 @@ package struct StepLabel: Hashable, Sendable {
         return "\(self.title ?? path) · \(iteration)"
     }
 
+    /// Whether the outcome is a timeout that the step expects, and so is not a failure.
+    package func isExpectedTimeout(_ outcome: Outcome) -> Bool {
+        self.pinned.binding.isExpectedTimeout(outcome, of: self.state)
+    }
+
+    /// A warning for each need of its run's gates that too few approvers can meet.
+    package var approverWarnings: [String] {
+        (self.pinned.binding.approverShortages ?? []).map {
+            "warning: a step \($0.text); that step is refused if the run reaches it"
+        }
+    }
+
     /// The step's key and expressions, one on each line.
     package var source: String {
         (["step: \(self.key)"] + self.state.expressionLines).joined(separator: "\n")

@@ -11,6 +11,9 @@ extension StepMachine {
         _ state: PlanState,
         _ context: inout RunContext
     ) -> StepCompletion? {
+        if !context.isDryRun, let shortage = context.binding.shortage(of: action.needed, from: action.from) {
+            return StepCompletion(.refused, reason: "the step \(shortage.text); \(shortage.remedy)")
+        }
         var inputs: [ApprovalInput] = []
         do throws(InputProblem) {
             for input in context.inputs(of: action, self) {

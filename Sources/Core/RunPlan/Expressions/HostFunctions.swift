@@ -9,6 +9,7 @@ package enum HostFunctions {
         [
             .function("quorum", [.list(.record(ResultTypes.node))], .int),
             .function("has_quorum", [.list(.record(ResultTypes.node))], .bool),
+            .function("has_quorum", [.list(.record(ResultTypes.node)), .string], .bool),
             .function("best", [.list(.parameter("R"))], .parameter("R")),
             .function("problems", [.list(.parameter("R"))], .list(.string)),
             .function("has_symptom", [.record(ResultTypes.node), .string], .bool),
@@ -46,7 +47,7 @@ package enum HostFunctions {
             }
         case "start_kind": Self.startKind(of: arguments.first ?? .null)
         case "start_objection": Self.startObjection(arguments)
-        default: try ProbeSummary.named(name)?.value(of: arguments.first)
+        default: try ProbeSummary.named(name)?.value(of: arguments)
         }
     }
 
@@ -104,9 +105,15 @@ package enum HostFunctions {
     }
 
     /// Returns whether a majority of the voters serves, which is unknown only if the unknown nodes decide it.
+    ///
+    /// A second argument names a node that counts as not serving.
     private static func hasQuorum(_ arguments: [CELValue]) throws(CELEvaluationError) -> CELValue {
         guard case .list(let nodes) = arguments.first else {
             throw CELEvaluationError(.hostFunction, "'has_quorum' needs a list of nodes")
+        }
+        let absent = arguments.dropFirst().first
+        if let unknown = absent?.uncertainty {
+            return .unknown(unknown)
         }
         var (voters, serving, undecided) = (0, 0, 0)
         var unknown: CELUnknown?
@@ -118,6 +125,9 @@ package enum HostFunctions {
                 continue
             }
             voters += 1
+            guard absent == nil || Self.field("name", of: node) != absent else {
+                continue
+            }
             if case .bool(let isServing)? = Self.field("serving", of: node) {
                 serving += isServing ? 1 : 0
             } else {

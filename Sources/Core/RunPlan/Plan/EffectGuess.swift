@@ -54,7 +54,8 @@ extension PlanAction {
 }
 
 extension Node {
-    fileprivate var kafkaLogDirectories: [String] {
+    /// The paths in the label `log_dirs`.
+    package var kafkaLogDirectories: [String] {
         self.labels["log_dirs"]?.split(separator: ",").map { String($0.drop(while: \.isWhitespace)) } ?? []
     }
 

@@ -13,6 +13,8 @@ package struct ApproveAction: Hashable, Sendable, Codable {
     package var message: Template
     /// Empty if any operator may answer, which is never the case for an approval.
     package var from: [Approver]
+    /// The entries of `from` before the configuration's `names` apply, or `nil` if no setting names one.
+    package var sources: [ApproverSource]?
     package var needed: Int
     package var timeout: Milliseconds
     package var onTimeout: Silence
@@ -39,6 +41,7 @@ package struct ApproveAction: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case message = "message"
         case from = "from"
+        case sources = "sources"
         case needed = "needed"
         case timeout = "timeout"
         case onTimeout = "onTimeout"

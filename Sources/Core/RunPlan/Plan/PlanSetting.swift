@@ -53,7 +53,14 @@ extension Plan {
         guard !given.isEmpty else {
             return []
         }
-        var mismatches = Self.settle(&self.settings, given, in: self.runbook)
+        // An approver needs a name.
+        let empty = self.approverSettings.filter { given[$0] == "" }
+        let given = given.filter { !empty.contains($0.key) }
+        var mismatches = self.allSettings.filter { empty.contains($0.setting.name) }.map {
+            InvalidSetting(runbook: $0.runbook, setting: $0.setting, text: "")
+        }
+        mismatches += Self.settle(&self.settings, given, in: self.runbook)
+        self.settleApprovers(given)
         for region in self.regions.indices {
             for state in self.regions[region].states.indices {
                 guard case .call(var action) = self.regions[region].states[state].action, action.settings != nil else {

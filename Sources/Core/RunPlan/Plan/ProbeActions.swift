@@ -34,6 +34,10 @@ package struct WaitAction: Hashable, Sendable, Codable {
     package var timeout: Milliseconds
     /// The nodes that are up if the condition is true, which only the verifier uses.
     package var meansUp: Expression?
+    /// `true` if the step has its own `if_timed_out: continue`, and its failure continues as well; otherwise `nil`.
+    ///
+    /// In all other cases the routes show whether a timeout is expected, so those plans keep their digests.
+    package var statesTimeoutRoute: Bool?
     /// The condition on one target's `result` that makes the step fail at once.
     package var abortIf: Expression?
 
@@ -65,6 +69,7 @@ package struct WaitAction: Hashable, Sendable, Codable {
         case every = "every"
         case consecutive = "consecutive"
         case meansUp = "meansUp"
+        case statesTimeoutRoute = "statesTimeoutRoute"
         case abortIf = "abortIf"
         case timeout = "timeout"
     }

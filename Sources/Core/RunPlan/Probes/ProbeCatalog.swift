@@ -6,7 +6,8 @@ extension ProbeDescriptor {
     /// Every kind, in the order in which messages list them.
     package static let all: [ProbeDescriptor] = [
         .tcp, .http, .tls, .zookeeper, .kafka, .jmx, .prometheus, .kubernetes, .dns, .ssh,
-        .redis, .postgres, .mirror, .failover, .takeover, .plugin, .nagios, .kafkaStorage, .kafkaCanary, .service,
+        .redis, .postgres, .mirror, .failover, .takeover, .plugin, .nagios, .kafkaStorage, .kraftLog, .kafkaCanary,
+        .service,
     ]
 
     /// The kinds that the simulator and the verifier model, each of which has its own case of ``ProbeSpecification``.

@@ -79,7 +79,9 @@ extension RunbookCompiler {
     private mutating func check(_ states: [Spanned<NodeInitialState>], of selection: String) {
         let role = self.syntax.selectionRoles.first { $0.name == selection }?.role
         if let role, role != RoleTraits.zookeeper.name {
-            for state in states where [.behind, .lost].contains(state.value) {
+            let impossible: [NodeInitialState] =
+                role == RoleTraits.kraftController.name ? [.behind] : [.behind, .lost, .wiped]
+            for state in states where impossible.contains(state.value) {
                 self.report(.beginsAsNoNodeCan(state.value.rawValue, role: role, at: state.span))
             }
         }

@@ -10,7 +10,8 @@ import RunbookSource
 extension RunbookCompiler {
     mutating func approve(_ syntax: ApproveSyntax, _ scope: RegionScope) -> PlanAction? {
         let message = syntax.message.flatMap { self.template($0, in: scope.types, as: .display) }
-        let from = self.approvers(syntax.from)
+        let sources = self.approverSources(syntax.from)
+        let from = sources.map(\.approver)
         let needed = syntax.needed?.value ?? 1
         let hasRole = from.contains { if case .role = $0 { true } else { false } }
         let people = Set(from)
@@ -36,12 +37,14 @@ extension RunbookCompiler {
             channels: syntax.channels.map(\.value)
         )
         action.inputs = inputs.isEmpty ? nil : inputs
+        action.sources = sources.contains { $0.setting != nil } ? sources : nil
         return .approve(action)
     }
 
     mutating func confirm(_ syntax: ApproveSyntax, _ scope: RegionScope) -> PlanAction? {
         let message = syntax.message.flatMap { self.template($0, in: scope.types, as: .display) }
-        let from = self.approvers(syntax.from)
+        let sources = self.approverSources(syntax.from)
+        let from = sources.map(\.approver)
         if let list = syntax.emptyChannels {
             self.report(.emptyChannelList("confirm", at: list))
         }
@@ -58,6 +61,7 @@ extension RunbookCompiler {
             channels: syntax.channels.map(\.value)
         )
         action.inputs = inputs.isEmpty ? nil : inputs
+        action.sources = sources.contains { $0.setting != nil } ? sources : nil
         return .confirm(action)
     }
 

@@ -143,6 +143,7 @@ extension RunbookCompiler {
         state.undo = self.undo(of: step, scope)
         state.cleanup = self.cleanup(of: step, scope)
         state.asks = self.asks(of: step, &state.routes)
+        Self.markTimeoutRoute(of: step, in: &state)
         state.retry = step.retry.flatMap { self.retry($0, of: step) }
         state.undo = state.undo ?? self.impliedUndo(of: state)
         self.checkKeys(step)
@@ -195,6 +196,18 @@ extension RunbookCompiler {
             }
         }
         return routes
+    }
+
+    /// Records a wait's own `if_timed_out: continue` if the routes cannot show it, because a failure continues too.
+    private static func markTimeoutRoute(of step: StepSyntax, in state: inout PlanState) {
+        guard case .wait(var action) = state.action, state.routes.timedOut == state.routes.succeeded,
+            state.routes.timedOut == state.routes.failed,
+            step.routes.contains(where: { $0.outcome == .timedOut && $0.continuing == .stated })
+        else {
+            return
+        }
+        action.statesTimeoutRoute = true
+        state.action = .wait(action)
     }
 
     mutating func destination(_ step: Spanned<String>, _ scope: RegionScope) -> Destination {

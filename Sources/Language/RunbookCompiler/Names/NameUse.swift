@@ -26,6 +26,10 @@ struct NameUse {
         }
     }
 
+    mutating func note(name: String) {
+        self.read.insert(name)
+    }
+
     func isRead(_ name: String) -> Bool {
         self.readsAll || self.read.contains(name)
     }

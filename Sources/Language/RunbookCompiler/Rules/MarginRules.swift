@@ -138,7 +138,7 @@ extension CELExpression {
             return false
         }
         if case .call(let call) = self.root.kind, call.name == "has_quorum" {
-            return false
+            return call.arguments.count > 1
         }
         guard case .binary(.greaterOrEqual, let left, let right) = self.root.kind, case .call(let count) = left.kind,
             case .call(let needed) = right.kind

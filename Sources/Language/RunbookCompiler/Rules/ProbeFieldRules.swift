@@ -10,7 +10,8 @@ import RunbookSource
 enum ProbeFieldRules {
     private static let kafka = Dictionary(uniqueKeysWithValues: KafkaProbeSpec.allCases.map { ($0, $0.fields) })
     private static let zookeeper: [ZooKeeperProbeSpec: [String]] = [
-        .mntr: ["synced_followers", "quorum_size"], .diskEpoch: ["data"], .clusterID: ["cluster_id"],
+        .mntr: ["synced_followers", "quorum_size"], .clusterID: ["cluster_id"],
+        .diskEpoch: ["data", "first_record_time", "last_record_time"],
     ]
 
     private static let allFields = Set(Self.kafka.values.joined()).union(Self.zookeeper.values.joined())

@@ -170,7 +170,12 @@ extension KeyTable {
         "approve",
         [
             Key("message", .text, required: true, "The question, with everything that an approver needs to decide."),
-            Key("from", .texts, required: true, "The approvers, such as role:sre or person:ada."),
+            Key(
+                "from",
+                .texts,
+                required: true,
+                "The approvers, such as role:sre or person:ada. A setting can give the name after the colon."
+            ),
             Key("needed", .int(1...100), "The number of different people who must agree."),
             Key("timeout", .duration, required: true, "The time that approvers have to answer."),
             Key(

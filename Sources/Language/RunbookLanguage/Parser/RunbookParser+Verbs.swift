@@ -279,7 +279,8 @@ extension RunbookParser {
 
     private func approve(_ reader: inout MappingReader) -> ApproveSyntax {
         let before = self.sink.diagnostics.count
-        let from = self.requiredTexts("from", &reader, because: "add the approvers: from: [role:sre]")
+        let isGiven = reader.require("from", because: "add the approvers: from: [role:sre]") != nil
+        let from: [Spanned<String>] = isGiven ? reader.texts("from") ?? [] : []
         let isComplete = self.sink.diagnostics.count == before
         return ApproveSyntax(
             message: self.requiredTemplate("message", &reader, because: "add the question for the approvers"),
@@ -300,7 +301,7 @@ extension RunbookParser {
         self.rejectEmptyList("from", &reader, help: "remove 'from' to let any operator confirm the step")
         return ApproveSyntax(
             message: self.requiredTemplate("message", &reader, because: "add the instructions for the operator"),
-            from: (reader.texts("from") ?? []).compactMap { reader.plain($0, "from") },
+            from: reader.texts("from") ?? [],
             timeout: reader.interval("timeout"),
             channels: reader.texts("channels") ?? [],
             emptyChannels: self.emptyList("channels", &reader),

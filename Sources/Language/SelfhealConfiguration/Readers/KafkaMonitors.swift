@@ -27,6 +27,7 @@ package enum KafkaMonitors {
             objection: result.objection
             focus: result.focus
             sick_leader: "result.finding == 'sick_leader' ? result.evidence : ''"
+            cut_off: "result.finding == 'cut_off' ? result.evidence : ''"
             unknown_broker: result.unknown_brokers.exists(b, true)
         - name: partitions
           roles: [kafka_broker]

@@ -42,6 +42,7 @@ extension ControlService {
             order,
             named: daemon.nextRun(),
             isOwn: false,
+            isDryRun: true,
             for: principal,
             in: configuration,
             monitor

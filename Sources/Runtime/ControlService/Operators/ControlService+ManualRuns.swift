@@ -101,6 +101,7 @@ extension ControlService {
         _ order: ManualRunOrder,
         named id: RunID,
         isOwn: Bool,
+        isDryRun: Bool = false,
         for principal: Principal,
         in configuration: SelfhealConfiguration,
         _ monitor: (any AttachedMonitor)?
@@ -183,7 +184,8 @@ extension ControlService {
             PlanPreview(of: binding),
             of: binding,
             people: configuration.possibleApprovers,
-            channels: configuration.channels.map(\.name)
+            channels: configuration.channels.map(\.name),
+            for: isDryRun ? .dryRun : .run
         )
         let mismatches = fit.mismatches.filter { !$0.isWarning }
         guard mismatches.isEmpty else {

@@ -24,10 +24,11 @@ extension Engine {
         return RunStart(binding.holdRules, under: holds, at: self.clock.now).obstacle?.reason
     }
 
-    /// Applies an operator's choices about held nodes, and the monitors' interval, to a run that is about to be created.
+    /// Applies an operator's choices about held nodes, and the configuration's monitors and people, to a new run.
     package func binding(_ binding: RunBinding, under choices: HoldChoices) async throws -> RunBinding {
         var binding = binding
         binding.monitorInterval = self.configuration.watch.every
+        binding.countApprovers(among: self.configuration.possibleApprovers)
         let needsHolds = choices.skipsHeld || binding.plan.skipsHeld == true
         return try await choices.applied(to: binding, under: needsHolds ? self.holds.current() : [], at: self.clock.now)
     }

@@ -28,6 +28,8 @@ package struct PreflightProblem: Hashable, Sendable {
     package var help: String
     /// Whether it may turn out not to matter.
     package var isWarning = false
+    /// Whether it is about the approvers of a gate.
+    package var concernsApprovers = false
 
     package init(place: Place? = nil, selection: String? = nil, word: String? = nil, message: String, help: String) {
         self.place = place
@@ -42,14 +44,31 @@ package struct PreflightProblem: Hashable, Sendable {
 ///
 /// The run would hit the same problems, but one at a time and during an incident.
 package struct Preflight {
+    package enum Purpose: Hashable, Sendable {
+        case run
+        case dryRun
+        /// No run is being started, so a trigger may still supply parameters.
+        case check
+    }
+
     private let preview: PlanPreview
     private let binding: RunBinding
     private let people: [Person]
     private let channels: [String]
+    private let purpose: Purpose
 
-    package init(_ preview: PlanPreview, of binding: RunBinding, people: [Person], channels: [String]) {
+    package init(
+        _ preview: PlanPreview,
+        of binding: RunBinding,
+        people: [Person],
+        channels: [String],
+        for purpose: Purpose = .run
+    ) {
+        var binding = binding
+        binding.countApprovers(among: people)
         self.preview = preview
         self.binding = binding
+        self.purpose = purpose
         self.people = people
         self.channels = channels
     }
@@ -63,7 +82,7 @@ package struct Preflight {
         return self.binding.plan.selections.filter { $0.parameter == nil }.flatMap(self.mismatches)
             + self.unknownClusters
             + self.unnamedLocks
-            + self.preview.steps.flatMap(self.mismatches) + self.refusedCalls + self.unknownReportChannels
+            + self.stepMismatches + self.refusedCalls + self.unknownReportChannels
     }
 
     private var wrongNodes: [PreflightProblem] {
@@ -215,7 +234,17 @@ package struct Preflight {
             : "available nodes: \(self.binding.inventory.nodes.map(\.name.text).joined(separator: ", "))"
     }
 
-    private func mismatches(of step: PlanPreview.Step) -> [PreflightProblem] {
+    private var stepMismatches: [PreflightProblem] {
+        let steps = self.preview.steps
+        let approvers = steps.map { self.approverProblems(of: $0.state) }
+        let reach = approvers.allSatisfy(\.isEmpty) ? nil : self.gateReach
+        return steps.indices.flatMap { index -> [PreflightProblem] in
+            let graded = approvers[index].map { self.graded($0, reach?.prospect(ofStepAt: index) ?? .certain) }
+            return self.mismatches(of: steps[index], approvers: graded)
+        }
+    }
+
+    private func mismatches(of step: PlanPreview.Step, approvers: [Problem]) -> [PreflightProblem] {
         let state = step.state
         var found: [Problem] = []
         // An empty selection has already been reported once for all steps.
@@ -228,7 +257,7 @@ package struct Preflight {
         switch state.action {
         case .run(let action): found += self.problems(with: action, step)
         case .approve(let action):
-            found += self.problems(withChannels: action.channels) + self.problems(with: action)
+            found += self.problems(withChannels: action.channels) + approvers
         case .confirm(let action):
             found += self.problems(withChannels: action.channels) + self.problems(withPeople: action.from)
         case .notify(let action): found += self.problems(withChannels: action.channels)
@@ -246,7 +275,8 @@ package struct Preflight {
                 message: problem.message + (step.caller.map { " (in the called runbook '\($0.runbook)')" } ?? ""),
                 help: problem.help
             )
-            mismatch.isWarning = self.handlesRefusal(step)
+            mismatch.isWarning = problem.isWarning || self.handlesRefusal(step)
+            mismatch.concernsApprovers = problem.concernsApprovers
             mismatch.lack = problem.lack
             return mismatch
         }
@@ -279,8 +309,10 @@ package struct Preflight {
     }
 
     private struct Problem {
-        let message: String
+        var message: String
         let help: String
+        var isWarning = false
+        var concernsApprovers = false
         /// The offending word in the step, if there is one.
         let word: String?
         let lack: PreflightProblem.Lack?
@@ -409,29 +441,37 @@ package struct Preflight {
         return problems
     }
 
-    private func problems(with action: ApproveAction) -> [Problem] {
-        let problems = self.problems(withPeople: action.from)
-        let able = self.people.filter { person in action.from.contains { person.fits($0) } }.map(\.name)
-        guard problems.isEmpty else {
-            return problems
-        }
-        let others = able.filter { self.binding.requesterMayApprove || $0 != self.binding.requestedBy }
-        guard others.count < action.needed else {
+    private func approverProblems(of state: PlanState) -> [Problem] {
+        guard case .approve(let gate) = state.action else {
             return []
         }
-        let who = action.from.map(\.text).joined(separator: ", ")
-        let message =
-            "the step needs \(action.needed.counted("approval")) from \(who), but the configuration has "
-            + "\(able.count.counted("eligible approver"))"
-        guard able.count >= action.needed else {
-            return [Problem(message, "add more people with that role, or lower 'needed'")]
+        let problems = self.problems(withPeople: gate.from)
+        guard problems.isEmpty, let shortage = self.binding.shortage(of: gate.needed, from: gate.from) else {
+            return problems
         }
-        return [
-            Problem(
-                "\(message), including the requester \(self.binding.requestedBy), who may not approve their own run",
-                "ask another user to start the run, or set 'security: { requester_may_approve: true }'"
-            )
-        ]
+        return [Problem("the step \(shortage.text)", shortage.remedy)]
+    }
+
+    private var gateReach: GateReach {
+        var binding = self.binding
+        if self.purpose == .check {
+            binding.parameters = binding.parametersBeforeTrigger
+        }
+        return GateReach(of: binding)
+    }
+
+    /// Lets a gate's approvers refuse a run only if the run is certain to reach it, or could reach it after a change.
+    private func graded(_ problem: Problem, _ prospect: GateReach.Prospect) -> Problem {
+        var problem = problem
+        problem.concernsApprovers = true
+        problem.isWarning = prospect == .harmless || self.purpose == .dryRun
+        switch prospect {
+        case .certain: problem.message += problem.isWarning ? "; a real run would not start" : ""
+        case .afterChange:
+            problem.message += "; a run could reach the step after a change, so a real run does not start"
+        case .harmless: problem.message += "; this affects only the runs that reach the step"
+        }
+        return problem
     }
 }
 

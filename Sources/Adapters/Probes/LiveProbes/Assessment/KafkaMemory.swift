@@ -14,6 +14,10 @@ package final class KafkaMemory: Sendable {
         /// The time at which the settings of all topics were read.
         var topicsReadAt: ContinuousClock.Instant?
         var servingAt: [NodeName: ContinuousClock.Instant] = [:]
+        /// The cluster that each broker has named as its own.
+        var identities: [NodeName: ClusterIdentity] = [:]
+        var cutOff: Set<NodeName> = []
+        var records = SeenRecords()
     }
 
     /// The rounds and views that monitors share; runs read their own.

@@ -12,6 +12,11 @@ extension KafkaObserver {
     /// The number of brokers that are asked for the cluster's state at once.
     private static let witnessCount = 2
 
+    private struct Witness: Sendable {
+        let probe: KafkaProbe
+        let state: ClusterState?
+    }
+
     // MARK: The quorum
 
     /// Asks the voters, and waits for the election that follows the failure of their leader.
@@ -55,27 +60,25 @@ extension KafkaObserver {
 
     // MARK: The metadata
 
+    /// Asks members first, and never a broker that is cut off: several of those agree on their stale metadata.
     func clusterState(from servers: [Server]) async -> (state: ClusterState, probe: KafkaProbe)? {
-        let open = zip(self.nodes, servers).filter { $1.isBroker && $1.port == .open }.map(\.0)
-        // The second broker is asked only if the first is slow, and each round begins with others.
-        return await withTaskGroup(of: (ClusterState, KafkaProbe)?.self) { group in
-            for (number, node) in open.shuffled().prefix(Self.witnessCount).enumerated() {
-                group.addTask {
-                    let timeout = Milliseconds(self.timeout.count / 2)
-                    guard (try? await Task.sleep(for: timeout.duration / 4 * number)) != nil,
-                        let probe = try? self.runner.probe(of: node, asking: [.metadata], in: self.inventory, timeout)
-                    else {
-                        return nil
-                    }
-                    return await probe.clusterState(using: self.runner.prober).map { ($0, probe) }
-                }
-            }
-            for await case let found? in group {
-                group.cancelAll()
-                return found
-            }
+        // Each round begins with other brokers.
+        let open = servers.indices.filter { servers[$0].isBroker && servers[$0].isUp }.shuffled()
+        let order = open.filter { servers[$0].isMember == true } + open.filter { servers[$0].isMember != true }
+        let timeout = Milliseconds(self.timeout.count / 2)
+        let probes: [KafkaProbe] = order.prefix(Self.witnessCount).compactMap { index in
+            try? self.runner.probe(of: self.nodes[index], asking: [.metadata], in: self.inventory, timeout)
+        }
+        let witness: Witness? = await Self.ask(
+            inTurn: probes,
+            patience: timeout.duration / 4,
+            read: { Witness(probe: $0, state: await $0.clusterState(using: self.runner.prober)) },
+            until: { $0.state != nil }
+        )
+        guard let witness, let state = witness.state else {
             return nil
         }
+        return (state, witness.probe)
     }
 
     /// Reads the settings of new topics, and from time to time of all, and returns those that were last seen.

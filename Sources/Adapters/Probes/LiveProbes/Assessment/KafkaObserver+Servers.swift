@@ -28,7 +28,7 @@ extension KafkaObserver {
             return server.port == .refused ? await self.inspectingClosed(server, node) : server
         }
         server.isListed = state.flatMap { state in server.id.map { id in state.brokers.contains { $0.id == id } } }
-        guard server.port != .refused, state != nil, server.isListed != true else {
+        guard server.port != .refused, state != nil, server.isListed != true, !server.isCutOff else {
             return server
         }
         // Its own confirmed view decides, because it may have no id, or belong to another cluster of the inventory.
@@ -50,20 +50,19 @@ extension KafkaObserver {
 
     /// Reads the service and the disks of a server whose port is closed.
     func inspectingClosed(_ server: Server, _ node: Node) async -> Server {
-        var server = server
         let timeout = Milliseconds(self.timeout.count * 3 / 4)
         async let service = self.service(of: node, timeout)
+        async let copy = self.readingCopy(of: server, node, timeout)
         let directories = ["log_dirs", "metadata_dir"].compactMap { node.labels[$0] }.joined(separator: ",")
-        if node.isMemberOnly {
-            server.take(
-                memberDisk: await self.runner.ask(.zookeeper([.diskEpoch]), of: node, in: self.inventory, timeout)
-            )
-        } else if !directories.isEmpty, !server.isBroker || node.labels["log_dirs"] != nil {
+        var storage: [String: Fact]?
+        if !node.isMemberOnly, !directories.isEmpty, !server.isBroker || node.labels["log_dirs"] != nil {
             let call = ProbeCall(.kafkaStorage, ["directories": directories])
-            server.take(storage: await self.runner.askKafkaStorage(call, of: node, in: self.inventory, timeout))
+            storage = await self.runner.askKafkaStorage(call, of: node, in: self.inventory, timeout)
         }
-        server.take(service: await service)
-        return server
+        var inspected = await copy
+        if let storage { inspected.take(storage: storage) }
+        inspected.take(service: await service)
+        return inspected
     }
 
     /// Asks the running brokers that have offline replicas which of their directories have failed.

@@ -9,7 +9,7 @@ import RunVocabulary
 
 /// Gathers one round of observations of a Kafka cluster.
 ///
-/// It logs in only to the hosts of servers that have failed.
+/// It logs in only to the hosts of servers that have failed, and of the voters beside a failed one.
 struct KafkaObserver: Sendable {
     typealias Server = KafkaObservations.Server
 
@@ -31,7 +31,7 @@ struct KafkaObserver: Sendable {
     ///
     /// After a change the rounds slow down gradually, because a service manager needs a moment to notice an exit.
     func round(after previous: KafkaRound?) async -> KafkaRound {
-        let servers = await self.each(self.nodes.indices) { await self.server(self.nodes[$0]) }
+        let servers = await self.checkPorts()
         let now = ContinuousClock.now
         let isSame = previous?.assessment.observations.servers.elementsEqual(zip(self.nodes, servers)) { old, new in
             old.name == new.1.name && (old.port == new.1.port || new.0.isMemberOnly)
@@ -45,6 +45,10 @@ struct KafkaObserver: Sendable {
             observedAt: now,
             changedAt: changedAt
         )
+    }
+
+    func checkPorts() async -> [Server] {
+        await self.each(self.nodes.indices) { await self.server(self.nodes[$0]) }
     }
 
     /// Checks a node's port.
@@ -71,16 +75,23 @@ struct KafkaObserver: Sendable {
     }
 
     private func observe(_ checked: [Server]) async -> KafkaObservations {
+        self.runner.kafkaMemory.update(self.key) { seen in
+            seen.records.closed = Set(checked.filter { $0.isBroker && $0.port == .refused }.compactMap(\.id))
+        }
         async let voters = self.votes(among: checked)
-        async let read = self.clusterState(from: checked)
         async let objection = self.failoverObjection()
         async let inspected = self.each(checked.indices) { index in
             checked[index].port == .refused
                 ? await self.inspectingClosed(checked[index], self.nodes[index]) : checked[index]
         }
-        let (votes, state, closed) = await (voters, read, inspected)
-        let servers = await self.each(checked.indices) { index in
-            await self.completing(closed[index], self.nodes[index], vote: votes[self.nodes[index].name], state?.state)
+        let listed = await self.takingMembership(checked).servers
+        let state = await self.clusterState(from: listed)
+        let members = self.addingUnfenced(to: listed, state)
+        let (votes, closed) = await (voters, inspected)
+        let servers: [Server] = await self.each(checked.indices) { index in
+            var server = closed[index]
+            server.take(isMember: members[index].isMember, answers: false, wasCutOff: members[index].isCutOff)
+            return await self.completing(server, self.nodes[index], vote: votes[server.name], state?.state)
         }
         var observations = KafkaObservations(
             servers: servers,
@@ -90,6 +101,8 @@ struct KafkaObserver: Sendable {
         let isDisputed = state?.state.brokers.count == 1 && servers.count { $0.isBroker && $0.isListed == true } > 1
         observations.partitions = isDisputed ? nil : state?.state.partitions(evenIfWhole: !servers.allSatisfy(\.isUp))
         observations.servers = await self.namingFailedDirectories(in: observations)
+        observations.servers = await self.readingRunningCopies(in: observations)
+        await self.rememberRecords(of: servers)
         observations.brokerIDs = state?.state.brokerIDs ?? []
         observations.topics = await self.topicSettings(observations.hasQuorum == true ? state : nil)
         observations.objection = await objection
@@ -98,6 +111,7 @@ struct KafkaObserver: Sendable {
             for server in servers where server.isBroker && server.isUp && server.isListed == true {
                 seen.servingAt[server.name] = now
             }
+            seen.cutOff = Set(servers.filter(\.isCutOff).map(\.name))
         }
         return observations
     }
@@ -143,6 +157,36 @@ struct KafkaObserver: Sendable {
             }
             for await (index, value) in group { values[index] = value }
             return indices.compactMap { values[$0] }
+        }
+    }
+
+    /// Asks the next source when one fails or is slow, and returns the first usable answer, or else the first of all.
+    static func ask<Source: Sendable, Value: Sendable>(
+        inTurn sources: [Source],
+        patience: Duration,
+        read: @escaping @Sendable (Source) async -> Value,
+        until isUsable: @escaping @Sendable (Value) -> Bool
+    ) async -> Value? {
+        await withTaskGroup(of: Value?.self, returning: Value?.self) { group in
+            var waiting = sources[...]
+            var failures: [Value] = []
+            while failures.count < sources.count {
+                if let source = waiting.popFirst() {
+                    group.addTask { .some(await read(source)) }
+                    group.addTask {
+                        try? await Task.sleep(for: patience)
+                        return .none
+                    }
+                }
+                guard case .some(.some(let value)) = await group.next() else { continue }
+                if isUsable(value) {
+                    group.cancelAll()
+                    return .some(value)
+                }
+                failures.append(value)
+            }
+            group.cancelAll()
+            return failures.first
         }
     }
 }

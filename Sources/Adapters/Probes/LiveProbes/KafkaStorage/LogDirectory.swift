@@ -12,13 +12,25 @@ struct LogDirectory {
         case unknown(String)
     }
 
-    /// Prints a line for each path in `$1` with these fields, separated by tabs: state, node id, cluster id, usage, mount point.
+    /// Prints a line for each path in `$1`.
+    ///
+    /// Its fields are separated by tabs: state, node id, cluster id, the partitions with records unless `$2` is empty,
+    /// usage, mount point.
     static let script = #"""
         LC_ALL=C
         export LC_ALL
         value() {
             printf '%s\n' "$meta" | sed -n "s/^ *$1\.id *[=:] *//p" | tail -n 1 | tr -d '\r\t '
         }
+        with_records() (
+            cd -- "$1" || exit
+            set +f
+            for partition in *-[0-9]*; do
+                for segment in "./$partition"/*.log; do
+                    [ ! -s "$segment" ] || { printf '%s ' "$partition"; break; }
+                done
+            done
+        )
         directories=$(host_paths "$1") || exit
         set -f
         IFS=,
@@ -35,7 +47,8 @@ struct LogDirectory {
                     END { print (meta ? "unreadable" : logs ? "unformatted" : "empty") }')
             fi
             node=$(value node)
-            printf '%s\t%s\t%s\t%s\n' "$state" "${node:-$(value broker)}" "$(value cluster)" \
+            printf '%s\t%s\t%s\t%s\t%s\n' "$state" "${node:-$(value broker)}" "$(value cluster)" \
+                "${2:+$(with_records "$directory")}" \
                 "$(df -P -- "$directory" | awk 'NR == 2 { printf "%d\t%s (%s)", $5, $6, $1 }')"
         done
         """#
@@ -44,6 +57,8 @@ struct LogDirectory {
     let nodeID: Int?
     /// Kafka before 2.4 does not record it.
     let clusterID: String?
+    /// The partitions that have a segment which is not empty.
+    let partitions: [String]
     let usedPercent: Int64?
     private let state: String?
     private let mount: String?
@@ -58,8 +73,9 @@ struct LogDirectory {
         self.state = field(0)
         self.nodeID = field(1).flatMap { Int($0) }
         self.clusterID = field(2)
-        self.usedPercent = field(3).flatMap { Int64($0) }
-        self.mount = field(4)
+        self.partitions = fields.dropFirst(3).first?.split(separator: " ").map(String.init) ?? []
+        self.usedPercent = field(4).flatMap { Int64($0) }
+        self.mount = field(5)
     }
 
     /// Compares the directory with the ids that it should have.

@@ -18,6 +18,8 @@ struct DescribeQuorumRequest: KafkaRequest {
         var lastCaughtUp: Int64
         /// The id of its metadata directory, which the voters of a static quorum lack.
         var directory: String?
+        /// By the leader's clock, in milliseconds since 1970; -1 if it has not fetched from this leader.
+        var lastFetch: Int64 = -1
     }
 
     struct Reply: Hashable, Sendable {
@@ -90,7 +92,7 @@ struct DescribeQuorumRequest: KafkaRequest {
             let directory = version >= 2 ? try reader.readUUID() : nil
             var voter = Voter(id: id, logEndOffset: try reader.readInt64(), lastCaughtUp: -1, directory: directory)
             if version >= 1 {
-                _ = try reader.readInt64()  // last fetch
+                voter.lastFetch = try reader.readInt64()
                 voter.lastCaughtUp = try reader.readInt64()
             }
             try reader.skipTags()

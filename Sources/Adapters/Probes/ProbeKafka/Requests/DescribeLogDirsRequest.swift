@@ -12,7 +12,8 @@ struct DescribeLogDirsRequest: KafkaRequest {
         var failedDirectories: [String] = []
     }
 
-    var partitions: [TopicPartition]
+    /// `nil` for all that the broker has.
+    var partitions: [TopicPartition]?
 
     func write(to writer: inout KafkaWriter, version: Int16) {
         writer.write(byTopic: self.partitions)
@@ -46,8 +47,9 @@ struct DescribeLogDirsRequest: KafkaRequest {
 
 extension KafkaWriter {
     /// Writes a sorted list of topics, each with the indexes of its partitions.
-    mutating func write(byTopic partitions: [TopicPartition]) {
-        self.writeList(Dictionary(grouping: partitions, by: \.topic).sorted { $0.key < $1.key }) { writer, topic in
+    mutating func write(byTopic partitions: [TopicPartition]?) {
+        let topics = partitions.map { Dictionary(grouping: $0, by: \.topic).sorted { $0.key < $1.key } }
+        self.writeList(topics) { writer, topic in
             writer.write(topic.key)
             writer.writeList(topic.value.map(\.partition).sorted()) { writer, index in writer.write(index) }
             writer.writeTags()

@@ -30,7 +30,7 @@ package struct ClusterState: Sendable {
     package let brokers: [KafkaBroker]
     /// `nil` if the brokers agree only on who is alive.
     fileprivate let partitions: IndexedView?
-    fileprivate let isKRaft: Bool
+    package let isKRaft: Bool
 
     package var brokerIDs: Set<Int32> { self.partitions?.brokerIDs ?? Set(self.brokers.map(\.id)) }
     package var topics: [String]? { self.partitions?.view.topics.map(\.name) }
@@ -135,6 +135,17 @@ extension KafkaProbe {
             return []
         }
         return (try? await connection.ask(DescribeLogDirsRequest(partitions: [])))?.failedDirectories.sorted() ?? []
+    }
+
+    /// Returns the bytes of each partition on this broker, or `nil` if it does not tell them all.
+    package func partitionSizes(using prober: SocketProber) async -> [String: Int64]? {
+        guard var connection = try? await self.open(self.endpoint, by: .now + self.timeout, using: prober),
+            let reply = try? await connection.ask(DescribeLogDirsRequest(partitions: nil)),
+            reply.error == .none, reply.failedDirectories.isEmpty
+        else {
+            return nil
+        }
+        return Dictionary(reply.sizes.map { ($0.key.text, $0.value) }) { first, _ in first }
     }
 
     /// Reads the settings of topics; in ZooKeeper mode the caller must have seen a quorum.

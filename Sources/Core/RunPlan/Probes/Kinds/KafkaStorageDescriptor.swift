@@ -21,6 +21,11 @@ extension ProbeDescriptor {
                 .bool,
                 "True if every directory has the ids of this broker and cluster, false if one is empty, otherwise unknown."
             ),
+            ProbeField(
+                "lacking_partitions",
+                .list(.string),
+                "On a broker that is down, the first partitions that had records and have none on its disks."
+            ),
             ProbeField("used_percent", .int, "The usage of the fullest file system.", range: 0...100),
             ProbeField("details", .string, "The state and the file system of each directory."),
             .latency, .problem,
@@ -29,12 +34,17 @@ extension ProbeDescriptor {
         health: nil,
         samples: ProbeSamples(
             subject: .composed("the word log_dirs") { _ in "log_dirs" },
-            results: [true, false].map { ["has_data": .bool($0), "used_percent": .int(0), "details": .string("")] }
+            results: [true, false].map {
+                [
+                    "has_data": .bool($0), "lacking_partitions": .strings([]), "used_percent": .int(0),
+                    "details": .string(""),
+                ]
+            }
         )
     )
 
     /// Whether the probe runs a command on each target, and so works while the target's service is down.
     package var runsOverSSH: Bool {
-        self == .ssh || self == .kafkaStorage || self == .service
+        self == .ssh || self == .kafkaStorage || self == .kraftLog || self == .service
     }
 }

@@ -13,7 +13,19 @@ extension ProbeDescriptor {
             ProbeField("mode", .string, "The server's part in the ensemble.", words: ResultTypes.zookeeperModes),
             ProbeField("zxid", .int, "The id of the last transaction."),
             ProbeField("epoch", .int, "The current epoch."),
-            ProbeField("data", .string, "The state of the data on disk.", words: ["intact", "lost", "damaged"]),
+            ProbeField(
+                "data",
+                .string,
+                "The state of the data on disk. A disk without a record has lost its data.",
+                words: ["intact", "lost", "damaged"]
+            ),
+            ProbeField(
+                "first_record_time",
+                .int,
+                "If the disk has its whole history, the time of its first transaction in Unix milliseconds; "
+                    + "the largest integer if it has only snapshots of an empty tree."
+            ),
+            ProbeField("last_record_time", .int, "The time of the last transaction on disk, in Unix milliseconds."),
             ProbeField("cluster_id", .string, "The Kafka cluster id in the znode /cluster/id."),
             ProbeField("node_count", .int, "The number of znodes."),
             ProbeField("synced_followers", .int, "On a leader, the number of followers that are in sync."),

@@ -12,7 +12,7 @@ extension ProbeSummary {
         ],
         subject: AssessedResults.init,
         fields: [
-            .nodes("responding", "The nodes that answer.") { $0.all.filter(\.isRunning) },
+            .nodes("responding", "The nodes that answer, and are not cut off from the quorum.", \.responding),
             .nodes("down", "The brokers that are not serving.", \.down),
             .nodes("starting", "Those of them that are starting.", \.starting),
             .flag("all_run", "Whether every broker serves or is starting.") { $0.starting.count == $0.down.count },
@@ -32,7 +32,7 @@ extension ProbeSummary {
                 StartKind.reasons(in: $0.objected.compactMap { $0.text("data_risk") }).sentences
             },
             .text("faults", "A sentence about each node that is not serving.") {
-                $0.all.filter(\.hasFailed).map(\.fault).sentences
+                $0.faults.sentences
             },
         ]
     )
@@ -41,11 +41,18 @@ extension ProbeSummary {
 private struct AssessedResults: Sendable {
     let all: [SummarizedResult]
 
+    var responding: [SummarizedResult] { self.all.filter { $0.isRunning && $0.text("finding") != "cut_off" } }
     var down: [SummarizedResult] {
         self.all.filter { $0.hasFailed && ($0.isAboutBroker || $0.isBroker && !$0.isRunning) }
     }
     var starting: [SummarizedResult] { self.down.filter { $0.text("finding") == "starting" } }
     var objected: [SummarizedResult] { self.all.filter { $0.text("repair") == "start" && $0.text("objection") != "" } }
+
+    /// Brokers that are cut off together share a sentence.
+    var faults: [String] {
+        var seen: Set<String> = []
+        return self.all.filter(\.hasFailed).map(\.fault).filter { seen.insert($0).inserted }
+    }
 
     var toStart: [SummarizedResult] {
         self.all.filter { $0.startPosition >= 0 }.sorted { $0.startPosition < $1.startPosition }

@@ -8,11 +8,13 @@ import RunVocabulary
 ///
 /// It is part of an expression, so real runs, the simulator and the verifier all make the same calculation.
 package struct ProbeSummary: Sendable {
-    package static let all: [ProbeSummary] = [.zookeeper, .kraft, .kafka]
+    package static let all: [ProbeSummary] = [.zookeeper, .kraft, .kraftLog, .kafka]
 
     package let name: String
     package let text: String
     package let fields: [ProbeField]
+    /// Whether a list of nodes follows the results.
+    package let takesNodes: Bool
     /// The only result fields that the calculation is given, so that the verifier knows which ones matter.
     let inputs: Set<String>
     let declaration: CELFunctionDeclaration
@@ -23,13 +25,15 @@ package struct ProbeSummary: Sendable {
         of probe: ProbeDescriptor,
         _ text: String,
         inputs: Set<String>,
+        takesNodes: Bool = false,
         subject: @escaping @Sendable ([SummarizedResult]) -> Subject,
         fields: [SummaryField<Subject>]
     ) {
         (self.name, self.text, self.inputs) = (name, text, inputs.union(["problem", "target"]))
-        self.fields = fields.map(\.field)
+        (self.fields, self.takesNodes) = (fields.map(\.field), takesNodes)
         let type = ResultTypes.record(name, self.fields.map { ($0.name, $0.type) })
-        self.declaration = .function(name, [.list(.record(probe.resultType))], .record(type))
+        let nodes: [CELType] = takesNodes ? [.list(.record(ResultTypes.node))] : []
+        self.declaration = .function(name, [.list(.record(probe.resultType))] + nodes, .record(type))
         self.source = { SummaryFields(subject($0), fields) }
     }
 
@@ -37,22 +41,28 @@ package struct ProbeSummary: Sendable {
         self.all.first { $0.name == name }
     }
 
-    func value(of list: CELValue?) throws(CELEvaluationError) -> CELValue {
-        if let unknown = list?.uncertainty {
+    /// Takes the results, and the list of nodes if the summary has one.
+    func value(of arguments: [CELValue]) throws(CELEvaluationError) -> CELValue {
+        if let unknown = arguments.lazy.compactMap(\.uncertainty).first {
             return .unknown(unknown)
         }
         let mistake = CELEvaluationError(.hostFunction, "'\(self.name)' needs the results of a probe of nodes")
-        guard case .list(let elements)? = list else {
+        guard case .list(let elements)? = arguments.first else {
             throw mistake
         }
         var results: [SummarizedResult] = []
         for element in elements {
-            guard case .record(let record) = element, let result = SummarizedResult(record, inputs: self.inputs) else {
+            guard case .record(let record) = element, var result = SummarizedResult(record, inputs: self.inputs) else {
                 throw mistake
             }
             // Even a silent node has a problem, so this probe was not sent, as in a dry run.
             if let unknown = record["problem"]?.uncertainty, result.flag("answered") == nil {
                 return .unknown(unknown)
+            }
+            if case .list(let nodes)? = arguments.dropFirst().first {
+                result.isListed = nodes.contains {
+                    if case .record(let node) = $0 { node.identity == result.name } else { false }
+                }
             }
             results.append(result)
         }

@@ -10,6 +10,8 @@ struct SummarizedResult: Sendable {
     let node: CELValue
     /// The fields on which two results of this node disagree, and which are therefore unknown.
     var disputed: Set<String> = []
+    /// Whether the summary's list of nodes, if it has one, includes this node.
+    var isListed = true
     private let record: CELRecord
     private let inputs: Set<String>
 

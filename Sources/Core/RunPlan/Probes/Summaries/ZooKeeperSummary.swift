@@ -7,10 +7,16 @@ extension ProbeSummary {
         of: .zookeeper,
         "Summarizes the queries srvr, disk_epoch and cluster_id of an ensemble. If a member has several results, "
             + "the last one counts, and its data is known only if they agree.",
-        inputs: ["answered", "serving", "mode", "data", "epoch", "zxid", "cluster_id", "node_count"],
+        inputs: [
+            "answered", "serving", "mode", "data", "epoch", "zxid", "first_record_time", "last_record_time",
+            "cluster_id", "node_count",
+        ],
         subject: EnsembleResults.init,
         fields: [
             .flag("has_quorum", "Whether voters serve, and are a majority with the silent ones.", \.hasQuorum),
+            .flag("majority_runs", "Whether a majority of the voters answers.", \.majorityRuns),
+            .flag("majority_serves", "Whether a majority of the voters is seen to serve.", \.majorityServes),
+            .nodes("leaders", "The members that lead. The only voter also leads as a standalone server.", \.leaders),
             .flag("quorum_is_behind", "Whether a member outside the quorum has a later epoch.", \.isQuorumBehind),
             .flag(
                 "majority_has_data",
@@ -18,7 +24,17 @@ extension ProbeSummary {
                 \.majorityHasData
             ),
             .flag("can_rebuild", "Whether every disk is intact or empty, and a minority has data.", \.canRebuild),
-            .nodes("with_data", "The voters that have data, the newest first.", \.holders),
+            .nodes("with_data", "The voters that have data, by their last records, the newest first.", \.holders),
+            .text(
+                "data_risk",
+                "A sentence if an election could erase the records of a copy; otherwise empty.",
+                \.dataRisk
+            ),
+            .nodes(
+                "bare_majority",
+                "Just enough voters for a quorum: those with data first, and then empty ones.",
+                \.bareMajority
+            ),
             .nodes("empty", "The voters that have lost their data, by name.", \.empty),
             .flag("empty_are_down", "Whether all of those are down.") { $0.empty.allSatisfy(\.isDown) },
             .nodes("to_start", "The members that are down and have data, the newest first.") {
@@ -62,21 +78,57 @@ private struct EnsembleResults: Sendable {
         }
     }
 
-    private var voters: [SummarizedResult] { self.members.filter(\.isVoter) }
-    private var quorum: Int { Inventory.quorum(voters: self.voters.count) }
-    var leaders: [SummarizedResult] { self.members.filter { $0.text("mode") == "leader" } }
+    var voters: [SummarizedResult] { self.members.filter(\.isVoter) }
+    var quorum: Int { Inventory.quorum(voters: self.voters.count) }
+    var leaders: [SummarizedResult] {
+        self.members.filter { $0.text("mode") == "leader" || $0.text("mode") == "standalone" && self.voters.count == 1 }
+    }
     var holders: [SummarizedResult] { self.newestFirst.filter(\.isVoter) }
     var empty: [SummarizedResult] { self.voters.filter { $0.text("data") == "lost" }.sorted { $0.name < $1.name } }
+
+    var bareMajority: [SummarizedResult] { Array((self.holders + self.empty).prefix(self.quorum)) }
+    var majorityRuns: Bool { self.voters.count(where: \.isRunning) >= self.quorum }
+    var majorityServes: Bool { self.voters.count(where: \.isServing) >= self.quorum }
+    var dataRisk: String { self.divergence.map { [$0].sentences } ?? "" }
 
     /// A silent member does not count, because an empty one could vote in its place.
     var majorityHasData: Bool { self.holders.count { !$0.isSilent } >= self.quorum }
 
-    /// The members with data; ties go to the lowest name.
+    /// The members with data, by their last records; ties go to the later epoch, and then to the lowest name.
     var newestFirst: [SummarizedResult] {
         func rank(_ member: SummarizedResult) -> (Int64, Int64, String) {
-            (~(member.number("epoch") ?? 0), ~(member.number("zxid") ?? 0), member.name)
+            let epoch = member.number("epoch") ?? 0
+            return (~(member.number("zxid") ?? epoch << 32), ~epoch, member.name)
         }
         return self.members.filter { $0.text("data") == "intact" }.sorted { rank($0) < rank($1) }
+    }
+
+    /// Describes a copy that lacks the records of another and may still be elected, because ZooKeeper prefers the epoch.
+    private var divergence: String? {
+        func isGreater(_ one: Int64?, _ other: Int64?) -> Bool { one ?? .min > other ?? .max }
+        let holders = self.holders
+        for copy in holders {
+            for other in holders where other.name != copy.name {
+                let loss = "\(ProblemPhrase.dataRisk): the election of \(copy.name) would erase data on \(other.name)"
+                if isGreater(copy.number("first_record_time"), other.number("last_record_time")) {
+                    return "\(loss), because it began a new history after that member's last write"
+                }
+                // A member that has received a snapshot has no log, and so no time, until the next write.
+                if copy.number("first_record_time") != nil, other.number("first_record_time") == nil,
+                    other.number("last_record_time") == nil, !other.isServing,
+                    isGreater(copy.number("zxid").map { $0 >> 32 }, other.number("zxid").map { $0 >> 32 })
+                {
+                    return "\(ProblemPhrase.dataRisk): the election of \(copy.name) could erase data on \(other.name), "
+                        + "because its history began with an empty tree, and that member's last write has no time"
+                }
+                if isGreater(copy.number("epoch"), other.number("epoch")),
+                    isGreater(other.number("zxid"), copy.number("zxid"))
+                {
+                    return "\(loss), because it has a later epoch but a shorter history"
+                }
+            }
+        }
+        return nil
     }
 
     /// A member serves only within a quorum, whose other members we may be unable to reach.

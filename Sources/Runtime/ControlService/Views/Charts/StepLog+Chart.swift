@@ -110,7 +110,7 @@ extension StepLog {
             latest[[visit.owner, visit.element]] = visit
         }
         let results = latest.values.sorted { ($0.start, $0.label.key) < ($1.start, $1.label.key) }
-        let succeeded = results.count { $0.outcome == .succeeded }
+        let succeeded = results.count { $0.outcome == .succeeded || $0.isExpectedTimeout }
         let isOneLoop = results.allSatisfy { $0.owner == last.owner }
         let isInnerLoop = last.owner.map { self.visits[$0].isInLoop } ?? false
         let total = isOneLoop && !isInnerLoop ? last.iteration?.total : nil

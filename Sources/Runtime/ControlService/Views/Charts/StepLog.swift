@@ -34,7 +34,12 @@ struct StepLog: Sendable {
         var isGroup: Bool { !self.label.state.action.regions.isEmpty }
         var isReversal: Bool { self.label.role == .undo || self.label.role == .cleanup }
         var isWritten: Bool { self.label.state.origin != .implied }
-        var hasFailed: Bool { self.outcome.map { ![.succeeded, .skipped, .cancelled].contains($0) } ?? false }
+        var isExpectedTimeout: Bool { self.outcome.map { self.label.isExpectedTimeout($0) } ?? false }
+
+        var hasFailed: Bool {
+            let hasFailed = self.outcome.map { ![.succeeded, .skipped, .cancelled].contains($0) } ?? false
+            return hasFailed && !self.isExpectedTimeout
+        }
 
         /// The title without the iteration.
         var title: String { self.label.words }
@@ -148,7 +153,8 @@ struct StepLog: Sendable {
         self.open.remove(index)
         self.visits[index].end = now
         self.visits[index].outcome = outcome
-        self.visits[index].state = outcome?.rawValue ?? "interrupted"
+        let isExpected = self.visits[index].isExpectedTimeout
+        self.visits[index].state = isExpected ? "timed_out_as_expected" : outcome?.rawValue ?? "interrupted"
     }
 
     private mutating func updateActivities(at now: Int64, isPaused: Bool) {

@@ -1,0 +1,73 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KafkaAssessment
+import ProbeKafka
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// The partitions that had records when their brokers were last seen running.
+struct SeenRecords: Sendable {
+    var partitions: [Int32: Set<String>] = [:]
+    var readAt: ContinuousClock.Instant?
+    /// The brokers whose port is closed. The directories of the others have changed since.
+    var closed: Set<Int32> = []
+
+    func expected(on broker: Int32) -> Set<String> {
+        self.closed.contains(broker) ? self.partitions[broker] ?? [] : []
+    }
+}
+
+/// Finds out which disks have records.
+extension KafkaObserver {
+    private static let sizesLifetime = Duration.seconds(60)
+
+    /// Lets a monitor remember which of each broker's partitions have records on any replica.
+    func rememberRecords(of servers: [Server]) async {
+        let (memory, now) = (self.runner.kafkaMemory, ContinuousClock.now)
+        let running = servers.indices.filter { servers[$0].isBroker && servers[$0].isUp && servers[$0].id != nil }
+        let isDue = memory.update(self.key) { $0.records.readAt.map { now - $0 > Self.sizesLifetime } ?? true }
+        guard self.isMonitor, isDue, !running.isEmpty else {
+            return
+        }
+        let timeout = Milliseconds(self.timeout.count / 8)
+        let sizes: [[String: Int64]?] = await self.each(running.indices) { index in
+            let node = self.nodes[running[index]]
+            let probe = try? self.runner.probe(of: node, asking: [.metadata], in: self.inventory, timeout)
+            return await probe?.partitionSizes(using: self.runner.prober)
+        }
+        let filled = Set(sizes.lazy.compactMap { $0 }.joined().filter { $0.value > 0 }.map(\.key))
+        memory.update(self.key) { seen in
+            seen.records.readAt = now
+            for case (let id?, let own?) in zip(running.map { servers[$0].id }, sizes) {
+                seen.records.partitions[id] = filled.intersection(own.keys)
+            }
+        }
+    }
+
+    /// Reads the copies of the voters that run, if the start of another voter depends on them.
+    func readingRunningCopies(in observations: KafkaObservations) async -> [Server] {
+        await self.each(observations.servers.indices) { index in
+            let (server, node) = (observations.servers[index], self.nodes[index])
+            guard server.isVoter, server.port == .open, observations.needsRunningCopies(isKRaft: !node.isMemberOnly)
+            else {
+                return server
+            }
+            return await self.readingCopy(of: server, node, Milliseconds(self.timeout.count / 4))
+        }
+    }
+
+    /// Reads a ZooKeeper member's disk, or a KRaft voter's metadata log.
+    func readingCopy(of server: Server, _ node: Node, _ timeout: Milliseconds) async -> Server {
+        var server = server
+        if node.isMemberOnly {
+            let facts = await self.runner.ask(.zookeeper([.diskEpoch]), of: node, in: self.inventory, timeout)
+            server.take(memberDisk: facts)
+        } else if server.isVoter, node.metadataDirectory != nil {
+            let facts = await self.runner.askKRaftLog(ProbeCall(.kraftLog, [:]), of: node, in: self.inventory, timeout)
+            server.metadataLog = MetadataLog(facts)
+        }
+        return server
+    }
+}

@@ -1,0 +1,69 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Determines whether the start of a voter could lose the records of ZooKeeper or of KRaft's metadata log.
+struct VoterCopies {
+    private let voters: [KafkaObservations.Server]
+    private let hasQuorum: Bool
+
+    init(_ cluster: KafkaObservations) {
+        (self.voters, self.hasQuorum) = (cluster.servers.filter(\.isVoter), cluster.hasQuorum == true)
+    }
+
+    /// Whether voters may be started at all.
+    ///
+    /// While a voter of a lost quorum cannot be read, a majority of all must have data. Kafka does not start on an
+    /// unformatted directory, so a directory that is not configured counts as data.
+    var allowStarts: Bool {
+        let readable = self.voters.filter(\.isReadable)
+        let hasMajority = readable.count { !$0.isEmpty } * 2 > self.voters.count
+        let hasEmptyLog = readable.contains { $0.metadataLog == .empty }
+        return self.hasQuorum || hasMajority || readable.count == self.voters.count && !hasEmptyLog
+    }
+
+    /// The risk that every run must show to a person before it starts this voter.
+    func risk(of server: KafkaObservations.Server) -> String? {
+        guard server.isVoter else {
+            return nil
+        }
+        let copies = MetadataCopies(self.voters.compactMap { voter in voter.metadataLog.map { (voter.name.text, $0) } })
+        let newest = self.voters.first { $0.name.text == copies.newestFirst.first }
+        guard let empty = self.runningEmpty, let newest, newest.metadataLog != server.metadataLog else {
+            return copies.risk
+        }
+        return copies.risk
+            ?? "\(ProblemPhrase.dataRisk): \(empty.name) runs without metadata, and could elect \(server.name), "
+            + "whose log is older than that of \(newest.name)"
+    }
+
+    /// The reason that the start of this voter is not unattended.
+    func doubt(about server: KafkaObservations.Server) -> String? {
+        switch server.metadataLog {
+        case .empty: return "the metadata log of \(server.name) has no record"
+        case .unknown(let reason): return "the metadata log of \(server.name) is unknown: \(reason)"
+        case .copy, nil: break
+        }
+        guard server.isVoter, !self.hasQuorum else {
+            return nil
+        }
+        if self.voters.count(where: \.isEmpty) * 2 >= self.voters.count {
+            return "the voters that have their data are no majority"
+        }
+        return self.runningEmpty.map { "\($0.name) runs without data, and could elect a stale copy" }
+    }
+
+    private var runningEmpty: KafkaObservations.Server? {
+        self.hasQuorum ? nil : self.voters.first { $0.isEmpty && ($0.port == .open || $0.isRunning == true) }
+    }
+}
+
+extension KafkaObservations.Server {
+    fileprivate var isEmpty: Bool { self.storage == .empty || self.metadataLog == .empty }
+
+    fileprivate var isReadable: Bool {
+        if case .unknown = self.metadataLog { false } else { self.port != .silent && self.storage != .unknown }
+    }
+}

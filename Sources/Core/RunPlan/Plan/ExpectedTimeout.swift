@@ -1,0 +1,16 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+extension RunBinding {
+    /// Whether the outcome is the timeout of a wait with its own `if_timed_out: continue`, which is not a failure.
+    package func isExpectedTimeout(_ outcome: Outcome, of state: PlanState) -> Bool {
+        guard outcome == .timedOut, case .wait(let action) = state.action, self.follows(.expectsTimeoutsOfWaits) else {
+            return false
+        }
+        let routes = state.routes
+        return routes.timedOut == routes.succeeded && routes.timedOut != .fail
+            && (routes.timedOut != routes.failed || action.statesTimeoutRoute == true)
+    }
+}

@@ -1,0 +1,79 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KafkaAssessment
+import RunPlan
+import RunVocabulary
+import Testing
+
+@Suite struct CopyTests {
+    private static let new = MetadataLog.copy(epoch: 5, offset: 900)
+    private static let old = MetadataLog.copy(epoch: 4, offset: 700)
+
+    private static func assessment(_ states: [TrueCluster.State], logs: [MetadataLog]) -> KafkaAssessment {
+        var cluster = TrueCluster(states)
+        cluster.isCombined = true
+        var observations = cluster.observations
+        for (index, log) in logs.enumerated() { observations.servers[index].metadataLog = log }
+        return KafkaAssessment(observations)
+    }
+
+    @Test func `voters with records are started without a question`() {
+        let assessment = Self.assessment([.crashed, .crashed, .up], logs: [Self.new, Self.old, Self.old])
+        #expect(assessment.startOrder == ["b0", "b1"])
+        #expect(assessment.findings.values.compactMap(\.objection) == [])
+    }
+
+    @Test func `no voter is started while a majority has no record`() {
+        let assessment = Self.assessment([.crashed, .crashed, .crashed], logs: [Self.new, .empty, .empty])
+        #expect(assessment.startOrder == [] && assessment.focus == .quorum)
+        #expect(assessment.findings["b1"]?.kind == .emptyDisk)
+    }
+
+    @Test func `beside a quorum, an empty or unknown log only asks`() {
+        for log in [MetadataLog.empty, .unknown("it is corrupt")] {
+            let finding = Self.assessment([.crashed, .up, .up], logs: [log, Self.new, Self.new]).findings["b0"]
+            #expect(finding?.repair == .start && finding?.dataRisk == nil)
+            #expect(finding?.objection?.hasPrefix("the metadata log of b0") == true)
+        }
+    }
+
+    @Test func `a quorum with a later epoch and a shorter log endangers the copy that joins it`() {
+        let met = MetadataLog.copy(epoch: 9, offset: 20)
+        let finding = Self.assessment([.crashed, .up, .up], logs: [Self.new, met, met]).findings["b0"]
+        #expect(finding?.dataRisk?.contains("would erase metadata on b0") == true)
+    }
+
+    @Test func `beside an empty voter that runs, the stale copy is a risk and starts last`() {
+        let assessment = Self.assessment([.crashed, .crashed, .up], logs: [Self.old, Self.new, .empty])
+        #expect(assessment.startOrder == ["b1", "b0"])
+        #expect(assessment.findings["b0"]?.dataRisk?.contains("b2 runs without metadata") == true)
+        #expect(assessment.findings["b1"]?.dataRisk == nil && assessment.findings["b1"]?.objection != nil)
+    }
+
+    @Test func `the last ZooKeeper member with data is not started unattended`() {
+        let servers = ["intact", "lost", "lost"].enumerated().map { index, data in
+            var server = KafkaObservations.Server(TrueCluster.name(index), isBroker: false, isVoter: true)
+            (server.port, server.service) = (.refused, .crashed)
+            server.take(memberDisk: ["data": .string(data)])
+            return server
+        }
+        var observations = KafkaObservations(servers: servers, hasQuorum: false)
+        observations.topics = [:]
+        #expect(
+            KafkaAssessment(observations).findings["b0"]?.objection == "the voters that have their data are no majority"
+        )
+    }
+
+    @Test(arguments: [[TrueCluster.State.crashed, .up, .up], [.crashed, .crashed, .crashed]])
+    func `missing records ask, are no empty disk, and are a risk if the broker could lead`(states: [TrueCluster.State])
+    {
+        var observations = TrueCluster(states).observations
+        let problem = "its disks have no records of t0-0, which had some when last seen"
+        observations.servers[0].take(storage: ["lacking_partitions": .strings(["t0-0"]), "problem": .string(problem)])
+        let finding = KafkaAssessment(observations).findings["b0"]
+        #expect(finding?.kind == .crashed && finding?.repair == .start)
+        #expect(finding?.objection?.contains(problem) == true)
+        #expect((finding?.dataRisk != nil) == (states[1] == .crashed))
+    }
+}
