@@ -166,7 +166,7 @@ steps:
 
   - id: recover_brokers
     title: Start the brokers, one at a time
-    for_each: { as: node, in: fallen }
+    for_each: { as: node, in: fallen, keep_going: true }
     steps:
       - id: take_load
         title: Give the recovered brokers time to take their load, unless writes are refused

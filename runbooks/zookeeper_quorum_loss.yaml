@@ -83,9 +83,10 @@ steps:
     then:
       # Otherwise the quorum formed without the data, and a member outside it may have the last copy.
       - title: The quorum has the newest data
-        ensure: "!found.quorum_is_behind"
+        ensure: "!found.quorum_is_behind && found.data_risk == ''"
         else: &unsafe >-
-          No action taken on ${{ cluster.name }}: no safe recovery is known for these members. ${{ found.report }}
+          No action taken on ${{ cluster.name }}: no safe recovery is known for these members.
+          ${{ (found.data_risk + ' ' + found.report).trim() }}
       - title: The other members can be checked
         ensure: size(found.unreadable) == 0
         else:

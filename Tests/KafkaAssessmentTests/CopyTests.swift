@@ -44,6 +44,30 @@ import Testing
         #expect(finding?.dataRisk?.contains("would erase metadata on b0") == true)
     }
 
+    @Test(arguments: [1, 5] as [Int64])
+    func `a copy that is ahead of the quorum is endangered by it`(epoch: Int64) {
+        let (own, met) = (MetadataLog.copy(epoch: epoch, offset: 900), MetadataLog.copy(epoch: 1, offset: 20))
+        let finding = Self.assessment([.crashed, .up, .up], logs: [own, met, met]).findings["b0"]
+        #expect(finding?.dataRisk?.contains("could erase metadata on b0") == true)
+        #expect(Self.assessment([.crashed, .up, .up], logs: [met, own, own]).findings["b0"]?.objection == nil)
+    }
+
+    @Test(arguments: [100, 900] as [Int64], [true, false])
+    func `a ZooKeeper quorum whose history began after a member's last write endangers it`(began: Int64, votes: Bool) {
+        let servers = (0..<3).map { (index: Int) -> KafkaObservations.Server in
+            var server = KafkaObservations.Server(TrueCluster.name(index), isBroker: false, isVoter: votes || index > 0)
+            (server.port, server.isListed, server.service) =
+                index == 0 ? (.refused, false, .crashed) : (.open, true, nil)
+            var facts: [String: Fact] = ["data": .string("intact"), "epoch": .int(1), "zxid": .int(7)]
+            facts["first_record_time"] = .int(index == 0 ? 100 : began)
+            facts["last_record_time"] = .int(index == 0 ? 500 : 1000)
+            server.take(memberDisk: facts)
+            return server
+        }
+        let finding = KafkaAssessment(KafkaObservations(servers: servers, hasQuorum: true)).findings["b0"]
+        #expect(finding?.repair == .start && (finding?.dataRisk != nil) == (began > 500))
+    }
+
     @Test func `beside an empty voter that runs, the stale copy is a risk and starts last`() {
         let assessment = Self.assessment([.crashed, .crashed, .up], logs: [Self.old, Self.new, .empty])
         #expect(assessment.startOrder == ["b1", "b0"])

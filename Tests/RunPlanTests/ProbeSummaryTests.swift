@@ -85,6 +85,15 @@ import Testing
         }
     }
 
+    @Test func `an observer with later records than every voter is a risk`() throws {
+        let voters = [Self.disk(epoch: 1, zxid: 5), Self.disk(epoch: 1, zxid: 9), Self.lost]
+        let ahead = "b would erase data on d, because that observer has later records, and no vote"
+        for (zxid, risk) in [(Int64(9), nil), (10, ahead)] as [(Int64, String?)] {
+            let summary = try Self.summary("zookeeper_summary", voters + [Self.disk(epoch: 1, zxid: zxid)])
+            #expect(summary["data_risk"] == Self.risk(risk))
+        }
+    }
+
     @Test func `a majority counts only voters, and a standalone server leads only as the single voter`() throws {
         let electing: Facts = ["answered": .bool(true), "serving": .bool(false)]
         let table: [(members: [Facts], runs: Bool, serves: Bool, leaders: String)] = [

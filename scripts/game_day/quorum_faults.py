@@ -159,7 +159,8 @@ class ControllersReformatted(EmptyVoters):
         super().inject()
         # Kafka has no supported recovery, so the daemon must start nothing.
         self.broken = set()
-        self.cause = "has lost its metadata log" + "".join(f".*{host} has no record" for host in self.empty)
+        # The names of the nodes end as those of their hosts do.
+        self.cause = "has lost its metadata log" + "".join(f".*{host[-1]} has no record" for host in self.empty)
 
     def needs_manual_repair(self) -> bool:
         return self.is_cause_named()

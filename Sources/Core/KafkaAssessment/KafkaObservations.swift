@@ -49,6 +49,8 @@ package struct KafkaObservations: Hashable, Sendable {
         package var lacksRecords = false
         /// A KRaft voter's copy of the metadata log, if it was read.
         package var metadataLog: MetadataLog?
+        /// The result of a ZooKeeper member's query `disk_epoch`, if it has data.
+        private(set) var memberDisk: [String: Fact]?
         package var usedPercent: Int64?
         /// The paths of its offline log directories, if it has named them.
         package var failedDirectories: [String] = []
@@ -93,6 +95,7 @@ package struct KafkaObservations: Hashable, Sendable {
         package mutating func take(memberDisk facts: [String: Fact]) {
             let data = facts["data"]?.text
             self.storage = data == "intact" ? .own : data == "lost" ? .empty : .unknown
+            self.memberDisk = data == "intact" ? facts : nil
             self.storageText = data.map { "its data is \($0)" } ?? facts["problem"]?.text ?? ""
         }
     }
@@ -165,10 +168,8 @@ package struct KafkaObservations: Hashable, Sendable {
         (self.servers, self.hasQuorum) = (servers, hasQuorum)
     }
 
-    /// Whether the logs of running voters decide about a start: a voter is down, and the others could elect or erase it.
-    ///
-    /// A ZooKeeper member refuses to join a quorum with an earlier epoch, but a KRaft controller does not.
-    package func needsRunningCopies(isKRaft: Bool) -> Bool {
-        self.servers.contains { $0.isVoter && $0.port == .refused } && (isKRaft || self.hasQuorum != true)
+    /// Whether the copies of the running voters decide about a start, because they could elect or erase one that is down.
+    package var needsRunningCopies: Bool {
+        self.servers.contains { ($0.isVoter || !$0.isBroker) && $0.port == .refused }
     }
 }

@@ -46,7 +46,10 @@ struct ServerAssessment {
                 "\(name) is down with an empty disk" + (server.storageText.isEmpty ? "" : " (\(server.storageText))")
             return KafkaFinding(.emptyDisk, text, repair: server.isBroker ? .format : nil)
         case .unknown:
-            return KafkaFinding(.unknownData, "\(name) is down, and may not have its data: \(server.storageText)")
+            let text = "\(name) is down, and may not have its data: \(server.storageText)"
+            var finding = KafkaFinding(.unknownData, text)
+            finding.dataRisk = VoterCopies(self.cluster).risk(of: server)
+            return finding
         case .own, .unconfigured: break
         }
         // Only a leader can give a voter its log back, and until then its vote could elect a stale copy.

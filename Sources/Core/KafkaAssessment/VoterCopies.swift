@@ -6,10 +6,12 @@ import RunVocabulary
 
 /// Determines whether the start of a voter could lose the records of ZooKeeper or of KRaft's metadata log.
 struct VoterCopies {
+    private let servers: [KafkaObservations.Server]
     private let voters: [KafkaObservations.Server]
     private let hasQuorum: Bool
 
     init(_ cluster: KafkaObservations) {
+        self.servers = cluster.servers
         (self.voters, self.hasQuorum) = (cluster.servers.filter(\.isVoter), cluster.hasQuorum == true)
     }
 
@@ -24,18 +26,31 @@ struct VoterCopies {
         return self.hasQuorum || hasMajority || readable.count == self.voters.count && !hasEmptyLog
     }
 
-    /// The risk that every run must show to a person before it starts this voter.
+    /// The risk that every run must show to a person before it starts this server.
     func risk(of server: KafkaObservations.Server) -> String? {
-        guard server.isVoter else {
-            return nil
+        guard server.memberDisk == nil else {
+            let copies = self.servers.compactMap(\.zooKeeperCopy)
+            return ZooKeeperCopy.risk(among: copies, to: self.hasQuorum ? server.name.text : nil)
         }
-        let copies = MetadataCopies(self.voters.compactMap { voter in voter.metadataLog.map { (voter.name.text, $0) } })
+        return server.isVoter ? self.riskToMetadata(of: server) : nil
+    }
+
+    private func riskToMetadata(of server: KafkaObservations.Server) -> String? {
+        // Beside a quorum, only this log and those of the quorum meet.
+        let meeting = self.voters.filter { !self.hasQuorum || $0.port == .open || $0.name == server.name }
+        let copies = MetadataCopies(meeting.compactMap { voter in voter.metadataLog.map { (voter.name.text, $0) } })
+        if let risk = copies.risk {
+            return risk
+        }
+        if self.hasQuorum, copies.isAheadOfAll(server.name.text) {
+            return "\(ProblemPhrase.dataRisk): the quorum could erase metadata on \(server.name), whose log is "
+                + "ahead of its own"
+        }
         let newest = self.voters.first { $0.name.text == copies.newestFirst.first }
         guard let empty = self.runningEmpty, let newest, newest.metadataLog != server.metadataLog else {
-            return copies.risk
+            return nil
         }
-        return copies.risk
-            ?? "\(ProblemPhrase.dataRisk): \(empty.name) runs without metadata, and could elect \(server.name), "
+        return "\(ProblemPhrase.dataRisk): \(empty.name) runs without metadata, and could elect \(server.name), "
             + "whose log is older than that of \(newest.name)"
     }
 
@@ -62,6 +77,15 @@ struct VoterCopies {
 
 extension KafkaObservations.Server {
     fileprivate var isEmpty: Bool { self.storage == .empty || self.metadataLog == .empty }
+
+    fileprivate var zooKeeperCopy: ZooKeeperCopy? {
+        self.memberDisk.map { facts in
+            ZooKeeperCopy(self.name.text, isVoter: self.isVoter, isServing: self.port == .open && self.isListed == true)
+            {
+                if case .int(let number)? = facts[$0] { number } else { nil }
+            }
+        }
+    }
 
     fileprivate var isReadable: Bool {
         if case .unknown = self.metadataLog { false } else { self.port != .silent && self.storage != .unknown }

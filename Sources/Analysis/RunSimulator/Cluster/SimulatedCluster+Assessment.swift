@@ -67,7 +67,7 @@ extension SimulatedCluster {
     ) -> KafkaObservations.Server {
         var server = server
         guard let node = self.inventory[server.name], server.port != .silent,
-            server.port == .refused || server.isVoter && cluster.needsRunningCopies(isKRaft: !node.has(.zookeeper))
+            server.port == .refused || server.isVoter && cluster.needsRunningCopies
         else {
             return server
         }

@@ -41,6 +41,14 @@ package struct MetadataCopies: Sendable {
     /// The voters by their last records; ties go to the lowest name.
     package var newestFirst: [String] { self.copies.map(\.name) }
 
+    /// Whether a voter's last record is later than that of every other copy.
+    package func isAheadOfAll(_ name: String) -> Bool {
+        guard self.copies.count > 1, self.copies[0].name == name else {
+            return false
+        }
+        return (self.copies[1].epoch, self.copies[1].offset) < (self.copies[0].epoch, self.copies[0].offset)
+    }
+
     /// The risk that the newest copy is not the longest, as after empty controllers have elected each other.
     package var risk: String? {
         guard let newest = self.copies.first, let longer = self.copies.first(where: { $0.offset > newest.offset })

@@ -50,7 +50,7 @@ extension KafkaObserver {
     func readingRunningCopies(in observations: KafkaObservations) async -> [Server] {
         await self.each(observations.servers.indices) { index in
             let (server, node) = (observations.servers[index], self.nodes[index])
-            guard server.isVoter, server.port == .open, observations.needsRunningCopies(isKRaft: !node.isMemberOnly)
+            guard server.isVoter, server.port == .open, observations.needsRunningCopies
             else {
                 return server
             }

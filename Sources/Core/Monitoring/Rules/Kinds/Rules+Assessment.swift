@@ -71,8 +71,8 @@ extension Rules {
     struct DataRisk: Rule {
         let name = "risk to data"
         let text =
-            "A run pauses before a start that could make a stale Kafka replica lead, unless an approver has seen that "
-            + "very risk."
+            "A run pauses before a start that could make a stale Kafka replica lead or erase a voter's copy, unless an "
+            + "approver has seen that very risk."
 
         func answer(to command: PendingCommand) -> Answer {
             guard let node = command.run.assessedNode(of: command.act),
@@ -82,10 +82,9 @@ extension Rules {
             else {
                 return .pass
             }
-            return .ask(
-                "\(risk). Going on with the start of \(node.name) accepts that loss, so bring back "
-                    + "the other brokers first if you can"
-            )
+            let advice =
+                node.has(.kafkaBroker) ? "bring back the other brokers first if you can" : "back up the copies first"
+            return .ask("\(risk). Going on with the start of \(node.name) accepts that loss, so \(advice)")
         }
     }
 }

@@ -89,46 +89,23 @@ private struct EnsembleResults: Sendable {
     var bareMajority: [SummarizedResult] { Array((self.holders + self.empty).prefix(self.quorum)) }
     var majorityRuns: Bool { self.voters.count(where: \.isRunning) >= self.quorum }
     var majorityServes: Bool { self.voters.count(where: \.isServing) >= self.quorum }
-    var dataRisk: String { self.divergence.map { [$0].sentences } ?? "" }
+
+    var dataRisk: String {
+        let copies = self.members.filter { $0.text("data") == "intact" }.map(Self.copy)
+        return ZooKeeperCopy.risk(among: copies).map { [$0].sentences } ?? ""
+    }
 
     /// A silent member does not count, because an empty one could vote in its place.
     var majorityHasData: Bool { self.holders.count { !$0.isSilent } >= self.quorum }
 
-    /// The members with data, by their last records; ties go to the later epoch, and then to the lowest name.
+    /// The members with data, by their last records.
     var newestFirst: [SummarizedResult] {
-        func rank(_ member: SummarizedResult) -> (Int64, Int64, String) {
-            let epoch = member.number("epoch") ?? 0
-            return (~(member.number("zxid") ?? epoch << 32), ~epoch, member.name)
-        }
-        return self.members.filter { $0.text("data") == "intact" }.sorted { rank($0) < rank($1) }
+        let copies = self.members.filter { $0.text("data") == "intact" }.map { (member: $0, copy: Self.copy(on: $0)) }
+        return copies.sorted { $0.copy.isNewer(than: $1.copy) }.map(\.member)
     }
 
-    /// Describes a copy that lacks the records of another and may still be elected, because ZooKeeper prefers the epoch.
-    private var divergence: String? {
-        func isGreater(_ one: Int64?, _ other: Int64?) -> Bool { one ?? .min > other ?? .max }
-        let holders = self.holders
-        for copy in holders {
-            for other in holders where other.name != copy.name {
-                let loss = "\(ProblemPhrase.dataRisk): the election of \(copy.name) would erase data on \(other.name)"
-                if isGreater(copy.number("first_record_time"), other.number("last_record_time")) {
-                    return "\(loss), because it began a new history after that member's last write"
-                }
-                // A member that has received a snapshot has no log, and so no time, until the next write.
-                if copy.number("first_record_time") != nil, other.number("first_record_time") == nil,
-                    other.number("last_record_time") == nil, !other.isServing,
-                    isGreater(copy.number("zxid").map { $0 >> 32 }, other.number("zxid").map { $0 >> 32 })
-                {
-                    return "\(ProblemPhrase.dataRisk): the election of \(copy.name) could erase data on \(other.name), "
-                        + "because its history began with an empty tree, and that member's last write has no time"
-                }
-                if isGreater(copy.number("epoch"), other.number("epoch")),
-                    isGreater(other.number("zxid"), copy.number("zxid"))
-                {
-                    return "\(loss), because it has a later epoch but a shorter history"
-                }
-            }
-        }
-        return nil
+    private static func copy(on member: SummarizedResult) -> ZooKeeperCopy {
+        ZooKeeperCopy(member.name, isVoter: member.isVoter, isServing: member.isServing) { member.number($0) }
     }
 
     /// A member serves only within a quorum, whose other members we may be unable to reach.
