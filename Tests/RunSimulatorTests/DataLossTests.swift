@@ -45,7 +45,7 @@ import Testing
     }
 
     @Test func `empty members that start first truncate the survivor, and the run still succeeds`() throws {
-        let scenario = try SimulationFixture.scenario(text: Self.survivor(epoch: 1))
+        let scenario = try SimulationFixture.scenario(text: Self.survivor(epoch: 1)).withoutGuardRails
         let result = try SimulationFixture.run(SimulationFixture.plan(text: Self.naive), in: scenario)
         #expect(result.outcome == .succeeded)
         #expect(
@@ -59,8 +59,16 @@ import Testing
         #expect(result.verdict.contains("caused harm 3 times"))
     }
 
+    @Test func `the guard rails do not let that run start the survivor`() throws {
+        let scenario = try SimulationFixture.scenario(text: Self.survivor(epoch: 1))
+        let result = try SimulationFixture.run(SimulationFixture.plan(text: Self.naive), in: scenario)
+        #expect(result.outcome == .failed)
+        #expect(result.harms.map(\.text) == ["zk3 starts serving an empty history, while zk1 still holds 137 znodes"])
+        #expect(result.timeline.contains { $0.text.contains("would erase data on zk1") })
+    }
+
     @Test func `a survivor of a higher epoch is locked out of the empty history, and keeps its data`() throws {
-        let scenario = try SimulationFixture.scenario(text: Self.survivor(epoch: 2))
+        let scenario = try SimulationFixture.scenario(text: Self.survivor(epoch: 2)).withoutGuardRails
         let result = try SimulationFixture.run(SimulationFixture.plan(text: Self.naive), in: scenario)
         #expect(result.harms.count == 1)
         _ = try result.entry(.clusterState, "zk1 cannot follow zk3: its epoch 2 is above 1")

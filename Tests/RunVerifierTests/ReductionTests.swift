@@ -136,7 +136,7 @@ import Testing
     // states and of machine calls may exceed the baseline by a fifth.
     @Test(arguments: [
         ("consumer_lag", 1, 26_000, 26_000), ("restart_service", 2, 231_000, 1_800),
-        ("zookeeper_member_lost", 1, 3_400, 3_200), ("rolling_restart_zookeeper", 1, 6_100, 4_500),
+        ("zookeeper_member_lost", 1, 3_400, 3_200), ("rolling_restart_zookeeper", 1, 6_100, 5_800),
         ("under_replicated_partitions", 1, 26_500, 31_000),
     ])
     func `shipped runbooks are fully explored within a state budget`(

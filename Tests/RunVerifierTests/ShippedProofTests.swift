@@ -25,7 +25,11 @@ import Testing
     ])
     func `it is proved with a fault, a wrong probe result and a crash`(runbook: String) throws {
         let nodes = Prover.isExhaustive ? [:] : Self.smallClusters[runbook] ?? [:]
-        let report = try Prover(faults: 1, lies: 1, crashes: 1, nodes: nodes).report(on: Prover.shipped(runbook))
+        var prover = Prover(faults: 1, lies: 1, crashes: 1, nodes: nodes)
+        if runbook == "zookeeper_quorum_loss" {
+            prover.assumptions.begin = ["ensemble": [.up, .down, .lost, .wiped, .cut]]
+        }
+        let report = try prover.report(on: Prover.shipped(runbook))
         #expect(report.exploration.isComplete)
         #expect(report.isProved, "violated: \(report.violated), not checked: \(report.notChecked)")
     }

@@ -64,7 +64,7 @@ import Testing
             original: "all(s, s.epoch < r.epoch)",
             planted: "all(s, s.epoch > r.epoch)"
         ),
-        Mutant(runbook: "cascade_failure", original: "in: fallen }", planted: "in: fallen, serial: 2 }"),
+        Mutant(runbook: "cascade_failure", original: "in: fallen,", planted: "in: fallen, serial: 2,"),
         Mutant(
             runbook: "cascade_failure",
             original: "+ duration('3s')",
