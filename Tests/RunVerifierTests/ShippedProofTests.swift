@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunVerifier
+import RunVocabulary
 import Testing
 
 /// Proves the shipped runbooks under faults.
