@@ -11,7 +11,7 @@ import RunVocabulary
 struct SeenRecords: Sendable {
     var partitions: [Int32: Set<String>] = [:]
     var readAt: ContinuousClock.Instant?
-    /// The brokers whose port is closed. The directories of the others have changed since.
+    /// The brokers whose port is closed; the directories of the others have changed since.
     var closed: Set<Int32> = []
 
     func expected(on broker: Int32) -> Set<String> {
