@@ -45,7 +45,7 @@ extension OnKubernetes {
 
         strimzi.brokers.change { $0.voters = [(3, 0), (4, 200), (5, 60_000)] }
         let refused = try await Selfheal.run(strimzi.restartArguments(4))
-        #expect(refused.status != 0 && refused.complaint.contains("1 of 3 controllers are serving"), "\(refused)")
+        #expect(refused.status != 0 && refused.complaint.contains("1 of 2 controllers serving"), "\(refused)")
         #expect(try await !strimzi.isMarked(4))
         strimzi.brokers.change { $0.voters = [(3, 0), (4, 200), (5, 200)] }
 
