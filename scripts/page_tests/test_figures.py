@@ -64,12 +64,9 @@ class Faults:
         clusters = [
             tables(f"docs/kafka-fault-tests.md#kafka-390-with-{mode}")[0] for mode in ("zookeeper", "combined-nodes")
         ]
-        self.rows = [each for table in clusters for each in table if each["Result"] != "baseline"]
+        self.rows = [each for table in clusters for each in table]
         self.results = Counter(each["Result"] for each in self.rows)
         self.paged = Counter(each["Result"] for each in self.rows if each["Page"] != "-")
-        # These are the seconds without writes in each cluster, after two brokers were killed.
-        self.selfheal = [row(table, "Fault", "Two brokers killed")["No writes"] for table in clusters]
-        self.script = [row(table, "Result", "baseline")["No writes"] for table in clusters]
 
 
 def claims() -> Iterator[tuple[str, str]]:
@@ -81,8 +78,11 @@ def claims() -> Iterator[tuple[str, str]]:
     yield FAULTS, f"left {results['paged']} to the operator, and only warned of {results['warned']}."
     yield FAULTS, f"{faults.paged.total()} of the {count} paged someone, including {faults.paged['alone']} that"
     yield FAULTS, f"lost {row(tables(FAULTS)[1], 'Goal', 'No record is lost')['Seen']} acknowledged records"
-    yield FAULTS, "two killed brokers, writes stopped for {} seconds with ZooKeeper and {}".format(*faults.selfheal)
-    yield FAULTS, "for {} and {} seconds when a script".format(*faults.script)
+    link = "docs/kafka-fault-tests.md#beside-a-script"
+    own = [each["Selfheal"] for each in tables(link)[0]]
+    script = [each["A script that starts both at once"] for each in tables(link)[0]]
+    yield link, "two killed brokers, writes stopped for {} seconds with ZooKeeper and {}".format(*own)
+    yield link, "for {} and {} seconds when a script".format(*script)
     link = "docs/kafka/incidents.md#can-starting-a-broker-lose-records"
     yield link, "lost " + quote(link, r"\d+ records")
 
@@ -175,8 +175,9 @@ class Sources(unittest.TestCase):
         self.assertEqual(totals, counted | {"all": (len(faults.rows), faults.paged.total())})
         lost = sum(int(each["Lost"]) for each in faults.rows)
         self.assertRegex(row(tables(FAULTS)[1], "Goal", "No record is lost")["Seen"], f"^{lost} of ")
-        self.assertIn("for {} seconds with ZooKeeper and {} with KRaft".format(*faults.selfheal), section(FAULTS))
-        self.assertIn("for {} and {} when a script".format(*faults.script), section(FAULTS))
+        for each in tables("docs/kafka-fault-tests.md#beside-a-script")[0]:
+            ratio = number(each["Selfheal"]) / number(each["A script that starts both at once"])
+            self.assertEqual(each["Ratio"], f"{ratio:.1f}")
 
     def test_a_ratio_is_the_quotient_of_two_rates_in_its_table(self) -> None:
         ratios, own = [], 0.0
