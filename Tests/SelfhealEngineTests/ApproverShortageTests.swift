@@ -20,7 +20,7 @@ import Testing
         "GATE": "{ \(Self.approve) }",
         "MAYBE": "{ when: IS_DOWN, \(Self.approve) }",
         "IS_DOWN": "'steps.look.results.exists(r, !r.open)'",
-        "CHANGE": "{ run: { local: true, command: [mend], effect: changes }, timeout: 1m }",
+        "CHANGE": "{ run: { local: true, command: [fix], effect: changes }, timeout: 1m }",
     ]
 
     private static func binding(_ steps: String, inner: String = "[LOOK]") throws -> RunBinding {
