@@ -399,7 +399,7 @@ let package = Package(
         module("Server/SocketAPI", ["ControlAPI", "ControlSocket", "RunVocabulary"]),
         module("Server/WebAPI", ["ControlAPI", "HTTPService", "RunVocabulary"]),
         module("Server/Console", ["CPages", "ControlAPI", "HTTPService", "Mustache", "RunVocabulary", "WebAPI"]),
-        wrapper("Server/ControlSocket"),
+        wrapper("Server/ControlSocket", ["SystemIO"]),
         module(
             "Server/HTTPService",
             [

@@ -26,6 +26,21 @@ import Testing
         await server.stop()
     }
 
+    @Test func `clients that hang up straight after a request do not end the server`() async throws {
+        let place = try TemporarySocket()
+        var limits = ControlLimits.patient
+        limits.connections = 500
+        let server = try place.startEcho(limits: limits)
+        let honest = try ControlClient.connect(path: place.path)
+        for _ in 0..<500 {
+            for _ in 0..<8 {
+                try RawClient(place.path).send([0, 0, 0, 1, 0x7B])
+            }
+            #expect(try await honest.request([1], timeout: timeLimit) == [1])
+        }
+        await server.stop()
+    }
+
     // No well-behaved client takes part, because on a busy machine it would exceed this limit too.
     @Test func `half-open clients are disconnected`() async throws {
         let place = try TemporarySocket()

@@ -12,7 +12,7 @@ import Testing
         "Language": ["Base", "Core"],
         "Analysis": ["Base", "Core", "Language"],
         "Adapters": ["Base", "Core", "RunPorts"],
-        "Server": ["Base", "ControlAPI"],
+        "Server": ["Base", "ControlAPI", "SystemIO"],
         "Runtime": ["Base", "Core", "Language", "Analysis", "Adapters", "Server"],
         "CLI": ["Base", "Core", "Language", "Analysis", "Adapters", "Server", "Runtime"],
     ]

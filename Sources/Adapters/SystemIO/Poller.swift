@@ -50,6 +50,9 @@ package final class Poller: Sendable {
         self.epoll = OwnedDescriptor(number: number)
     }
 
+    /// The poller's own descriptor, which is readable while a watched one is ready.
+    var descriptor: CInt { self.epoll.number }
+
     /// Watches a descriptor until it is removed or closed.
     ///
     /// - Returns: `false` if the kernel refuses, with the reason in `errno`.

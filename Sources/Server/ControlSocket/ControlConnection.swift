@@ -3,6 +3,7 @@
 
 internal import Dispatch
 internal import Glibc
+internal import SystemIO
 
 /// The engine's side of one client connection.
 ///
@@ -29,16 +30,13 @@ final class ControlConnection: @unchecked Sendable {
     private let queue: DispatchQueue
     private let limits: ControlLimits
     private let handler: ControlServer.Handler
-    private let readSource: any DispatchSourceRead
-    private let writeSource: any DispatchSourceWrite
+    private let watcher: SocketWatcher
     private var onClose: () -> Void = {}
     private var phase = Phase.naming
     private var incoming: FrameBuffer
     private var outbox: [UInt8] = []
     private var sent = 0
-    /// A dispatch source starts suspended, and must be resumed before it is released.
-    private var isReadSuspended = true
-    private var isWriteSuspended = true
+    private var waitsToWrite = false
     private var deadline: ContinuousClock.Instant?
     /// The producer that waits for the outbox to drain.
     ///
@@ -48,20 +46,23 @@ final class ControlConnection: @unchecked Sendable {
     private var piece = [UInt8](repeating: 0, count: UnixSocket.chunkBytes)
     private var peer: ControlPeer?
 
-    init(_ descriptor: Int32, queue: DispatchQueue, limits: ControlLimits, handler: @escaping ControlServer.Handler) {
+    init(
+        _ descriptor: Int32,
+        queue: DispatchQueue,
+        watcher: SocketWatcher,
+        limits: ControlLimits,
+        handler: @escaping ControlServer.Handler
+    ) {
         self.descriptor = descriptor
         self.queue = queue
         self.limits = limits
         self.handler = handler
         self.incoming = FrameBuffer(limit: limits.requestBytes)
-        self.readSource = DispatchSource.makeReadSource(fileDescriptor: descriptor, queue: queue)
-        self.writeSource = DispatchSource.makeWriteSource(fileDescriptor: descriptor, queue: queue)
+        self.watcher = watcher
     }
 
     func start(onClose: @escaping () -> Void) {
         self.onClose = onClose
-        self.readSource.setEventHandler { [weak self] in self?.receive() }
-        self.writeSource.setEventHandler { [weak self] in self?.transmit() }
         self.deadline = .now + self.limits.requestTime
         DispatchQueue.global().async {
             let peer = try? ControlPeer(of: self.descriptor)
@@ -73,14 +74,21 @@ final class ControlConnection: @unchecked Sendable {
         guard case .naming = self.phase else {
             return
         }
-        guard let peer else {
+        guard let peer, self.watcher.watch(self.descriptor, { self.handle($0) }) else {
             self.close()
             return
         }
         self.peer = peer
         self.phase = .reading
-        self.isReadSuspended = false
-        self.readSource.resume()
+    }
+
+    private func handle(_ event: Poller.Event) {
+        if event.hasInput {
+            self.receive()
+        }
+        if self.waitsToWrite {
+            self.transmit()
+        }
     }
 
     func closeIfLate(_ now: ContinuousClock.Instant) {
@@ -116,20 +124,9 @@ final class ControlConnection: @unchecked Sendable {
         self.deadline = nil
         self.producer?.resume(returning: false)
         self.producer = nil
-        // A descriptor can be reused as soon as it is closed, so both sources must be cancelled first.
-        let (descriptor, group) = (self.descriptor, DispatchGroup())
-        for source in [self.readSource, self.writeSource] as [any DispatchSourceProtocol] {
-            group.enter()
-            source.setCancelHandler { group.leave() }
-            source.cancel()
-        }
-        if self.isReadSuspended {
-            self.readSource.resume()
-        }
-        if self.isWriteSuspended {
-            self.writeSource.resume()
-        }
-        group.notify(queue: self.queue) { Glibc.close(descriptor) }
+        self.waitsToWrite = false
+        self.watcher.forget(self.descriptor)
+        Glibc.close(self.descriptor)
         self.onClose()
     }
 }
@@ -137,14 +134,11 @@ final class ControlConnection: @unchecked Sendable {
 // MARK: - Requests
 
 extension ControlConnection {
-    /// Reads all available data, because Dispatch may signal a hang-up only once, even if a request precedes it.
     private func receive() {
-        for _ in 0..<self.limits.requestBytes / UnixSocket.chunkBytes + 3 {
-            switch UnixSocket.receive(into: &self.piece, from: self.descriptor) {
-            case .wouldBlock: return
-            case .ended: return self.close()
-            case .moved(let count): self.take(self.piece[..<count])
-            }
+        switch UnixSocket.receive(into: &self.piece, from: self.descriptor) {
+        case .wouldBlock: break
+        case .ended: self.close()
+        case .moved(let count): self.take(self.piece[..<count])
         }
     }
 
@@ -259,9 +253,9 @@ extension ControlConnection {
 
     /// Waits until the socket is writable again, and resumes the producer if little is queued.
     private func waitUntilWritable() {
-        if self.isWriteSuspended {
-            self.isWriteSuspended = false
-            self.writeSource.resume()
+        if !self.waitsToWrite {
+            self.waitsToWrite = true
+            self.watcher.change(self.descriptor, to: [.read, .write])
         }
         if self.outbox.count - self.sent < self.limits.outboxBytes {
             self.releaseProducer()
@@ -271,9 +265,9 @@ extension ControlConnection {
     private func drained() {
         self.outbox.removeAll(keepingCapacity: self.outbox.count <= self.limits.outboxBytes)
         self.sent = 0
-        if !self.isWriteSuspended {
-            self.isWriteSuspended = true
-            self.writeSource.suspend()
+        if self.waitsToWrite {
+            self.waitsToWrite = false
+            self.watcher.change(self.descriptor, to: .read)
         }
         switch self.phase {
         case .leaving: self.close()

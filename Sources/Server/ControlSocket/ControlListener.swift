@@ -3,6 +3,7 @@
 
 internal import Dispatch
 internal import Glibc
+internal import SystemIO
 
 /// Accepts connections and enforces their deadlines.
 ///
@@ -21,12 +22,18 @@ final class ControlListener: @unchecked Sendable {
     private let handler: ControlServer.Handler
     private let source: any DispatchSourceRead
     private let timer: any DispatchSourceTimer
+    private let watcher: SocketWatcher
     private var connections: [ObjectIdentifier: ControlConnection] = [:]
     private var isStopped = false
     /// The group is left once the listening descriptor is closed.
     private let listening = DispatchGroup()
 
-    init(_ descriptor: Int32, limits: ControlLimits, handler: @escaping ControlServer.Handler) {
+    /// Returns `nil` if the process has no file descriptors left.
+    init?(_ descriptor: Int32, limits: ControlLimits, handler: @escaping ControlServer.Handler) {
+        guard let watcher = SocketWatcher(on: self.queue) else {
+            return nil
+        }
+        self.watcher = watcher
         self.descriptor = descriptor
         self.limits = limits
         self.handler = handler
@@ -101,7 +108,13 @@ final class ControlListener: @unchecked Sendable {
             Glibc.close(accepted)
             return
         }
-        let connection = ControlConnection(accepted, queue: self.queue, limits: self.limits, handler: self.handler)
+        let connection = ControlConnection(
+            accepted,
+            queue: self.queue,
+            watcher: self.watcher,
+            limits: self.limits,
+            handler: self.handler
+        )
         let key = ObjectIdentifier(connection)
         self.connections[key] = connection
         connection.start { self.connections[key] = nil }

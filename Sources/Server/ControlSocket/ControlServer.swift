@@ -59,7 +59,10 @@ package final class ControlServer: Sendable {
             close(descriptor)
             throw error
         }
-        let listener = ControlListener(descriptor, limits: limits, handler: handler)
+        guard let listener = ControlListener(descriptor, limits: limits, handler: handler) else {
+            close(descriptor)
+            throw .system("cannot watch the socket", EMFILE)
+        }
         listener.start()
         return ControlServer(path: path, listener: listener)
     }

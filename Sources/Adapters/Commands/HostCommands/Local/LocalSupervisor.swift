@@ -6,6 +6,7 @@ import CommandReceipts
 import Dispatch
 import Glibc
 import Synchronization
+import SystemIO
 
 /// The engine's client for the supervisor process, which starts local commands and records their ends even if the
 /// engine has exited.
@@ -42,6 +43,8 @@ package final class LocalSupervisor: Sendable {
     /// It is closed with its last reference, so that its descriptor is not reused during a write.
     private final class Line: Sendable {
         let socket: Int32
+        /// Whether the supervisor has closed its end.
+        let hasEnded = Atomic(false)
 
         init(_ socket: Int32) {
             self.socket = socket
@@ -52,19 +55,13 @@ package final class LocalSupervisor: Sendable {
         }
     }
 
-    /// A running supervisor and the source that reads its messages.
-    private struct Link {
-        let line: Line
-        let source: any DispatchSourceRead
-    }
-
     private struct Waiter {
         let continuation: CheckedContinuation<Update, Never>
         /// The socket on which its order was sent.
         var line: Line?
     }
 
-    /// The waiters, shared with the dispatch source, which may outlive this object.
+    /// The waiters, shared with the reader of the socket, which may outlive this object.
     private final class SharedState: Sendable {
         let waiting: Mutex<[UInt32: Waiter]> = Mutex([:])
 
@@ -82,7 +79,7 @@ package final class LocalSupervisor: Sendable {
 
     private let sharedState = SharedState()
     /// The lock serializes orders, which are short and which the supervisor reads promptly.
-    private let link: Mutex<Link?> = Mutex(nil)
+    private let link: Mutex<Line?> = Mutex(nil)
     private let last = Atomic<UInt32>(0)
 
     private let variables: Mutex<LocalEnvironment>
@@ -110,7 +107,7 @@ package final class LocalSupervisor: Sendable {
     }
 
     deinit {
-        self.link.withLock { $0 }?.source.cancel()
+        self.link.withLock { Self.drop(&$0) }
     }
 
     /// Starts the process in advance, so that the first command does not wait for it.
@@ -173,7 +170,7 @@ package final class LocalSupervisor: Sendable {
     func giveUp(_ number: UInt32, isStuck: Bool = false) {
         if isStuck, let line = self.sharedState.waiting.withLock({ $0[number]?.line }) {
             self.link.withLock { link in
-                if link?.line === line {
+                if link === line {
                     Self.leave(&link)
                 }
             }
@@ -182,9 +179,17 @@ package final class LocalSupervisor: Sendable {
     }
 
     /// Closes the connection to a supervisor, which exits after its last command.
-    private static func leave(_ link: inout Link?) {
-        if let socket = link?.line.socket {
+    private static func leave(_ link: inout Line?) {
+        if let socket = link?.socket {
             shutdown(socket, Int32(SHUT_WR))
+        }
+        link = nil
+    }
+
+    /// Closes the connection in both directions, so that its reader ends and the waiters read their receipts.
+    private static func drop(_ link: inout Line?) {
+        if let socket = link?.socket {
+            shutdown(socket, Int32(SHUT_RDWR))
         }
         link = nil
     }
@@ -199,11 +204,11 @@ package final class LocalSupervisor: Sendable {
             for _ in 0..<2 {
                 do throws(Failure) {
                     let current = try self.connect(&link)
-                    guard let failure = Self.write(bytes, to: current.line.socket) else {
-                        self.sharedState.waiting.withLock { $0[number]?.line = current.line }
-                        if current.source.isCancelled {
+                    guard let failure = Self.write(bytes, to: current.socket) else {
+                        self.sharedState.waiting.withLock { $0[number]?.line = current }
+                        if current.hasEnded.load(ordering: .sequentiallyConsistent) {
                             // The supervisor exited after receiving the order, but before its waiter was registered.
-                            self.sharedState.lose(current.line)
+                            self.sharedState.lose(current)
                         }
                         return nil
                     }
@@ -211,8 +216,7 @@ package final class LocalSupervisor: Sendable {
                 } catch {
                     return error.text
                 }
-                link?.source.cancel()
-                link = nil
+                Self.drop(&link)
             }
             return "the supervisor of local commands does not accept requests: \(reason)"
         }
@@ -222,7 +226,7 @@ package final class LocalSupervisor: Sendable {
         let text: String
     }
 
-    private func connect(_ link: inout Link?) throws(Failure) -> Link {
+    private func connect(_ link: inout Line?) throws(Failure) -> Line {
         if let link {
             return link
         }
@@ -233,17 +237,20 @@ package final class LocalSupervisor: Sendable {
             throw Failure(text: "no process could be started: \(String(cString: strerror(errno)))")
         }
         let line = Line(socket)
-        let source = DispatchSource.makeReadSource(fileDescriptor: socket, queue: Self.queue)
-        source.setEventHandler { [sharedState = self.sharedState] in
+        // The handler keeps the watcher and the socket until the supervisor's last message.
+        let watcher = SocketWatcher(on: Self.queue)
+        let isWatched = watcher?.watch(socket) { [sharedState = self.sharedState] _ in
             if !Self.read(from: line.socket, sharedState) {
-                source.cancel()
+                watcher?.forget(line.socket)
+                line.hasEnded.store(true, ordering: .sequentiallyConsistent)
+                sharedState.lose(line)
             }
         }
-        source.setCancelHandler { [sharedState = self.sharedState] in sharedState.lose(line) }
-        source.activate()
-        let fresh = Link(line: line, source: source)
-        link = fresh
-        return fresh
+        guard isWatched == true else {
+            throw Failure(text: "no process could be started: too many open files")
+        }
+        link = line
+        return line
     }
 
     private static let queue = DispatchQueue(label: "selfheal.supervisor", qos: .userInitiated)
@@ -267,8 +274,7 @@ package final class LocalSupervisor: Sendable {
     private static func read(from socket: Int32, _ sharedState: SharedState) -> Bool {
         let size = MemoryLayout<supervisor_report>.stride
         var all = [supervisor_report](repeating: supervisor_report(), count: 64)
-        // Read everything, which the number of orders bounds. Dispatch may signal a hang-up only once, even if messages
-        // precede it.
+        // The number of orders bounds this loop.
         while true {
             // The supervisor writes each message atomically.
             let count = all.withUnsafeMutableBytes { recv(socket, $0.baseAddress, $0.count, Int32(MSG_DONTWAIT)) }
