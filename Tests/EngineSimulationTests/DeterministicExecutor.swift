@@ -24,8 +24,11 @@ final class DeterministicExecutor: TaskExecutor {
 
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
-        self.state.withLock { $0.jobs.append(job) }
-        self.timer.signal()
+        // The runtime does not retain this executor, and the job may be the last one before it is freed.
+        self.state.withLock { state in
+            state.jobs.append(job)
+            self.timer.signal()
+        }
     }
 
     var isIdle: Bool {
