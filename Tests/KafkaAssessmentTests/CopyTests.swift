@@ -68,6 +68,42 @@ import Testing
         #expect(finding?.repair == .start && (finding?.dataRisk != nil) == (began > 500))
     }
 
+    private static func finding(ofMember own: [String: Fact], beside others: [String: Fact], votes: Bool = true)
+        -> KafkaFinding?
+    {
+        let servers = (0..<3).map { (index: Int) -> KafkaObservations.Server in
+            var server = KafkaObservations.Server(TrueCluster.name(index), isBroker: false, isVoter: votes || index > 0)
+            (server.port, server.isListed, server.service) =
+                index == 0 ? (.refused, false, .crashed) : (.open, true, nil)
+            server.take(memberDisk: index == 0 ? own : others)
+            return server
+        }
+        return KafkaAssessment(KafkaObservations(servers: servers, hasQuorum: true)).findings["b0"]
+    }
+
+    @Test(arguments: [true, false])
+    func `a member is started unattended only if its copy was compared with the quorum's`(votes: Bool) {
+        let intact: [String: Fact] = ["data": .string("intact"), "epoch": .int(1), "zxid": .int(7)]
+        let cut = intact.merging(["zxid": .unknown("the end of the newest log could not be read")]) { $1 }
+        #expect(Self.finding(ofMember: intact, beside: intact, votes: votes)?.objection == nil)
+        for (own, others) in [(intact, ["problem": .string("permission denied")]), (intact, cut), (cut, intact)] {
+            let finding = Self.finding(ofMember: own, beside: others, votes: votes)
+            #expect(finding?.repair == .start && finding?.objection != nil && finding?.dataRisk == nil)
+        }
+        let besideEmpty = Self.finding(ofMember: intact, beside: ["data": .string("lost")], votes: votes)
+        #expect(besideEmpty?.dataRisk?.contains("the quorum has no record") == true)
+    }
+
+    @Test func `a controller is started unattended only if its log was compared with the quorum's`() {
+        func finding(beside logs: MetadataLog...) -> KafkaFinding? {
+            Self.assessment([.crashed, .up, .up], logs: [Self.old] + logs).findings["b0"]
+        }
+        let unread = MetadataLog.unknown("permission denied")
+        #expect(finding(beside: unread, Self.new)?.objection == nil)
+        #expect(finding(beside: unread, unread)?.objection?.contains("cannot be compared") == true)
+        #expect(finding(beside: unread, unread)?.dataRisk == nil && finding(beside: .empty, unread)?.dataRisk != nil)
+    }
+
     @Test func `beside an empty voter that runs, the stale copy is a risk and starts last`() {
         let assessment = Self.assessment([.crashed, .crashed, .up], logs: [Self.old, Self.new, .empty])
         #expect(assessment.startOrder == ["b1", "b0"])
@@ -79,7 +115,7 @@ import Testing
         let servers = ["intact", "lost", "lost"].enumerated().map { index, data in
             var server = KafkaObservations.Server(TrueCluster.name(index), isBroker: false, isVoter: true)
             (server.port, server.service) = (.refused, .crashed)
-            server.take(memberDisk: ["data": .string(data)])
+            server.take(memberDisk: ["data": .string(data), "epoch": .int(1), "zxid": .int(7)])
             return server
         }
         var observations = KafkaObservations(servers: servers, hasQuorum: false)

@@ -28,6 +28,10 @@ struct VoterCopies {
 
     /// The risk that every run must show to a person before it starts this server.
     func risk(of server: KafkaObservations.Server) -> String? {
+        let serving = self.servingVoters(beside: server)
+        if server.hasRecords, serving.contains(where: \.isEmpty), !serving.contains(where: \.hasRecords) {
+            return "\(ProblemPhrase.dataRisk): the quorum has no record, and would erase those on \(server.name)"
+        }
         guard server.memberDisk == nil else {
             let copies = self.servers.compactMap(\.zooKeeperCopy)
             return ZooKeeperCopy.risk(among: copies, to: self.hasQuorum ? server.name.text : nil)
@@ -61,6 +65,12 @@ struct VoterCopies {
         case .unknown(let reason): return "the metadata log of \(server.name) is unknown: \(reason)"
         case .copy, nil: break
         }
+        if server.hasRecords, !server.hasKnownEnd {
+            return "the last record of \(server.name) cannot be read"
+        }
+        if server.hasRecords, self.hasQuorum, !self.servingVoters(beside: server).contains(where: \.hasKnownEnd) {
+            return "the data of \(server.name) cannot be compared with that of a voter that serves"
+        }
         guard server.isVoter, !self.hasQuorum else {
             return nil
         }
@@ -70,6 +80,11 @@ struct VoterCopies {
         return self.runningEmpty.map { "\($0.name) runs without data, and could elect a stale copy" }
     }
 
+    /// Returns the voters of a quorum that this server would join.
+    private func servingVoters(beside server: KafkaObservations.Server) -> [KafkaObservations.Server] {
+        self.voters.filter { self.hasQuorum && $0.port == .open && $0.name != server.name }
+    }
+
     private var runningEmpty: KafkaObservations.Server? {
         self.hasQuorum ? nil : self.voters.first { $0.isEmpty && ($0.port == .open || $0.isRunning == true) }
     }
@@ -77,6 +92,15 @@ struct VoterCopies {
 
 extension KafkaObservations.Server {
     fileprivate var isEmpty: Bool { self.storage == .empty || self.metadataLog == .empty }
+
+    /// Whether its copy of the quorum's data was read, and has a record.
+    fileprivate var hasRecords: Bool {
+        if case .copy = self.metadataLog { true } else { self.memberDisk != nil }
+    }
+
+    fileprivate var hasKnownEnd: Bool {
+        if let copy = self.zooKeeperCopy { copy.hasKnownEnd } else { self.hasRecords }
+    }
 
     fileprivate var zooKeeperCopy: ZooKeeperCopy? {
         self.memberDisk.map { facts in

@@ -24,6 +24,9 @@ package struct ZooKeeperCopy: Hashable, Sendable {
         (other.position, other.epoch ?? 0, self.name) < (self.position, self.epoch ?? 0, other.name)
     }
 
+    /// Whether its last record is known; otherwise only its history's times can show a risk.
+    package var hasKnownEnd: Bool { self.zxid != nil && self.epoch != nil }
+
     private var position: Int64 { self.zxid ?? (self.epoch ?? 0) << 32 }
 
     /// Describes a copy that leads or may be elected, although it lacks the records of another, or of the named one.
@@ -44,20 +47,34 @@ package struct ZooKeeperCopy: Hashable, Sendable {
     }
 
     private func reasonToLackRecords(of other: ZooKeeperCopy, isNewestVoter: Bool) -> String? {
-        func isGreater(_ one: Int64?, _ other: Int64?) -> Bool { one ?? .min > other ?? .max }
-        if isGreater(self.firstTime, other.lastTime) {
+        if let first = self.firstTime, let last = other.lastTime, first > last {
             return "it began a new history after that member's last write"
         }
+        let epochs = Order(self.epoch, other.epoch)
         // A member that has received a snapshot has no log, and so no time, until the next write.
-        if self.firstTime != nil, other.firstTime == nil, other.lastTime == nil, isGreater(self.epoch, other.epoch) {
+        if self.firstTime != nil, other.firstTime == nil, other.lastTime == nil, epochs == .later {
             return "its history began with an empty tree, and may not include that member's"
         }
-        guard isGreater(other.zxid, self.zxid) else {
-            return nil
+        switch (Order(other.zxid, self.zxid), epochs) {
+        case (.later, .later): return "it has a later epoch but a shorter history"
+        case (.later, _) where isNewestVoter && !other.isVoter: return "that observer has later records, and no vote"
+        case (.later, _), (.notLater, _): return nil
+        // This is no evidence of a risk. A start without an approval needs `hasKnownEnd`.
+        case (.unknown, _): return nil
         }
-        if isGreater(self.epoch, other.epoch) {
-            return "it has a later epoch but a shorter history"
+    }
+
+    private enum Order {
+        case later
+        case notLater
+        case unknown
+
+        init(_ one: Int64?, _ other: Int64?) {
+            guard let one, let other else {
+                self = .unknown
+                return
+            }
+            self = one > other ? .later : .notLater
         }
-        return isNewestVoter && !other.isVoter ? "that observer has later records, and no vote" : nil
     }
 }
