@@ -108,8 +108,7 @@ extension ChangedReplay {
 extension Plan {
     /// Returns the `FILE:LINE` of a step, if its name is unique.
     fileprivate func place(of key: StepKey) -> String? {
-        let name = key.text.split(separator: "/").last.map { String($0.prefix { $0 != "[" }) }
-        let states = self.states.filter { $0.state.step.text == name }
+        let states = self.states.filter { $0.state.step == key.stepName }
         guard let state = states.first, states.count == 1 else {
             return nil
         }

@@ -237,7 +237,7 @@ package struct Timeline: Sendable {
         case .paused(let report):
             let head = report.occasion == .began ? "paused" : "still paused"
             return [Line(at: at, weight: .alarm, text: "\(head): \(report.text). \(report.remedy(for: self.run))")]
-        case .reused(let block, nil, let reason) where block.text.hasSuffix("]"):
+        case .reused(let block, nil, let reason) where block.turn != nil:
             // The reason names the iteration.
             self.hasChanged = true
             return [

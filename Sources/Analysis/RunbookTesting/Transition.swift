@@ -138,7 +138,7 @@ extension Plan {
 
     /// Returns the state for a step key, or `nil` for a step of a called runbook.
     private func state(of key: StepKey) -> PlanState? {
-        let (isUndo, isCleanup) = (key.text.hasPrefix("undo/"), key.isCleanup(inPlanWithCleanup: self.hasCleanup))
+        let (isUndo, isCleanup) = (key.isUndo, key.isCleanup(inPlanWithCleanup: self.hasCleanup))
         for region in self.ownRegions
         where (self[region].role == .undo) == isUndo && (self[region].role == .cleanup) == isCleanup {
             if let state = self[region].states.first(where: { $0.step == key.stepName }) {

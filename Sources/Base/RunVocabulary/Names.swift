@@ -48,18 +48,6 @@ package struct StepName: Name {
     }
 }
 
-/// Identifies one visit of a step, including the iterations of enclosing loops and any repeat number.
-///
-/// `start_members[2]/start_member` is the step `start_member` for the third element of `start_members`, and `check#2`
-/// is the second visit of `check`.
-package struct StepKey: Name {
-    package let text: String
-
-    package init(_ text: String) {
-        self.text = text
-    }
-}
-
 /// A node of the inventory.
 package struct NodeName: Name {
     package let text: String

@@ -9,7 +9,7 @@ extension RunMachine {
     package var isOnlyWaiting: Bool {
         let context = self.knowledge
         var isWaiting = context.isPaused || self.awaitsReturns
-        var isBusy = context.stopped.all.contains(where: \.isInForce) || !context.stopped.drained.isEmpty
+        var isBusy = context.ledger.all(.held).contains { $0.absences.contains(where: \.isInForce) }
         self.eachStep { step in
             switch step.phase {
             case .watching, .asking, .pausing: isWaiting = true

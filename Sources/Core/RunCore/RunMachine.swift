@@ -42,9 +42,7 @@ package struct RunMachine: Hashable, Sendable {
     package init(proving binding: RunBinding, isTerse: Bool = false) {
         self.context = RunContext(binding: binding, digest: "verified", wording: isTerse ? .expressions : .values)
         self.context.isTerse = isTerse
-        if !binding.plan.undoesAnywhere {
-            self.context.changes = nil
-        }
+        self.context.logsChanges = binding.plan.undoesAnywhere
     }
 
     /// Creates a machine that records its work, so that a retry can be derived from its replay.
@@ -247,8 +245,7 @@ package struct RunMachine: Hashable, Sendable {
     private mutating func continueSteps(after ending: PauseMachine.Ending) {
         self.context.pause = nil
         self.context.note(.unpaused)
-        self.context.changes?.value.consent.close(with: ending.answer)
-
+        self.context.changes.consent.close(with: ending.answer)
         self.context.work?.value.progress?.questions.close(with: ending.answer)
         // The cluster may have been changed manually during the pause.
         self.context.invalidateFacts()
@@ -407,7 +404,7 @@ extension RunMachine {
         let mayStart = plan.regions.filter { $0.role == .finally || $0.role == .cleanup }.flatMap(\.states).contains {
             plan.holds(in: $0) { $0.action.effect == .starts || $0.action.effect == .restarts }
         }
-        return mayStart ? [] : Set(self.context.stopped.all.filter { $0.effect != .fences }.map(\.node)).sorted()
+        return mayStart ? [] : Set(self.context.ledger.stops.filter { $0.effect != .fences }.map(\.node)).sorted()
     }
 
     /// The completed steps that an undo would reverse, the latest first.
@@ -451,7 +448,7 @@ extension RunMachine {
 
     /// The nodes that the run has restarted and must still see back.
     package var awaitedNodes: [NodeName] {
-        self.context.account.awaited
+        self.context.nodes(that: .awaited)
     }
 
     /// Whether a pending probe is one by which the run checks its obligations, and not one of a step.

@@ -186,14 +186,7 @@ struct SpanBuilder: Sendable {
 
     /// Returns the running step whose key is the longest prefix of this one, such as `roll` for `roll[2]/restart`.
     private func parent(of key: StepKey) -> StepKey? {
-        var rest = key.text.trimmingPrefix(StepKey.cleanupPrefix).trimmingPrefix("undo/")
-        while let end = rest.lastIndex(where: { $0 == "/" || $0 == "[" }) {
-            rest = rest[..<end]
-            if self.steps[StepKey(String(rest))] != nil {
-                return StepKey(String(rest))
-            }
-        }
-        return nil
+        key.withoutCleanup.withoutUndo.enclosing.map(\.withoutTurn).last { self.steps[$0] != nil }
     }
 
     /// The innermost step that contains all running steps.

@@ -56,7 +56,7 @@ extension DryRunReport {
             ("cleanup", admitted.count { $0.step.flatMap(self.role) == .cleanup }),
             (
                 "in finally",
-                admitted.count { $0.step?.text.split(separator: "/").dropLast().contains("finally") == true }
+                admitted.count { $0.step?.names.dropLast().contains("finally") == true }
             ),
             ("conditional", admitted.count { !$0.conditions.isEmpty }),
             ("with placeholders", admitted.count { $0.action?.hasPlaceholder == true }),

@@ -146,11 +146,10 @@ package struct DryRunReport: Sendable {
         if let owner = label.owner {
             return label.state.title ?? "\(label.role.rawValue) of \(owner.displayName)"
         }
-        let parts = key.text.split(separator: "/")
-        let outer = parts.indices.dropLast().compactMap { end -> String? in
-            let call = self.narration.label(of: StepKey(parts[...end].joined(separator: "/")))?.state
-            let isEnding = call == nil && (parts[end] == "finally" || parts[end] == "on_failure")
-            return isEnding ? String(parts[end]) : call?.displayName
+        let outer = key.enclosing.compactMap { outer -> String? in
+            let call = self.narration.label(of: outer)?.state
+            let isEnding = call == nil && outer.turn == nil && ["finally", "on_failure"].contains(outer.stepName)
+            return isEnding ? outer.stepName.text : call?.displayName
         }
         return (outer + [label.state.displayName]).joined(separator: " › ")
     }
@@ -385,7 +384,7 @@ package struct DryRunReport: Sendable {
         case (.succeeded, .probe) where isOwn && !self.described.contains(step),
             (.succeeded, .wait) where isOwn && !self.described.contains(step):
             (symbol, findings) = ("✓", ProbeFindings(seen).lines)
-        case (.succeeded, .call) where isOwn && !self.described.contains { $0.text.hasPrefix("\(step)/") }: symbol = "✓"
+        case (.succeeded, .call) where isOwn && !self.described.contains { $0.isIn("\(step)/") }: symbol = "✓"
         default: return
         }
         let why = result.reason.map { " – \($0.replacing("\n", with: " ").shortened(to: self.room))" } ?? ""
@@ -395,10 +394,7 @@ package struct DryRunReport: Sendable {
     }
 
     private func isInCall(_ key: StepKey) -> Bool {
-        let parts = key.text.split(separator: "/")
-        return parts.indices.dropLast().contains {
-            self.narration.label(of: StepKey(parts[...$0].joined(separator: "/")))?.state.action.verb == "call"
-        }
+        key.enclosing.contains { self.narration.label(of: $0)?.state.action.verb == "call" }
     }
 
     /// Returns the state of a step that the run has entered.

@@ -41,7 +41,7 @@ struct AssumptionLog: Sendable {
     }
 
     mutating func recordEntry(to step: StepKey) {
-        self.isEnding = self.isEnding || ["finally/", "on_failure/", "undo/"].contains(where: step.text.hasPrefix)
+        self.isEnding = self.isEnding || step.isUndo || step.isIn("finally/") || step.isIn("on_failure/")
         self.progress += self.isEnding ? 0 : 1
     }
 

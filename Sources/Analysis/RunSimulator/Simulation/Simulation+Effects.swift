@@ -79,7 +79,7 @@ extension Simulation {
         if self.scenario.assumesSuccess, !performance.assumedFields.isDisjoint(with: ["stdout", "body"]) {
             performance.report.opaqueSource = OpaqueSource(resultOf: act.step, on: act.target)
         }
-        if !performance.assumedFields.isEmpty, !act.step.text.hasPrefix("undo/"),
+        if !performance.assumedFields.isEmpty, !act.step.isUndo,
             !act.step.isCleanup(inPlanWithCleanup: self.clusterState.hasCleanup)
         {
             self.assumedFields[act.step.stepName, default: []].formUnion(performance.assumedFields)

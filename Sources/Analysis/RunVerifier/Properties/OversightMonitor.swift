@@ -20,7 +20,7 @@ struct OversightRules: Sendable {
         self.promotions = plan.states.filter { $0.state.action.acting?.effect == .promotes }.map(\.id)
         for (id, gate) in plan.states where gate.action.verb == "approve" {
             let states = plan[id.region].states
-            let name = "steps.\(gate.step.text.split(separator: "/").last ?? "")"
+            let name = "steps.\(StepKey(gate.step.text).stepName)"
             let isRead = states.contains { state in
                 plan.holds(in: state) { step in
                     step.conditions.flatMap(\.cel.referencedPaths).contains { reference in
@@ -127,7 +127,7 @@ struct OversightMonitor: Sendable {
     }
 
     private func bypass(by act: Action, in steps: [StepName], _ rules: OutageRules) -> [Finding] {
-        guard let gate = self.refusal, act.step.text.hasPrefix(gate.iteration), act.effectClass != .starts,
+        guard let gate = self.refusal, act.step.isIn(gate.iterationList), act.effectClass != .starts,
             act.traffic.returned.isEmpty,
             rules.oversights.bypasses[rules.places.step(gate)]?.contains(where: { steps.contains($0.name) }) == true
         else {

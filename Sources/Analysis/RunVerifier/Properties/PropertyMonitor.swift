@@ -207,13 +207,13 @@ struct PropertyMonitor: Hashable, Sendable {
     mutating func discardIterations(thatAreOverIn machine: RunMachine) {
         if !self.successes.isEmpty {
             let steps = machine.runningSteps
-            self.successes.removeAll { success in !steps.contains { $0.text.hasPrefix(success.iteration) } }
+            self.successes.removeAll { success in !steps.contains { $0.isIn(success.iteration) } }
         }
     }
 
     private mutating func leave(_ key: StepKey, _ outcome: Outcome, _ rules: PropertyRules) {
         let step = rules.places.step(key)
-        self.approval.leave(loop: key.text, in: key.iteration)
+        self.approval.leave(loop: key.text, in: key.iterationList)
         guard !key.isUndo, let role = rules.role(of: step) else {
             return
         }
@@ -221,7 +221,7 @@ struct PropertyMonitor: Hashable, Sendable {
             self.reporting.leave(role.work, as: outcome)
         }
         if role.isGate {
-            self.approval.closeGate(as: outcome, in: key.iteration)
+            self.approval.closeGate(as: outcome, in: key.iterationList)
         }
         // A lost notification counts as sent, because no runbook can do more.
         guard outcome == .succeeded || outcome == .failed && role.isNotice else {
@@ -297,7 +297,7 @@ struct PropertyMonitor: Hashable, Sendable {
     private func approvalFindings(_ act: Action, _ rules: PropertyRules) -> [Finding] {
         let owner = rules.places.owner(ofCleanup: act.step)
         let (key, isReversal) = (owner ?? act.step, owner != nil || act.step.isUndo)
-        guard let violation = self.approval.violation(by: act.effectClass, at: key.undone, isReversal: isReversal),
+        guard let violation = self.approval.violation(by: act.effectClass, at: key.withoutUndo, isReversal: isReversal),
             rules.unapproved.isDisjoint(with: rules.places.steps(key))
         else {
             return []

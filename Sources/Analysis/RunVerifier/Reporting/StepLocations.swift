@@ -76,13 +76,12 @@ struct StepLocations: Sendable {
 
     /// Returns the step that a cleanup belongs to, or `nil` for another key.
     func owner(ofCleanup key: StepKey) -> StepKey? {
-        key.isCleanup(inPlanWithCleanup: self.hasCleanup)
-            ? StepKey(String(key.text.dropFirst(StepKey.cleanupPrefix.count))) : nil
+        key.isCleanup(inPlanWithCleanup: self.hasCleanup) ? key.reversedStep : nil
     }
 
     /// Whether the step belongs to `finally` or is a cleanup.
     func isFinal(_ key: StepKey) -> Bool {
-        key.text.hasPrefix("finally/") || self.owner(ofCleanup: key) != nil
+        key.isIn("finally/") || self.owner(ofCleanup: key) != nil
     }
 
     /// Returns the step and its enclosing steps, outermost first.
@@ -106,24 +105,12 @@ extension StepKey {
     /// Returns the key prefix of the current iteration of `loop`, such as `start[2]/`.
     func iteration(of loop: StepName) -> String {
         let count = (self.names.firstIndex(of: loop) ?? -1) + 1
-        return self.text.split(separator: "/").prefix(count).map { "\($0)/" }.joined()
+        return self.parts.prefix(count).map { "\($0.text)/" }.joined()
     }
 
     /// The key prefix of the innermost loop's iteration, or an empty string outside loops.
-    var iteration: String {
-        let parts = self.text.split(separator: "/").dropLast()
-        // Branches have names, and no name begins with a digit.
-        let last = parts.lastIndex { $0.drop { $0 != "[" }.dropFirst().first?.isNumber ?? false }
-        return last.map { parts[...$0].map { "\($0)/" }.joined() } ?? ""
-    }
-
-    /// Whether this is the undo of the step that it is named after.
-    var isUndo: Bool {
-        self.text.hasPrefix("undo/")
-    }
-
-    /// The key of the step that it undoes, or its own.
-    var undone: Substring {
-        self.text.dropFirst(self.isUndo ? "undo/".count : 0)
+    var iterationList: String {
+        let parts = self.parts.dropLast()
+        return parts.lastIndex { $0.index != nil }.map { "\(StepKey(parts[...$0]))/" } ?? ""
     }
 }

@@ -75,7 +75,7 @@ package struct RunRemarks: Hashable, Sendable {
         case .act(let action):
             self.hasActed = self.hasActed || action.effectClass.isMutating
             self.openChanges.formUnion(action.effectClass.isMutating ? [action.effect] : [])
-            self.hasUndone = self.hasUndone || action.step.text.hasPrefix("undo/")
+            self.hasUndone = self.hasUndone || action.step.isUndo
         case .notify(let notice) where notice.severity != .info:
             self.lastPage = notice.message
             self.hasPaged = self.hasPaged || !notice.reportsEnding
@@ -97,7 +97,7 @@ package struct RunRemarks: Hashable, Sendable {
             self.leftBehind = summary.leftovers.isEmpty ? self.leftBehind : summary.leftovers.text
             (self.results, self.statuses) = (summary.text, Set(summary.results.map(\.status)))
         case .cleanupStopped(_, let reason, _): (self.stoppedCleanup, self.hasNotified) = (reason, true)
-        case .entered(let step, "finish", _): self.isFinishing = self.isFinishing || !step.text.contains("/")
+        case .entered(let step, "finish", _): self.isFinishing = self.isFinishing || step.list.isEmpty
         case .entered(_, let verb, _):
             self.hasNotified = false
             if !self.isFinishing, verb != "notify", !PlanAction.evaluatingVerbs.contains(verb) {

@@ -27,11 +27,8 @@ extension Action.Setting {
 extension RunContext {
     /// Returns the name of the saved copy, which all attempts of a write share with each other and with the undo.
     fileprivate func copyName(for operation: FileOperation, at key: StepKey, on target: NodeName?) -> String {
-        var parts = key.text.split(separator: "/").dropFirst(operation == .restore ? 1 : 0)
-        if let last = parts.last, let retry = last.firstRange(of: "#retry") {
-            parts[parts.endIndex - 1] = last[..<retry.lowerBound]
-        }
-        let write = StepKey(parts.joined(separator: "/"))
+        let parts = key.parts.dropFirst(operation == .restore ? 1 : 0)
+        let write = StepKey(parts.dropLast() + parts.suffix(1).map(\.firstAttempt))
         // A retry that skipped the write undoes it with the copy of the run that sent it.
         let sent = self.work?.value.entries.last { $0.key == write && $0.command.target == target }?.command
         let skipped = operation == .restore && sent?.run != self.binding.run ? sent : nil

@@ -47,9 +47,10 @@ struct RunContext: Hashable, Sendable {
     var wasCancelled = false
     /// The steps whose cleanup did not succeed.
     var undoneCleanup: [StepKey] = []
-    var stopped = StoppedNodes()
-    /// `nil` in the proof of a runbook that never rolls back.
-    var changes: CopyOnWriteBox<ChangeLog>? = CopyOnWriteBox(ChangeLog())
+    var ledger = NodeLedger()
+    private var changeLog = CopyOnWriteBox(ChangeLog())
+    /// Whether the work on each node is recorded; it is not in the proof of a runbook that never rolls back.
+    var logsChanges = true
     /// `nil` in a proof, a dry run and a run from before version 0.3.0, which take a start for the node's return.
     var obligations: CopyOnWriteBox<AnyObligationRules>?
     /// `nil` unless version 0.3.0 started the run.
@@ -104,6 +105,11 @@ struct RunContext: Hashable, Sendable {
 
     var binding: RunBinding {
         self.pinned.binding
+    }
+
+    var changes: ChangeLog {
+        _read { yield self.changeLog.value }
+        _modify { yield &self.changeLog.value }
     }
 
     var plan: Plan {
@@ -511,7 +517,7 @@ extension RunContext {
     /// Counters, absolute times and facts that would be probed again are omitted.
     func mix(into fingerprint: inout StateFingerprint, _ view: PlanRelevance, _ live: PlanRelevance.Live) {
         self.mixUndoable(into: &fingerprint, view)
-        self.stopped.mix(into: &fingerprint, canAct: live.canAct)
+        self.ledger.mix(into: &fingerprint, canAct: live.canAct)
         self.mixCleanup(into: &fingerprint, view)
         if view.readsReason {
             fingerprint.mix(self.failedStep)

@@ -133,15 +133,8 @@ extension RunMachine {
         guard let known = self.dryRun?.conditions else {
             return []
         }
-        var found: [String] = []
-        var parts = key.text.split(separator: "/")
-        if key.isCleanup(inPlanWithCleanup: self.binding.plan.hasCleanup) {
-            parts.removeFirst()
-        }
-        for end in parts.indices {
-            let outer = StepKey((parts[..<end] + [parts[end].prefix { $0 != "[" }]).joined(separator: "/"))
-            found += outer == key ? [] : known[outer] ?? []
-        }
+        let step = key.isCleanup(inPlanWithCleanup: self.binding.plan.hasCleanup) ? key.reversedStep : key
+        let found = (step.enclosing + [step]).map(\.withoutTurn).filter { $0 != key }.flatMap { known[$0] ?? [] }
         return found + (own ?? known[key] ?? [])
     }
 }

@@ -260,7 +260,7 @@ extension RunContext {
         case .call:
             let states = self.plan[step.state.region].states
             let remedy = states.ahead(of: route).subtracting(states.ahead(of: state.routes.succeeded))
-            guard assumed.contains(where: { $0.text.hasPrefix("\(step.key)/") }),
+            guard assumed.contains(where: { $0.isIn("\(step.key)/") }),
                 remedy.contains(where: { self.acts(states[$0]) }),
                 !self.plan.holds(in: state, { $0.action.acting?.effect.isMutating ?? false })
             else {

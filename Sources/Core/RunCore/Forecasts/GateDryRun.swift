@@ -65,7 +65,7 @@ package struct GateDryRun: Sendable {
             (context.dryRun, context.obligations) = (CopyOnWriteBox(state), nil)
             context.invalidateFacts()
         }
-        self.list = machine.runningSteps.allSatisfy { gate.step.text.isWithin($0.text) } ? "" : gate.step.list
+        self.list = machine.runningSteps.allSatisfy { gate.step.isWithin($0) } ? "" : gate.step.list
         self.inbox = gate.assumedVotes.prefix(1).map { .voted(gate.step, $0, at: machine.knowledge.now) }[...]
     }
 
@@ -102,7 +102,7 @@ package struct GateDryRun: Sendable {
     }
 
     private func follows(_ step: StepKey) -> Bool {
-        ["", StepKey.cleanupPrefix, "undo/"].contains { step.text.hasPrefix($0 + self.list) }
+        ["", StepKey.cleanupPrefix, StepKey.undoPrefix].contains { step.isIn($0 + self.list) }
     }
 
     private mutating func follow(_ effect: RunEffect) {

@@ -147,7 +147,7 @@ package struct GateForecast {
         guard case .finishes = refused.ending, !refused.mayAsk else {
             return "it may ask another question"
         }
-        if case let stopped = self.machine.knowledge.stopped.all.filter(\.isInForce).map(\.node), !stopped.isEmpty {
+        if case let stopped = self.machine.knowledge.ledger.stops.filter(\.isInForce).map(\.node), !stopped.isEmpty {
             return "the run leaves \(Set(stopped).sorted().abbreviatedList) out of service"
         }
         return "nothing \(self.machine.knowledge.hasChanged ? "more " : "")is changed"

@@ -110,12 +110,12 @@ package struct Narration: Sendable {
     }
 
     private func isEndedByFinish(_ key: StepKey) -> Bool {
-        guard let finish = self.lastFinish, finish.text.hasPrefix("\(key)[") else {
+        guard let finish = self.lastFinish, finish.enclosing.contains(where: { $0 != key && $0.withoutTurn == key })
+        else {
             return false
         }
         // A `finish` in a called runbook ends only that runbook.
-        let parts = finish.text.dropFirst(key.text.count).split(separator: "/").dropLast()
-        return parts.allSatisfy { $0.hasSuffix("]") }
+        return finish.parts.dropFirst(key.parts.count).dropLast().allSatisfy { $0.turn != nil }
     }
 
     // MARK: Reasons

@@ -59,7 +59,7 @@ package struct StepLabel: Hashable, Sendable {
         guard let iteration = self.iteration else {
             return self.title ?? self.key.text
         }
-        let path = self.key.text.split(separator: "/").filter { !$0.hasSuffix("]") }.joined(separator: "/")
+        let path = StepKey(self.key.parts.filter { $0.turn == nil }).text
         return "\(self.title ?? path) · \(iteration)"
     }
 
@@ -91,7 +91,7 @@ extension Plan {
 extension StepKey {
     /// Whether this is a visit of the same step as `other`, or a step inside such a visit.
     package func isWithin(anyVisitOf other: StepKey) -> Bool {
-        self.text.isWithin(other.text.firstVisit)
+        self.isWithin(other.firstVisit)
     }
 }
 
@@ -223,11 +223,11 @@ extension RunContext {
         guard !self.iterationNames.isEmpty else {
             return nil
         }
-        let parts = key.text.split(separator: "/")
+        let parts = key.parts
         // The key of an undo or a cleanup is that of its step after a prefix.
-        let start = parts.prefix { $0 == "undo" || $0 == "cleanup" }.count
-        let names = parts.indices.filter { parts[$0].hasSuffix("]") }.compactMap { end in
-            (0...start).lazy.compactMap { self.iterationNames[parts[$0...end].joined(separator: "/")] }.first
+        let start = parts.prefix { $0.text == "undo" || $0.text == "cleanup" }.count
+        let names = parts.indices.filter { parts[$0].turn != nil }.compactMap { end in
+            (0...start).lazy.compactMap { self.iterationNames[StepKey(parts[$0...end]).text] }.first
         }
         return names.isEmpty ? nil : names.joined(separator: ", ")
     }
@@ -257,7 +257,7 @@ extension RunContext {
         guard self.hidesIDs else {
             return self.title(of: key)
         }
-        let (name, path) = (key.stepName, "/" + key.text.stepPath)
+        let (name, path) = (key.stepName, "/" + key.path)
         let steps = self.plan.allStepPaths.filter { path.hasSuffix("/" + $0.path) }
         return steps.max { $0.path.count < $1.path.count }.map { self.plan[$0.id].words }
             ?? self.title(of: key) ?? name.text.spaced
@@ -275,7 +275,7 @@ extension RunContext {
             guard !place.hasPrefix("/"), paths.contains(place.stepPath), !command.contains("'\(place)'") else {
                 continue
             }
-            let elements = place.split(separator: "[").dropFirst().map { $0.prefix { $0 != "]" } }.filter {
+            let elements = StepKey(place).parts.compactMap(\.turn).filter {
                 !parts[index + 1].hasPrefix(" on \($0)") && !parts[index - 1].hasSuffix(" on \($0) (step ")
             }
             parts[index] = self.words(for: StepKey(place.stepPath)) ?? place

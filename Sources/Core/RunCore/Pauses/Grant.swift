@@ -53,17 +53,3 @@ extension RunContext {
         )
     }
 }
-
-extension StepKey {
-    /// The prefix that the keys of all steps in its list share.
-    var list: Substring {
-        self.text.list
-    }
-}
-
-extension String {
-    /// The part of a step's key or place up to and including the last slash.
-    var list: Substring {
-        self.lastIndex(of: "/").map { self[...$0] } ?? ""
-    }
-}

@@ -48,7 +48,12 @@ struct PauseMachine: Hashable, Sendable {
         guard !self.pauses.isEmpty else {
             return nil
         }
-        return PauseReport(pauses: self.pauses, since: self.since, stopped: context.stopped.names, occasion: occasion)
+        return PauseReport(
+            pauses: self.pauses,
+            since: self.since,
+            stopped: context.ledger.stoppedNodes,
+            occasion: occasion
+        )
     }
 
     private func note(_ occasion: PauseReport.Occasion, _ context: inout RunContext) {
@@ -129,7 +134,7 @@ struct PauseMachine: Hashable, Sendable {
         for index in context.grants.indices {
             let grant = context.grants[index].value
             guard context.now.elapsed(since: max(grant.at, self.since)) > grant.timeout,
-                steps.contains(where: { $0.text.hasPrefix(grant.gate.step.list) })
+                steps.contains(where: { $0.isIn(grant.gate.step.list) })
             else {
                 continue
             }

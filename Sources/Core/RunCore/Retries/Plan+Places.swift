@@ -5,26 +5,15 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Takes places apart; see ``EarlierWork``.
+/// Reads places, which are step keys with elements instead of iteration numbers; see ``EarlierWork``.
 extension String {
-    /// The places of the iterations and calls around this place, outermost first.
-    var enclosingPlaces: [String] {
-        self.utf8.indices.filter { self.utf8[$0] == UInt8(ascii: "/") }.map { String(self[..<$0]) }
-    }
+    var enclosingPlaces: [String] { StepKey(self).enclosing.map(\.text) }
+    var stepPath: String { StepKey(self).path }
+    var firstVisit: String { StepKey(self).firstVisit.text }
+    var list: Substring { StepKey(self).list }
 
-    /// The place without elements and visit numbers, which names a step of the plan.
-    var stepPath: String {
-        self.split(separator: "/").map { $0.prefix { $0 != "[" && $0 != "#" } }.joined(separator: "/")
-    }
-
-    var firstVisit: String {
-        self.list + StepKey(self).stepName.text
-    }
-
-    /// Whether this is the given place, a later visit of it, or a place inside it.
     func isWithin(_ place: String) -> Bool {
-        self.utf8.starts(with: place.utf8)
-            && self.utf8.dropFirst(place.utf8.count).first.map("/[#".utf8.contains) ?? true
+        StepKey(self).isWithin(StepKey(place))
     }
 
     func isInside(anyOf blocks: Set<String>) -> Bool {
@@ -48,14 +37,14 @@ struct Dependence: Hashable, Sendable {
     /// Returns `false` only for two targets of one step, two parallel branches, or iterations on different nodes.
     func links(_ first: WorkLog.Lane, _ second: WorkLog.Lane) -> Bool {
         let isElsewhere = first.target != nil && second.target != nil && first.target != second.target
-        let parts = zip(first.place.split(separator: "/"), second.place.split(separator: "/"))
+        let parts = zip(StepKey(first.place).parts, StepKey(second.place).parts)
         guard let (left, right) = parts.first(where: { $0 != $1 }) else {
             return !isElsewhere
         }
-        guard let open = left.firstIndex(of: "["), right.hasPrefix(left[...open]) else {
+        guard let own = left.turn, let other = right.turn, left.withoutTurn == right.withoutTurn else {
             return true
         }
-        let elements = [left, right].map { String($0.dropFirst(left[...open].count).dropLast()) }
+        let elements = [String(own), String(other)]
         return !isElsewhere && !elements.allSatisfy(self.separate.contains)
     }
 }

@@ -66,7 +66,7 @@ struct RetryCauses: Hashable, Sendable {
         return Topic(
             causes: causes,
             isRepeat: question.isRepeat,
-            stepPath: question.step.text.stepPath,
+            stepPath: question.step.path,
             needsOwnAnswer: question.needsOwnAnswer || !question.isRepeat
         )
     }

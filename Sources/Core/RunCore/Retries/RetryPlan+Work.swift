@@ -33,14 +33,15 @@ extension RetryPlan {
 
     /// The nodes that the run left drained and did not bring up; if one serves now, an operator may have returned it too.
     package var drainedWhileDown: [NodeName] {
-        let account = self.machine.knowledge.account
-        let down = Set(self.machine.leftovers.stopped.map(\.node) + account.missing)
+        let context = self.machine.knowledge
+        let down = Set(self.machine.leftovers.stopped.map(\.node) + context.nodes(that: .missing))
+        let keptServing = context.nodes(that: .keptServing)
         return Set(self.commands.filter(\.state.isCompleted).flatMap { $0.drained ?? [] }).sorted().filter { node in
             // A node that serves after the run's own start has not been changed by anyone else.
             let last = self.commands.last { $0.target == node }
             let isStarted = last.map { $0.state.isCompleted && [.starts, .restarts].contains($0.effect) } == true
             let hasFailed = last.map { $0.state == .failed && ($0.effect.takesDown || $0.effect == .starts) } == true
-            return (hasFailed || down.contains(node) && !isStarted) && !account.keptServing.contains(node)
+            return (hasFailed || down.contains(node) && !isStarted) && !keptServing.contains(node)
         }
     }
 
@@ -79,9 +80,11 @@ extension RetryPlan {
         }
         self.addDoubtsOfOrder(to: &work.commands)
         work.trace = self.trace(before: work.commands, adding: edit.addedSteps)
-        let account = self.machine.knowledge.account
-        work.trace?.missingNodes = account.missing.isEmpty ? nil : account.missing
-        work.trace?.postponedNodes = account.postponed.isEmpty ? nil : account.postponed
+        let (missing, postponed) = (
+            self.machine.knowledge.nodes(that: .missing), self.machine.knowledge.nodes(that: .postponed)
+        )
+        work.trace?.missingNodes = missing.isEmpty ? nil : missing
+        work.trace?.postponedNodes = postponed.isEmpty ? nil : postponed
         work.outputs = self.log.outputs.filter { self.finished.contains($0.key) }
         work.dropOutputs(beyond: Self.outputLimit)
         return work

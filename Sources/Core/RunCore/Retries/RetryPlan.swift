@@ -125,7 +125,7 @@ package struct RetryPlan: Sendable {
         guard reversal.command.effect.isMutating else {
             return
         }
-        let (lane, isUndo) = (reversal.command.lane, reversal.key.text.hasPrefix("undo/"))
+        let (lane, isUndo) = (reversal.command.lane, reversal.key.isUndo)
         let hasSucceeded = reversal.undoCall.map { self.log.finished[$0] != nil } ?? (reversal.result == .succeeded)
         // The reversal may run elsewhere, as on a load balancer. It then covers all targets of its step.
         let isPerTarget = self.times[lane] != nil

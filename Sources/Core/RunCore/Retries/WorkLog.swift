@@ -104,16 +104,16 @@ struct WorkLog: Hashable, Sendable {
     /// Returns the place of a step, or of an iteration such as `each[0]`.
     func place(of key: StepKey) -> String {
         var (prefix, place) = ("", "")
-        for part in key.text.split(separator: "/") {
-            if let open = part.lastIndex(of: "["), let index = Int(part[open...].dropFirst().dropLast()),
-                let places = self.iterations[prefix + part[..<open]], places.indices.contains(index)
+        for part in key.parts {
+            if let index = part.index, let places = self.iterations[prefix + part.withoutTurn.text],
+                places.indices.contains(index)
             {
                 place = places[index] + "/"
             } else {
                 // A step that an operator had retried is still the same step.
-                place += (part.firstRange(of: "#retry").map { part[..<$0.lowerBound] } ?? part) + "/"
+                place += part.firstAttempt.text + "/"
             }
-            prefix += part + "/"
+            prefix += part.text + "/"
         }
         return String(place.dropLast())
     }
@@ -222,7 +222,7 @@ extension RunContext {
 
     /// Whether the current step is an undo, or a step of a runbook that an undo calls.
     var isUndoing: Bool {
-        self.changes?.value.undoing != nil
+        self.changes.undoing != nil
     }
 
     mutating func recordEntry(of step: StepMachine) {
@@ -235,7 +235,7 @@ extension RunContext {
 
     mutating func record(_ act: Action, of step: StepMachine, _ result: WorkLog.Result, report: CommandReport?) {
         var command = self.command(for: act, of: step, report: report)
-        let (key, now) = (self.changes?.value.undoing ?? step.key, self.now)
+        let (key, now) = (self.changes.undoing ?? step.key, self.now)
         var call: String?
         if self.isUndoing, !step.planned.isReversal(in: self.plan), let log = self.work?.value {
             (command.place, call) = (log.place(of: key), log.place(of: StepKey("undo/\(key)")))
@@ -289,17 +289,5 @@ extension PlannedStep {
     /// Whether it is the undo or the cleanup of another step.
     func isReversal(in plan: Plan) -> Bool {
         [.undo, .cleanup].contains(plan[self.id.region].role)
-    }
-}
-
-extension StepKey {
-    /// The key of the step that an undo or a cleanup with this key reverses.
-    fileprivate var reversedStep: StepKey {
-        StepKey(String(self.text.drop { $0 != "/" }.dropFirst()))
-    }
-
-    /// Whether the step is in an `on_failure` or `finally` list.
-    var isFailureHandling: Bool {
-        self.text.split(separator: "/").dropLast().contains { $0 == "on_failure" || $0 == "finally" }
     }
 }

@@ -133,7 +133,7 @@ struct CallMachine: Hashable, Sendable {
             return completion
         }
         if ending.outcome.isEarly, case .call(let action) = step.planned.state.action {
-            context.changes?.value.endEarly(runbookAt: "\(step.key)/", declaring: action.rollback)
+            context.changes.endEarly(runbookAt: "\(step.key)/", declaring: action.rollback)
         }
         let completion = self.completion(ending, &context)
         guard let outputs, completion.outcome == .succeeded, !step.isStopping else {

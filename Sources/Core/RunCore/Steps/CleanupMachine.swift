@@ -150,7 +150,7 @@ struct CleanupMachine: Hashable, Sendable {
     }
 
     private func isLater(_ undo: UndoEntry, than cleanup: UndoEntry) -> Bool {
-        undo.position > cleanup.position && undo.key.text.hasPrefix(self.prefix)
+        undo.position > cleanup.position && undo.key.isIn(self.prefix)
     }
 
     private mutating func takeUndos(after cleanup: UndoEntry, _ context: inout RunContext) -> UndoMachine? {
@@ -186,8 +186,8 @@ struct CleanupMachine: Hashable, Sendable {
     // MARK: Doubts
 
     private func isOwn(_ doubt: RunMachine.Doubt) -> Bool {
-        doubt.step.text.trimmingPrefix(StepKey.cleanupPrefix).hasPrefix(self.prefix)
-            || self.hasUndone && doubt.step.text.hasPrefix("undo/\(self.prefix)")
+        doubt.step.withoutCleanup.isIn(self.prefix)
+            || self.hasUndone && doubt.step.isIn("undo/\(self.prefix)")
     }
 
     private func waitsForDoubts(_ context: inout RunContext) -> Bool {
@@ -211,7 +211,7 @@ struct CleanupMachine: Hashable, Sendable {
             context.doubtsBeforeCleanup.removeAll { $0 == doubt }
             context.leave(key, on: doubt.target, inDoubt: nil)
             context.work?.value.settle(key, settlement)
-            context.changes?.value.settle(key, on: doubt.target, happened: settlement.happened)
+            context.ledger.settle(key, on: doubt.target, happened: settlement.happened)
             context.invalidateFacts()
             let reason =
                 "\(settlement.by) confirmed that the command \(settlement.happened ? "happened" : "did not happen"): "

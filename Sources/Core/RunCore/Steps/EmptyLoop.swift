@@ -44,7 +44,7 @@ extension RunContext {
         guard self.binding.follows(.reportsEmptyLoops), !self.isTerse, !outcome.isEarly else {
             return
         }
-        var texts = self.emptyLoops.filter { $0.step.text.hasPrefix(prefix) && ($0.lacksNodes || self.reason.isEmpty) }
+        var texts = self.emptyLoops.filter { $0.step.isIn(prefix) && ($0.lacksNodes || self.reason.isEmpty) }
             .map(\.text)
         let selections = prefix.isEmpty ? self.plan.selections.compactMap { self.selection($0.name) } : []
         if selections.allSatisfy(\.isUnmatched) {

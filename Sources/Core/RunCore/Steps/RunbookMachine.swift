@@ -340,8 +340,8 @@ struct RunbookMachine: Hashable, Sendable {
         guard self.regions.undoes || self.verdict == .cancelled else {
             return self.enterOnFailure(&context)
         }
-        context.changes?.value.hasRolledBack = self.prefix.isEmpty
-        let mine = context.undoable.filter { $0.key.text.hasPrefix(self.prefix) }
+        context.changes.hasRolledBack = self.prefix.isEmpty
+        let mine = context.undoable.filter { $0.key.isIn(self.prefix) }
         context.removeUndoEntries(under: self.prefix)
         self.keepReason(context)
         self.stage = .undoing(CopyOnWriteBox(UndoMachine(mine)))
@@ -354,7 +354,7 @@ struct RunbookMachine: Hashable, Sendable {
         }
         context.removeUndoEntries(under: "undo/\(self.prefix)")
         if case .stopped(let stop) = ending, !self.prefix.isEmpty {
-            let call = StepKey(String(self.prefix.dropLast()))
+            let call = StepKey(around: self.prefix)
             context.addUndo(UndoEntry(halfUndone: call, self.regions.main, because: stop.reason(context)))
         }
         let isFailure = self.verdict != .cancelled

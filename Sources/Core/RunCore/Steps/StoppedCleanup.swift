@@ -74,7 +74,7 @@ extension RunContext {
     ///
     /// The outermost runbook also notifies operators.
     mutating func reportUndoneCleanup(under prefix: String) -> Bool {
-        let steps = self.undoneCleanup.filter { $0.text.hasPrefix(prefix) }
+        let steps = self.undoneCleanup.filter { $0.isIn(prefix) }
         guard let first = steps.first else {
             return false
         }

@@ -123,7 +123,7 @@ struct UndoMachine: Hashable, Sendable {
             guard entry.hasHappened else {
                 return self.stopped(self.doubt(of: entry, &context), before: entry)
             }
-            var sequence = SequenceMachine(region: entry.region, prefix: "undo/", name: entry.key.text)
+            var sequence = SequenceMachine(region: entry.region, prefix: StepKey.undoPrefix, name: entry.key.text)
             let ending = Self.inside(entry, &context) { sequence.make(.enter, &$0) }
             guard let ending else {
                 self.current = Current(entry: entry, sequence: sequence)
@@ -184,9 +184,9 @@ struct UndoMachine: Hashable, Sendable {
         let around = (context.scopes, context.rollbackCauses)
         defer { (context.scopes, context.rollbackCauses) = around }
         (context.scopes, context.rollbackCauses) = (entry.scopes, [])
-        let outer = context.changes?.value.undoing
-        context.changes?.value.undoing = entry.key
-        defer { context.changes?.value.undoing = outer }
+        let outer = context.changes.undoing
+        context.changes.undoing = entry.key
+        defer { context.changes.undoing = outer }
         let nodes = entry.targets.reversed().map { NodeValue.value(of: $0, in: context) }
         return context.within(Scope(variables: ["undone": .list(nodes)]), body)
     }
@@ -202,7 +202,7 @@ extension RunContext {
     /// Removes the undo entries of the steps whose keys have this prefix.
     mutating func removeUndoEntries(under prefix: @autoclosure () -> String) {
         if !self.undoable.isEmpty {
-            self.undoable.removeAll { [prefix = prefix()] in $0.key.text.hasPrefix(prefix) }
+            self.undoable.removeAll { [prefix = prefix()] in $0.key.isIn(prefix) }
         }
     }
 }
@@ -271,7 +271,7 @@ extension RunContext {
             entry.mix(into: &fingerprint, view)
         }
         fingerprint.mix(UInt64(self.undoable.count))
-        self.changes?.value.mix(into: &fingerprint)
+        self.ledger.mixWork(into: &fingerprint)
     }
 }
 

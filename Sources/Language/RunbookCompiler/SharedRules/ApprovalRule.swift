@@ -39,11 +39,11 @@ package struct ApprovalRule: Hashable, Sendable {
     }
 
     /// Judges a command; an undo or a cleanup is a reversal, which the approval of its step covers.
-    package func violation(by effect: EffectClass, at key: Substring = "", isReversal: Bool) -> Violation? {
+    package func violation(by effect: EffectClass, at key: StepKey = "", isReversal: Bool) -> Violation? {
         guard effect.endangersData else {
             return nil
         }
-        guard self.grants.contains(where: { key.hasPrefix($0) }) else {
+        guard self.grants.contains(where: { key.isIn($0) }) else {
             return self.grants.isEmpty ? .neverGranted : .grantedForAnotherIteration
         }
         return self.isRefused && !isReversal ? .lastRequestRefused : nil

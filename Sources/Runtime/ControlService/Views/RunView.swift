@@ -101,15 +101,12 @@ struct RunView: Sendable {
 
     /// Marks a step as running, and forgets the steps of the previous iteration of its loop.
     private mutating func enter(_ step: StepKey, in iteration: String?) {
-        let parts = step.text.split(separator: "/")
-        if let iteration, let last = parts.lastIndex(where: { $0.dropLast().last?.isNumber == true && $0.last == "]" })
-        {
-            let current = parts[...last].joined(separator: "/")
-            let loop = current[...(current.lastIndex(of: "[") ?? current.startIndex)]
-            for (name, key) in self.keys where key.text.hasPrefix(loop) && !key.text.hasPrefix(current) {
+        if let iteration, let current = step.enclosing.last(where: { $0.parts.last?.index != nil }) {
+            let loop = current.withoutTurn
+            for (name, key) in self.keys where key != loop && key.isPart(of: loop) && !key.isPart(of: current) {
                 (self.steps[name], self.keys[name]) = (nil, nil)
             }
-            self.iterations[StepKey(current).stepName.text] = iteration
+            self.iterations[current.stepName.text] = iteration
         }
         (self.steps[step.stepName.text], self.keys[step.stepName.text]) = ("running", step)
     }

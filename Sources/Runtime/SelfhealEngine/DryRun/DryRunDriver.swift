@@ -31,7 +31,7 @@ struct DryRunDriver {
     /// The words of the changes so far, by their target.
     private var changeWords: [NodeName?: Set<String>] = [:]
     /// The `set` steps that have run, by the key of the iteration, branch or call around them.
-    private var sets: [[Substring]: [(values: [NamedExpression], conditions: [String])]] = [:]
+    private var sets: [[StepKey.Part]: [(values: [NamedExpression], conditions: [String])]] = [:]
     /// The assumed commands whose end the machine has not handled yet, and whether one was added since the last end.
     private var running: (acts: [Action], hasGrown: Bool) = ([], false)
 
@@ -148,7 +148,7 @@ struct DryRunDriver {
             }
             if case .left(let step, .succeeded, _) = note, case .set(let values)? = self.report.state(of: step)?.action
             {
-                let (list, conditions) = (Array(step.text.split(separator: "/").dropLast()), self.conditions(of: step))
+                let (list, conditions) = (Array(step.parts.dropLast()), self.conditions(of: step))
                 self.sets[list, default: []].append((values, conditions))
             }
             self.report.add(note)
@@ -180,7 +180,7 @@ struct DryRunDriver {
             )
         }
         if var lookup = assumption.guardLookup, let state {
-            let parts = assumption.step.text.split(separator: "/")
+            let parts = assumption.step.parts
             let sets = parts.indices.flatMap { self.sets[Array(parts[..<$0])] ?? [] }
             lookup.trace(state, through: sets.map { ($0.values, conditions.starts(with: $0.conditions)) })
             let sources = lookup.steps(readBy: state).compactMap { self.key(of: $0, seenFrom: assumption.step) }
@@ -192,8 +192,7 @@ struct DryRunDriver {
 
     /// Returns the step of this name in the innermost list around the reader that has entered one.
     private func key(of name: String, seenFrom reader: StepKey) -> StepKey? {
-        let parts = reader.text.split(separator: "/").map(String.init)
-        let keys = parts.indices.map { StepKey((parts[..<$0] + [name]).joined(separator: "/")) }
+        let keys = [StepKey(name)] + reader.enclosing.map { StepKey("\($0)/\(name)") }
         return keys.last { self.report.state(of: $0) != nil }
     }
 

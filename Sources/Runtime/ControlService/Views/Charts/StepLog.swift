@@ -99,8 +99,8 @@ struct StepLog: Sendable {
             if let index = self.positions[step], self.visits[index].label.state.action.verb == "if" {
                 self.visits[index].answer = branch == ChooseAction.otherwiseReason ? "no" : "yes"
             }
-        case .note(.reused(let block, nil, _)) where block.text.hasSuffix("]"):
-            if let loop = self.owner(of: "\(block.text)/"[...]) {
+        case .note(.reused(let block, nil, _)) where block.turn != nil:
+            if let loop = self.owner(among: block.enclosing + [block]) {
                 self.visits[loop.index].reused += 1
             }
         case .note(.left(let step, let outcome, _)):
@@ -120,8 +120,7 @@ struct StepLog: Sendable {
     private mutating func enter(_ label: StepLabel, at now: Int64) {
         // The key of an undo or a cleanup is that of its step after a prefix.
         let isReversal = label.role == .undo || label.role == .cleanup
-        let text = label.key.text
-        let owner = self.owner(of: isReversal ? text.drop { $0 != "/" }.dropFirst() : text[...])
+        let owner = self.owner(among: (isReversal ? label.key.reversedStep : label.key).enclosing)
         self.positions[label.key] = self.visits.count
         self.open.insert(self.visits.count)
         let visit = Visit(
@@ -135,15 +134,12 @@ struct StepLog: Sendable {
         self.visits.append(visit)
     }
 
-    /// Finds the innermost step that a key such as `roll[2]/drain` names before its last part.
-    private func owner(of key: Substring) -> (index: Int, element: Int?)? {
-        var rest = key
-        while let slash = rest.lastIndex(of: "/") {
-            rest = rest[..<slash]
-            let bracket = rest.hasSuffix("]") ? rest.lastIndex(of: "[") : nil
-            if let index = self.positions[StepKey(String(rest[..<(bracket ?? rest.endIndex)]))] {
+    /// Finds the innermost step of some enclosing keys, such as `roll` for `roll[2]`.
+    private func owner(among enclosing: [StepKey]) -> (index: Int, element: Int?)? {
+        for key in enclosing.reversed() {
+            if let index = self.positions[key.withoutTurn] {
                 let isLoop = self.visits[index].label.state.action.verb == "for_each"
-                return (index, isLoop ? bracket.flatMap { Int(rest[$0...].dropFirst().dropLast()) } : nil)
+                return (index, isLoop ? key.parts.last?.index : nil)
             }
         }
         return nil

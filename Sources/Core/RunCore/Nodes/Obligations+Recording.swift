@@ -1,0 +1,130 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// Adds and ends obligations as the run goes on.
+extension Obligations {
+    mutating func record(_ progress: RunProgress, _ context: inout RunContext) {
+        switch progress {
+        case .started:
+            self.hasTakedowns = context.plan.states.contains { id, state in
+                (context.step(id).effect(on: nil, context) ?? .reads).takesDown || state.drains != nil
+                    || state.action.guess?.possibleTakedown != nil
+            }
+            self.fullStop = Set((context.plan.assumptions?.fullStop ?? []).flatMap(context.nodes(selectedBy:)))
+            self.premises.begin(&context)
+            self.findDeclaredReversals(context)
+            self.inheritReturns(&context)
+        case .received(let event): self.receive(event, &context)
+        case .handledEvent(let awaitsOperator):
+            self.rounds.want(awaitsOperator ? self.premises.requestAltered(in: self.rounds.next, &context) : [])
+            self.sendProbes(&context)
+        case .passedGuard(let condition, let step): self.premises.add(guard: condition, of: step, &context)
+        case .passedWait(let nodes):
+            self.premises.record(waitOn: nodes, &context)
+            self.passCheck(on: nodes, &context)
+        case .approved: self.premises.dropEvidence()
+        case .manualStepEnded: self.premises.dropGuards()
+        case .paused: break
+        case .lifted(let cause, let reason): self.lift(cause, reason, &context)
+        case .sending(let act, let step):
+            if let change = Change(on: act.target, by: step, context) {
+                self.checks[change.lane] = nil
+                self.premises.changesInProgress[change.lane] = change
+                self.recordPossibleReversal(change, by: step.state, &context)
+                self.beginTakedown(change, as: act, of: step, &context)
+            }
+            context.beginStops(on: act.target, by: step)
+        case .notSent(let target, let step):
+            context.withdrawStops(on: target, by: step)
+            if let change = Change(on: target, by: step, context) {
+                self.premises.changesInProgress[change.lane] = nil
+                self.withdrawTakedown(change, &context)
+            }
+        case .ran(let act, let report, let step):
+            // The engine reports these nodes only for a command that it has admitted as a takedown.
+            if report.servingBefore != nil, !act.effectClass.takesDown, !act.deletedPaths.isEmpty {
+                context.linkedWipes.insert(step.state)
+                self.hasTakedowns = true
+            }
+            guard let change = Change(on: act.target, by: step, context) else {
+                break
+            }
+            if self.hasTakedowns, let iteration = step.key.iteration {
+                self.begunIterations.insert(iteration)
+            }
+            self.premises.record(change, &context)
+            self.recordAttempt(act, report, of: change, &context)
+        case .ended(let lane, let step, let outcome): self.end(lane, of: step, as: outcome, &context)
+        case .iterationFailed(let prefix):
+            let absences = context.ledger.all(.held).flatMap(\.absences).filter { $0.isInForce && $0.step.isIn(prefix) }
+            self.failToReverse(absences.map(\.node), because: "its iteration failed", &context)
+        case .succeeding: context.releaseRunningNodes(except: Set(context.ledger.missing.map(\.name)))
+        case .lastWaitCancelled(let person):
+            (self.canceller, self.hasNews) = (person, true)
+            self.abandonWaits(&context)
+            if context.ledger.missing.contains(where: { $0.state == .overdue }) {
+                self.checks[Self.ending] = Check(round: 0)
+            }
+        }
+    }
+
+    private mutating func lift(_ cause: PauseCause, _ reason: String, _ context: inout RunContext) {
+        if cause == .changed {
+            self.premises.acceptLapses(shownAs: reason, &context)
+        } else if cause == .unconfirmed, case .open(let nodes, _) = self.question {
+            self.confirm(nodes, &context)
+            self.question = .none
+        }
+        // The cluster may have been changed manually during the pause, however short it was.
+        self.premises.outdate(after: cause, &context)
+        self.checks = [:]
+        self.hasNews = true
+    }
+
+    private mutating func end(
+        _ lane: TargetCommandMachine,
+        of step: StepMachine,
+        as outcome: Outcome,
+        _ context: inout RunContext
+    ) {
+        guard let change = Change(on: lane.target, by: step, context) else {
+            return
+        }
+        context.settleStops(lane, of: step, as: outcome)
+        self.checks[change.lane] = nil
+        self.premises.changesInProgress[change.lane] = nil
+        // This may postpone the node that another command waits for.
+        self.hasNews = !self.checks.isEmpty
+        if !lane.mayHaveRun {
+            self.withdrawTakedown(change, &context)
+        }
+        if lane.mayHaveRun || lane.wasDone {
+            self.premises.record(change, &context)
+            self.expectReturns(after: change, in: lane, &context)
+        }
+        guard outcome == .succeeded else {
+            let stopped = change.restored.filter { context.ledger[$0].stops.contains { $0.state == .startFailed } }
+            let drained = change.traffic.returned.filter { !context.ledger[$0].drains.isEmpty }
+            return self.failToReverse(
+                stopped + drained,
+                because: "\(context.name(of: step.key)) did not succeed",
+                &context
+            )
+        }
+        guard let node = lane.target.flatMap({ context.inventory[$0] }) else {
+            return
+        }
+        if let act = lane.lastAct?.value {
+            self.recordStartCommand(act, &context)
+        }
+        if change.effect == .stops, context.ledger[node.name].before == .serving {
+            self.premises.add(stopOf: step.planned.service, on: node, &context)
+        } else if step.planned.acting?.verify != nil {
+            self.passCheck(on: [node.name], &context)
+        }
+    }
+}

@@ -1,0 +1,237 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// Everything that a run relies on: the guards that it has passed, the stops that must hold, and the nodes that must serve again.
+///
+/// It keeps nothing about single nodes, but reads and writes their records in the ``NodeLedger``. Each change and the
+/// run's ending need its clearance, for which it probes the nodes' own monitors:
+///
+/// ```
+///     probe ──▶ a peer is missing? ──no──▶ a premise has lapsed?   ──no──▶ clear
+///       ▲            │ yes                          └ yes ──▶ ask
+///       └── back ◀── wait ──its time is up──▶ refuse, or ask if the author's check has passed
+/// ```
+struct Obligations: ObligationRules {
+    /// The progress of one clearance.
+    struct Check: Hashable, Sendable {
+        /// The round whose answer it needs.
+        var round: Int
+        /// Whether it has waited since that round, which must then be repeated.
+        var hasWaited = false
+        /// Whether that round has left out the earlier nodes, because a wait was likely.
+        var isPartial = false
+        var isRepeated = false
+    }
+
+    enum Question: Hashable, Sendable {
+        case none
+        case open(about: [NodeName], until: Instant)
+        case unanswered
+    }
+
+    /// The time that an operator has to say whether a node is back.
+    private static let answerTime = Milliseconds.minutes(30)
+    static let ending = FactFreshness.Lane(step: StepKey("the run"), target: nil)
+
+    var premises = RunPremises()
+    var reversals = Reversals()
+    /// The nodes of the runbook's `full_stop`, on which any other node may depend.
+    var fullStop: Set<NodeName> = []
+    var rounds = ProbeRounds()
+    var checks: [FactFreshness.Lane: Check] = [:]
+    /// The iterations whose first change has been sent.
+    var begunIterations: Set<StepKey> = []
+    var question = Question.none
+    /// Whether a step of the plan takes nodes down or drains them.
+    ///
+    /// Other runs watch no node.
+    var hasTakedowns = false
+    var lastDrivenAt = Instant(milliseconds: 0)
+    var hasNews = false
+    /// The operator who has cancelled the last wait, after which the ending needs only its round of probes.
+    var canceller: PersonName?
+
+    mutating func clearance(
+        on target: NodeName?,
+        _ step: StepMachine,
+        isNew: Bool,
+        _ context: inout RunContext
+    ) -> Clearance {
+        guard let change = Change(on: target, by: step, context) else {
+            return .clear
+        }
+        var check = (isNew ? nil : self.checks[change.lane]) ?? self.probe(for: change, isRepeated: false, &context)
+        defer { self.checks[change.lane] = check }
+        while self.rounds.answered >= check.round {
+            if self.needsPeers(change), let reason = self.decideReturns(before: change, mayWait: true, &context) {
+                return self.wait(reason, in: &check, at: change.lane, &context)
+            }
+            let missing =
+                self.needsPeers(change) ? self.peers(of: change, among: context.ledger.missing, in: context.ledger) : []
+            if !missing.isEmpty {
+                return self.clearance(awaiting: missing, in: &check, at: change.lane, &context)
+            }
+            if self.premises.doubt != nil, !change.isCompletion {
+                // A held node fires no trigger, so an attempt that the outage kept from being sent must hold none.
+                context.withdrawDrains(by: step.key, through: target)
+                self.record(.notSent(to: target, step), &context)
+                self.premises.doubt?.beginWait(context)
+                let reason = "the daemon is checking whether the trigger still fires"
+                return self.wait(reason, in: &check, at: change.lane, &context)
+            }
+            // One lost probe must not excuse a node.
+            let hasLostProbe = context.ledger.machines(of: change.removed).contains { $0.before == .unknown }
+            guard check.hasWaited || check.isPartial || hasLostProbe && !check.isRepeated else {
+                self.clear(change, &context)
+                // An undo asks by itself if the stop that it relies on no longer holds.
+                for node in change.affected where change.needsStop && context.ledger[node].stopCheck?.lapse != nil {
+                    context.ledger.change(node) { $0.stopCheck = nil }
+                    context.ledger[workOn: node].doubtful.insert(.stop)
+                }
+                return .clear
+            }
+            check = self.probe(for: change, isRepeated: true, &context)
+        }
+        return .wait
+    }
+
+    func question(before act: inout Action, of step: StepMachine, _ context: inout RunContext) -> Pause? {
+        act.consent = [.starts, .restarts].contains(act.effectClass) ? self.premises.consent(context) : nil
+        return Change(on: act.target, by: step, context).flatMap { self.premises.question(before: $0, context) }
+    }
+
+    /// Whether a change can cost capacity, which a start or a return cannot.
+    func mayHarm(_ change: Change) -> Bool {
+        self.hasTakedowns && (!change.removed.isEmpty || change.restored.isEmpty)
+    }
+
+    /// Whether a change waits for the peers of its nodes: a takedown, a drain, or the first change of an iteration.
+    ///
+    /// One with a suspected effect waits only for the damage of such changes.
+    func needsPeers(_ change: Change) -> Bool {
+        if let iteration = change.lane.step.iteration, !self.begunIterations.contains(iteration) {
+            return self.mayHarm(change)
+        }
+        return self.mayHarm(change) && (!change.removed.isEmpty || change.suspectedEffect != nil)
+    }
+
+    mutating func clearance(toEndAs outcome: RunOutcome, isNew: Bool, _ context: inout RunContext) -> Clearance {
+        if case .open = self.question, context.isPaused, !outcome.isEarly {
+            return .wait
+        }
+        guard outcome != .cancelled || context.isRollingBack else {
+            return .clear
+        }
+        if isNew {
+            // The ending must not overlook the return of the last nodes.
+            self.reversals.trials = [:]
+        }
+        var check = self.checks[Self.ending] ?? self.probe(toEndAs: outcome, &context)
+        defer { self.checks[Self.ending] = check }
+        while self.rounds.answered >= check.round {
+            let mayWait = !outcome.isEarly && self.canceller == nil
+            if let reason = self.decideReturns(before: nil, mayWait: mayWait, &context) {
+                return self.wait(reason, in: &check, at: Self.ending, &context)
+            }
+            self.abandonWaits(&context)
+            let missing = context.ledger.missing.filter {
+                outcome.isEarly ? $0.state == .awaited : $0.state != .unconfirmed
+            }
+            if !missing.isEmpty {
+                return self.clearance(awaiting: missing, in: &check, at: Self.ending, &context)
+            }
+            guard check.hasWaited, !outcome.isEarly else {
+                return .clear
+            }
+            check = self.probe(toEndAs: outcome, &context)
+        }
+        return .wait
+    }
+
+    /// Gives up the awaited nodes if the last wait was cancelled.
+    func abandonWaits(_ context: inout RunContext) {
+        guard let person = self.canceller else {
+            return
+        }
+        for node in context.ledger.missing where node.state == .awaited || node.state == .unchecked {
+            context.ledger.update(node.name) { ($0.state, $0.problem) = (.overdue, "\(person) cancelled the wait") }
+        }
+    }
+
+    private mutating func clearance(
+        awaiting missing: [NodeRecord],
+        in check: inout Check,
+        at lane: FactFreshness.Lane,
+        _ context: inout RunContext
+    ) -> Clearance {
+        let names = missing.map(\.name)
+        let pending = missing.filter { $0.state == .awaited || $0.state == .unchecked }
+        guard pending.isEmpty || missing.contains(where: { $0.state == .unreversed }) else {
+            for node in pending where node.state == .unchecked {
+                context.ledger.update(node.name) { [now = context.now] in
+                    $0.extendWait(by: NodeRecord.settlingTime, at: now)
+                }
+                self.rounds.want([node.name])
+            }
+            let first = pending[0]
+            let problem = names.count == 1 ? first.problem : "\(first.name): \(first.problem)"
+            return self.wait("\(names.abbreviatedList) must be back first (\(problem))", in: &check, at: lane, &context)
+        }
+        let complaint = self.complaint(about: missing, context)
+        guard missing.allSatisfy(\.isQuestion), self.question != .unanswered, !context.wasCancelled else {
+            return .refuse(complaint)
+        }
+        self.question = .open(about: names, until: context.now + Self.answerTime)
+        check.hasWaited = true
+        return .ask(
+            Pause(.unconfirmed, reason: "\(complaint). Without an answer within \(Self.answerTime), the run escalates")
+        )
+    }
+
+    private func wait(
+        _ reason: String,
+        in check: inout Check,
+        at lane: FactFreshness.Lane,
+        _ context: inout RunContext
+    ) -> Clearance {
+        if !check.hasWaited {
+            context.note(.waiting(lane.step, lane.target, reason: reason))
+        }
+        check.hasWaited = true
+        return .wait
+    }
+
+    /// Describes the first of some missing nodes, and names the others.
+    private func complaint(about missing: [NodeRecord], _ context: RunContext) -> String {
+        let first = missing.first { $0.state == .unreversed } ?? missing[0]
+        let others = missing.map(\.name).filter { $0 != first.name }
+        return first.complaint(at: context.now) + (others.isEmpty ? "" : "; also missing: \(others.abbreviatedList)")
+    }
+
+    mutating func close(as outcome: RunOutcome, _ context: inout RunContext) -> (step: StepKey, reason: String)? {
+        for node in context.ledger.all(.open) {
+            // No further takedown depends on the last voter's restart, so it is only named.
+            if node.state == .unconfirmed, !outcome.isEarly {
+                context.ledger.update(node.name) { $0.state = .unverifiable }
+            }
+            if !context.ledger[node.name].isMissing {
+                context.releaseStarted(node.name)
+            }
+        }
+        if outcome == .failed, self.question == .unanswered {
+            return (StepKey(context.failedStep), context.reason)
+        }
+        guard !outcome.isEarly, case let missing = context.ledger.missing, let first = missing.first else {
+            return nil
+        }
+        return (first.takedown.step, self.complaint(about: missing, context))
+    }
+
+    func nodes(that standing: NodeStanding, _ context: RunContext) -> [NodeName] {
+        context.ledger.watched.filter { standing.includes($0, in: context.binding) }.map(\.name).sorted()
+    }
+}
