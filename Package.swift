@@ -616,8 +616,8 @@ let package = Package(
         tests(
             "RunCoreTests",
             [
-                "RunActions", "RunCore", "RunPlan", "RunReports", "RunTestSupport", "RunVocabulary", "RunbookCompiler",
-                "RunbookLanguage", "RunbookSource", "TestSupport",
+                "Monitoring", "RunActions", "RunCore", "RunPlan", "RunReports", "RunTestSupport", "RunVocabulary",
+                "RunbookCompiler", "RunbookLanguage", "RunbookSource", "TestSupport", "WatchSettings",
             ]
         ),
         tests(

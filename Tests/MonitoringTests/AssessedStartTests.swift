@@ -67,7 +67,7 @@ import WatchSettings
             let binding = self.machine.binding
             var admission = Admission(binding, isUnattended: binding.onEvidence != nil, panicThreshold: 50)
             var (records, seen) = (NodeClaims(), Admission.Observations())
-            let checks = admission.checks(for: act)
+            let checks = admission.checks(for: act, records: NodeClaims())
             let isRunning = self.cluster.findings["b0"]?.kind.isRunning != false
             seen.assessment = checks.assessed == nil || checks.assessesOnlyIfDown && isRunning ? nil : self.cluster
             var ticket = records.announce(act, in: binding.inventory, at: self.now)

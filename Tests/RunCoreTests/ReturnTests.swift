@@ -36,7 +36,7 @@ import Testing
     ) throws -> Transcript {
         var run = try Transcript.onFleet(steps, head: head)
         try run.start()
-        try run.look(down: down, silent: silent)
+        try run.keepLooking(down: down, silent: silent)
         try run.execute(.exited(status: status))
         return run
     }

@@ -8,6 +8,7 @@ import Testing
 
 /// Tests rolls whose steps declare less than they do.
 @Suite struct UndeclaredReturnTests {
+    private static let three = "'[web[0], web[1], web[2]]'"
     private static let stop = "service: web, do: stop"
     private static let scripted = [stop, plain("install"), plain("start")]
     private static let drained = [plain("drain") + ", drains: node", "service: web, do: restart", plain("undrain")]
@@ -19,6 +20,7 @@ import Testing
     private static func roll(
         _ actions: [String],
         width: Int = 1,
+        over nodes: String = "web",
         _ change: (inout ModelFleet) -> Void = { _ in }
     ) throws -> ModelFleet {
         let steps = actions.enumerated().map { "{ id: s\($0), run: { targets: node, \($1) } }" }.joined(separator: ", ")
@@ -26,7 +28,7 @@ import Testing
         roll.hasNeighbours = true
         var fleet = ModelFleet(
             try roll.binding(steps: [
-                "{ id: roll, for_each: { as: node, in: web, serial: \(width) }, steps: [\(steps)] }"
+                "{ id: roll, for_each: { as: node, in: \(nodes), serial: \(width) }, steps: [\(steps)] }"
             ])
         )
         fleet.drainFailsHealth = true
@@ -58,11 +60,10 @@ import Testing
     }
 
     @Test(arguments: [ModelFleet.Fault.neverReturns, .takesNeighbour])
-    func `the damage of the first iteration stops the roll once a node has returned`(fault: ModelFleet.Fault) throws {
+    func `the damage of the first iteration stops the roll`(fault: ModelFleet.Fault) throws {
         let fleet = try Self.roll(Self.scripted) { $0.faults = ["web1": fault] }
-        #expect(
-            fleet.nodes(given: "stop").count == (fault == .neverReturns ? 3 : 1) && fleet.machine.outcome == .failed
-        )
+        #expect(fleet.nodes(given: "stop") == ["web1"])
+        #expect(fleet.machine.outcome == (fault == .neverReturns ? .escalated : .failed))
     }
 
     @Test func `a slow step after a start script does not make the run ask`() throws {
@@ -71,8 +72,8 @@ import Testing
     }
 
     @Test func `the return of the last node shows that the others are lost`() throws {
-        let fleet = try Self.roll(Self.scripted) {
-            $0.faults = ["web1": .neverReturns, "web2": .neverReturns, "web3": .neverReturns]
+        let fleet = try Self.roll(Self.scripted, over: Self.three) {
+            $0.faults = ["web1": .neverReturns, "web2": .neverReturns]
         }
         #expect(fleet.machine.outcome == .escalated)
     }
@@ -84,9 +85,9 @@ import Testing
         #expect(fleet.nodes(given: "stop") == ["web1"] && fleet.machine.outcome == .failed)
     }
 
-    @Test func `a decommissioning goes on unasked, and does not wait at each node`() throws {
-        let fleet = try Self.roll([Self.stop, Self.plain("uninstall")])
-        #expect(fleet.machine.outcome == .succeeded && !fleet.hasAsked && fleet.machine.leftovers.stopped.count == 4)
+    @Test func `the decommissioning of part of a role goes on unasked, and does not wait at each node`() throws {
+        let fleet = try Self.roll([Self.stop, Self.plain("uninstall")], over: Self.three)
+        #expect(fleet.machine.outcome == .succeeded && !fleet.hasAsked && fleet.machine.leftovers.stopped.count == 3)
         #expect(fleet.now.milliseconds < 45_000)
     }
 

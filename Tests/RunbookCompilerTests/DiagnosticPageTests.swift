@@ -52,6 +52,7 @@ import Testing
         469: "tasks.❶all❶",
         470: "❶if_failed❶",
         471: "❶if_failed❶",
+        478: "id: ❶stop❶\n",
         499: "id: ❶restart❶\n",
     ]
 

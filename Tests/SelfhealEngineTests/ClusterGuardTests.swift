@@ -55,7 +55,7 @@ import WatchSettings
     func `two ensembles of three are not one of six`(down: [String], isAdmitted: Bool) throws {
         let (binding, act) = try Self.run("targets: a1")
         var admission = Admission(binding, isUnattended: false, panicThreshold: 40)
-        #expect(admission.checks(for: act).voters == [.zookeeper: ["a1", "a2", "a3"]])
+        #expect(admission.checks(for: act, records: NodeClaims()).voters == [.zookeeper: ["a1", "a2", "a3"]])
         var observations = Admission.Observations()
         observations.monitored = binding.inventory.nodes.map { node in
             ProbeReport(target: node.name, facts: ["serving": .bool(!down.contains(node.name.text))])
@@ -86,7 +86,7 @@ import WatchSettings
         let evidence = Admission.Evidence(now: Self.now, limits: BlastRadiusLimits(), observations: observations)
         let refusal = admission.admit(&ticket, given: evidence, records: &records)?.reason
         #expect((refusal == nil) == isAdmitted)
-        #expect(admission.checks(for: act).monitored == ["a1", "a2", "a3"])
+        #expect(admission.checks(for: act, records: NodeClaims()).monitored == ["a1", "a2", "a3"])
     }
 
     @Test(arguments: [BlastRadiusLimits(perRun: 1), BlastRadiusLimits(together: SharedBlastRadiusLimits(targets: 1))])

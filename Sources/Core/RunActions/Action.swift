@@ -84,6 +84,8 @@ package struct Action: Hashable, Sendable {
     package var deletedPaths: [String] = []
     /// The nodes that an operator lets the run change although they have left the inventory.
     package var acceptedDepartures: Set<NodeName> = []
+    /// Whether an operator lets the run take out the last node of a role beside those that are left drained.
+    package var acceptsEarlierDrains = false
     /// `nil` unless it starts or restarts something, and in runs that an earlier version has started.
     package var consent: Consent?
     /// Whether its step has a `verify`.

@@ -21,8 +21,10 @@ package enum PauseCause: String, Hashable, Sendable {
     case lock = "lock"
     /// A guard or a stop from before a delay no longer holds.
     case changed = "changed"
-    /// The probes leave open whether a node is back.
+    /// The probes leave open whether a node is back, or the runbook whether it may stay down.
     case unconfirmed = "unconfirmed"
+    /// The next command takes out the last node of a role, because an earlier run has left the others drained.
+    case drain = "drain"
     /// A triggered run that has changed nothing has lost its reason during a delay, and cancels itself.
     case obsolete = "obsolete"
 

@@ -88,6 +88,8 @@ package enum RunNote: Hashable, Sendable {
     case targetEnded(StepKey, NodeName?, Outcome, reason: String?)
     indirect case retrying(StepKey, NodeName?, attempt: Int, at: Instant, reason: String)
     case waiting(StepKey, NodeName?, reason: String)
+    /// Something that an operator should know before this step, although the run goes on.
+    case warning(StepKey, String)
     case halted(StepKey, reason: String)
     case chose(StepKey, branch: String)
     indirect case voteCounted(StepKey, Vote, have: Int, needed: Int)

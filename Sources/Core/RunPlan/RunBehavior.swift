@@ -35,6 +35,25 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
     /// The run tracks returning nodes and the premises of its changes with the frozen `ThirdRules`.
     case tracksReturnsAndPremises
 
+    // MARK: Nodes
+
+    /// An operator can accept a node that the run waits for, and the wait names the monitor that disagrees.
+    case acceptsAwaitedNodes
+    /// A loop that would leave all nodes of a role stopped waits for them, and then asks.
+    case asksBeforeEmptyingRole
+    /// A node is down beforehand only after a second failed probe.
+    case confirmsEarlierOutages
+    /// A drain outlives its run, and a later run asks before it takes out the last other node.
+    case keepsDrains
+    /// A guard outlives a takedown or a start of other nodes.
+    case keepsGuards
+    /// A manual run names the targets that are already down before its first change.
+    case namesDownTargets
+    /// After a delay, the run also checks fences, local stops, and the stops of nodes that were not serving.
+    case rechecksEveryStop
+    /// A node also counts as serving if the monitors of the current configuration say so.
+    case usesCorrectedMonitors
+
     // MARK: Guard rails and gates
 
     /// The run asks before it changes a node that has left the inventory since its start.
@@ -67,10 +86,16 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
     case asksBeforeUnprotectedUndo
     /// A cancel with an undo lets a rollback in progress continue.
     case continuesRollbackOnUndo
+    /// A failed undo on a node that was down beforehand does not end the rollback of the other nodes.
+    case continuesRollbackPastDownNodes
+    /// A rollback asks before it lifts a stop or a fence after an irreversible step.
+    case keepsStopsAfterIrreversibleSteps
     /// A rollback runs undos and cleanups in one reverse order.
     case ordersUndosWithCleanups
     /// An undo that reloads a service runs after the undos of the files that the service loads.
     case reloadsAfterRestoringFiles
+    /// An undo sees the results of the steps after its own.
+    case showsLaterStepsToUndos
     /// A cancel without an undo stops a rollback in progress.
     case stopsRollbackOnCancel
     /// A cancel with an undo still rolls back if it arrives during the last cleanups of the main list.
@@ -166,7 +191,18 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
         case .trimsEndingMessage: (.fourth, .newest)
         case .waitsForBlastRadius: (.fourth, .newest)
 
+        case .acceptsAwaitedNodes: (.fifth, .newest)
+        case .asksBeforeEmptyingRole: (.fifth, .newest)
+        case .confirmsEarlierOutages: (.fifth, .newest)
+        case .continuesRollbackPastDownNodes: (.fifth, .newest)
         case .expectsTimeoutsOfWaits: (.fifth, .newest)
+        case .keepsDrains: (.fifth, .newest)
+        case .keepsGuards: (.fifth, .newest)
+        case .keepsStopsAfterIrreversibleSteps: (.fifth, .newest)
+        case .namesDownTargets: (.fifth, .newest)
+        case .rechecksEveryStop: (.fifth, .newest)
+        case .showsLaterStepsToUndos: (.fifth, .newest)
+        case .usesCorrectedMonitors: (.fifth, .newest)
         }
     }
 }

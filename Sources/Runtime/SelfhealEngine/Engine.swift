@@ -417,7 +417,8 @@ package final class Engine: Sendable {
             log: log,
             commands: pipeline,
             requests: pipeline.requests,
-            probes: probes,
+            probes: binding.follows(.usesCorrectedMonitors)
+                ? CorrectedMonitors(base: probes) { self.configuration.spanningInventory } : probes,
             messenger: self.outbox,
             observer: PauseObserver(base: observer, engine: self, yielding: yielding),
             clock: self.clock,

@@ -12,10 +12,10 @@ extension Console {
         let end = hold.until.map { " until \(CivilDateTime(unixMilliseconds: $0).rfc3339.prefix(19))Z" }
         let text = end.map { hold.text.replacing($0, with: "", maxReplacements: 1) } ?? hold.text
         return [
-            "text": text.printable, "until": hold.until.map { Fields.time($0) },
+            "text": text.printable, "until": hold.state == "drained" ? nil : hold.until.map { Fields.time($0) },
             "nodes": hold.nodes.joined(separator: " "), "runbook": hold.runbook,
             "cluster": hold.cluster, "run": hold.run, "since": Fields.time(hold.since), "isEndable": hold.isEndable,
-            "tone": hold.state == "lapsed" ? "bad" : "held",
+            "tone": hold.state == "active" ? "held" : "bad",
         ]
     }
 

@@ -17,16 +17,17 @@ import Testing
         let lines = try (part * 100..<part * 100 + 100).map { seed in
             var dice = Dice(seed: seed)
             let procedure = try GeneratedProcedure(&dice)
-            return try "\(seed): " + (0..<4).flatMap { _ in
-                var fleet = procedure.fleet(rules: .fourth, &dice)
-                try fleet.run()
-                var digests = [try Self.digest(of: fleet.journal, fleet.machine.binding)]
-                if var retry = try Self.retry(of: fleet) {
-                    try retry.run()
-                    digests.append(try Self.digest(of: retry.journal, retry.machine.binding))
-                }
-                return digests
-            }.joined(separator: " ")
+            return try "\(seed): "
+                + (0..<4).flatMap { _ in
+                    var fleet = procedure.fleet(rules: .fourth, &dice)
+                    try fleet.run()
+                    var digests = [try Self.digest(of: fleet.journal, fleet.machine.binding)]
+                    if var retry = try Self.retry(of: fleet) {
+                        try retry.run()
+                        digests.append(try Self.digest(of: retry.journal, retry.machine.binding))
+                    }
+                    return digests
+                }.joined(separator: " ")
         }
         expectTranscript(lines.joined(separator: "\n"), "decisions-0.4.0-rolls-\(part)")
     }
@@ -36,12 +37,17 @@ import Testing
             let files = GeneratedRunbook(seed: seed, rollsBack: seed % 3 > 0).files
             var binding = try Transcript(files["main"] ?? "", calling: files).binding
             binding.ruleVersion = .fourth
-            return try "\(seed): " + stride(from: seed % 2, to: 20, by: 2).map { failing in
-                var (run, hosts): (Transcript, ModelHosts) = (Transcript(binding: binding), ["b1": ModelHost(), "b2": ModelHost()])
-                try run.start()
-                try run.run(on: &hosts) { number, _ in number == failing || failing % 5 == 0 && number == failing + 2 }
-                return try Self.digest(of: run.events, binding)
-            }.joined(separator: " ")
+            return try "\(seed): "
+                + stride(from: seed % 2, to: 20, by: 2).map { failing in
+                    var (run, hosts): (Transcript, ModelHosts) = (
+                        Transcript(binding: binding), ["b1": ModelHost(), "b2": ModelHost()]
+                    )
+                    try run.start()
+                    try run.run(on: &hosts) { number, _ in
+                        number == failing || failing % 5 == 0 && number == failing + 2
+                    }
+                    return try Self.digest(of: run.events, binding)
+                }.joined(separator: " ")
         }
         expectTranscript(lines.joined(separator: "\n"), "decisions-0.4.0-files")
     }
@@ -83,7 +89,12 @@ import Testing
         case .tookDown(let node, let step): return "took down \(node) \(step)"
         case .returned(let node): return "returned \(node)"
         case .summary(let summary): return "\(summary.text) \(summary.retired.map(\.text)) \(summary.isRolledBack)"
-        case .paused(let report): return "paused \(report.text)"
+        // The wording of a retry's questions has changed since.
+        case .paused(let report):
+            let texts = report.pauses.map {
+                $0.offersSkip || $0.reason.hasPrefix("send ") ? "\($0.offersSkip)" : $0.text
+            }
+            return "paused \(report.pauses.map(\.cause.rawValue)) \(texts) \(report.stopped.map(\.text))"
         default: return "note"
         }
     }

@@ -93,10 +93,10 @@ struct GeneratedRoll {
         return try self.binding(steps: steps)
     }
 
-    func binding(steps: [String], head: String = "") throws -> RunBinding {
+    func binding(steps: [String], head: String = "", targets: String = "") throws -> RunBinding {
         let part = "parameters: { node: { type: node } }\nsteps:"
         var binding = try Transcript(
-            "runbook: roll\n\(head)\ntargets: { web: { labels: { tier: web } } }\nsteps: \(Self.list(steps))",
+            "runbook: roll\n\(head)\ntargets: { web: { labels: { tier: web } }\(targets) }\nsteps: \(Self.list(steps))",
             calling: [
                 "one.yaml": "runbook: one\n\(part) \(Self.list(self.restart("parameters.node")))",
                 "install.yaml": "runbook: install\n\(part) [\(Self.install("parameters.node"))]",

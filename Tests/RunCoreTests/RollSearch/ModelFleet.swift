@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Monitoring
 import RunActions
 import RunCore
 import RunPlan
@@ -175,9 +176,10 @@ struct ModelFleet {
     }
 
     private mutating func send(_ act: Action) throws {
-        guard case .arguments(let words) = act.command, let node = act.target ?? act.subjects.first else {
+        guard case .arguments(let words) = act.command else {
             return
         }
+        let node = act.target ?? act.subjects.first ?? "engine"
         try self.handle(.began(act.effect, at: self.now))
         let refusal = self.engine?.objection(to: act, of: self.machine.binding, at: self.now, serving: self.serves)
         let isUnreachable = act.target != nil && self.processes[node]?.isUnreachable == true
@@ -194,6 +196,10 @@ struct ModelFleet {
         if self.machine.binding.ruleVersion == .third, act.effectClass.takesDown {
             report.servingBefore = (act.affectsMachine ? [node, neighbour] : [node]).filter(self.serves)
         }
+        if let drained = self.engine?.records.earlierDrains(changedBy: act, of: self.machine.binding), !drained.isEmpty
+        {
+            report.servingBefore = drained
+        }
         if !fails {
             self.apply(verb, to: node, beside: neighbour)
         }
@@ -206,7 +212,14 @@ struct ModelFleet {
 
 /// The part of an engine that outlives a run.
 protocol ModelEngine: AnyObject {
+    var records: NodeClaims { get }
+
     func follow(_ event: RunEvent, causing effects: [RunEffect], of binding: RunBinding)
-    func objection(to act: Action, of binding: RunBinding, at moment: Instant, serving: (NodeName) -> Bool)
+    func objection(
+        to act: Action,
+        of binding: RunBinding,
+        at moment: Instant,
+        serving: (NodeName) -> Bool
+    )
         -> CommandReport?
 }

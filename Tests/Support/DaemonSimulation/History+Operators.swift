@@ -169,7 +169,7 @@ extension History {
         }
         var ticket = self.holds.announce(action, in: run.machine.binding.inventory, at: self.now)
         var seen = Admission.Observations()
-        seen.monitored = run.admission.checks(for: action).monitored.map {
+        seen.monitored = run.admission.checks(for: action, records: self.holds).monitored.map {
             ProbeReport(target: $0, facts: self.truth.facts(of: $0))
         }
         let evidence = Admission.Evidence(now: self.now, limits: BlastRadiusLimits(), observations: seen)

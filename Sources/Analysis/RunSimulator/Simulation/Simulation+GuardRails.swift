@@ -37,7 +37,7 @@ extension Simulation {
         var evidence = Admission.Evidence(
             now: self.now,
             limits: self.scenario.guardRails.limits,
-            observations: self.observations(admission.checks(for: act))
+            observations: self.observations(admission.checks(for: act, records: self.records))
         )
         if let since = self.scenario.guardRails.freezeAt.map({ Instant(milliseconds: $0.count) }), since <= self.now {
             evidence.freeze = Freeze(by: "an operator", because: "set by the scenario", since: since).refusal

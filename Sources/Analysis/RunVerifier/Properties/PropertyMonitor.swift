@@ -176,7 +176,8 @@ struct PropertyMonitor: Hashable, Sendable {
         case .cleanupStopped(_, _, let channels):
             self.notify(channels: channels, rules)
             return []
-        case .targetEnded, .retrying, .waiting, .halted, .chose, .voteCounted, .inDoubt, .stopping, .ignored, .tookDown,
+        case .targetEnded, .retrying, .waiting, .warning, .halted, .chose, .voteCounted, .inDoubt, .stopping, .ignored,
+            .tookDown,
             .returned, .summary, .paused, .unpaused, .reused:
             return []
         }

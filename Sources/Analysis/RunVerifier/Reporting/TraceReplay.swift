@@ -339,7 +339,7 @@ struct TraceReplay {
                 )
             }
         case .targetEnded, .retrying, .waiting, .halted, .cleanupStopped, .voteCounted, .inDoubt,
-            .stopping, .ignored, .tookDown, .returned, .summary, .paused, .unpaused, .reused:
+            .stopping, .warning, .ignored, .tookDown, .returned, .summary, .paused, .unpaused, .reused:
             break
         }
     }

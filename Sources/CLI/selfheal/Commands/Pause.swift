@@ -55,7 +55,7 @@ struct Resume: AsyncParsableCommand {
     @Argument(help: "The run's id, or a prefix of it. Defaults to the only unfinished run, unless that is paused.")
     var run: String?
 
-    @Flag(help: "Skip the command that a retry asks about, instead of sending it again.")
+    @Flag(help: "Skip the command that the run asks about, or end its wait for a node to come back.")
     var skip = false
 
     @OptionGroup var configuration: ConfigurationOption

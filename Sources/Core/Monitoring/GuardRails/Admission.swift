@@ -11,7 +11,7 @@ package import WatchSettings
 /// Asks the ``Rules`` about the actions of one run, and counts its changes.
 ///
 /// The live engine, the simulator and the dry run all follow the same steps: announce the action in the
-/// ``NodeClaims``, execute its ``checks(for:)``, call ``admit(_:given:records:)``, and call
+/// ``NodeClaims``, execute its ``checks(for:records:)``, call ``admit(_:given:records:)``, and call
 /// ``finish(_:wasSent:at:records:)`` whether or not the action was sent.
 package struct Admission: Sendable {
     /// The probes that must run right before an action.
@@ -134,8 +134,16 @@ package struct Admission: Sendable {
         return rules == [.written] ? configured : configured.unattended
     }
 
-    package func checks(for act: Action) -> Checks {
+    /// Returns the nodes of a command that the run must see back, because an earlier run has left them drained.
+    package func inheritedDrains(of act: Action, in records: NodeClaims) -> [NodeName] {
+        let binding = self.holdRules.binding
+        return binding.follows(.keepsDrains) ? records.earlierDrains(changedBy: act, of: binding) : []
+    }
+
+    package func checks(for act: Action, records: NodeClaims) -> Checks {
         var checks = Checks()
+        let peers = records.weakenedRoles(by: act, of: self.holdRules.binding).flatMap { [$0.node] + $0.others }
+        checks.monitored = Set(peers).sorted().filter { self.inventory[$0]?.allMonitors.isEmpty == false }
         checks.assessed = self.assessedNode(of: act)?.name
         checks.assessesOnlyIfDown =
             checks.assessed != nil && act.effectClass == .restarts && act.consent?.isMissing == false
@@ -204,7 +212,8 @@ package struct Admission: Sendable {
     package func report(of obstacle: Rules.Obstacle, records: inout NodeClaims) -> CommandReport {
         guard let wait = obstacle.wait else {
             return obstacle.isQuestion
-                ? CommandReport(deferredBy: .changed, reason: obstacle.reason) : .refused(because: obstacle.reason)
+                ? CommandReport(deferredBy: obstacle.rule.pauseCause, reason: obstacle.reason)
+                : .refused(because: obstacle.reason)
         }
         let isMutual = wait.holder.map { records.wait(self.holdRules.binding.run, for: $0) } == true
         let remark = isMutual ? ", which in turn waits for this run, so one of them must be cancelled" : ""

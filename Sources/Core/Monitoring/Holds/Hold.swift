@@ -25,10 +25,14 @@ package struct Hold: Hashable, Sendable, Codable {
 
     /// Whether its run declares that it stops a whole role on purpose; `nil` means `false`.
     var isFullStop: Bool?
-    /// Whether its run has succeeded, and meant to leave its nodes stopped; `nil` means `false`.
+    /// Whether its run meant to leave its nodes stopped or drained; `nil` means `false`.
     package internal(set) var isIntended: Bool?
     /// Whether its nodes are the mirrors of the direction that is not in use; the failover's readiness check watches those.
     package internal(set) var isStandby: Bool?
+    /// Whether it records nodes that its ended run has left drained; `nil` means `false`.
+    ///
+    /// Such a hold keeps no run from its nodes, and does not end when they are seen up.
+    package internal(set) var isDrain: Bool?
     /// The time at which an unfinished run has claimed each of its nodes, by name.
     var claimTimes: [String: Instant]?
     /// The `deadline` of its run's runbook, after which it no longer excuses a node.
@@ -74,6 +78,10 @@ package struct Hold: Hashable, Sendable, Codable {
         let end =
             (excuse ?? self.until).map { CivilDateTime(unixMilliseconds: $0.milliseconds).rfc3339.prefix(19) + "Z" }
             ?? ""
+        if let run = self.run, self.isDrain == true {
+            return "\(subject) \(past) left drained by run \(run) of '\(self.reason)'"
+                + (self.isIntended == true ? " (on purpose)" : "")
+        }
         if let run = self.run {
             let verb = self.until == nil ? "\(present) held" : "\(past) left down"
             return "\(subject) \(verb) by run \(run) of '\(self.reason)'"
@@ -102,6 +110,7 @@ package struct Hold: Hashable, Sendable, Codable {
         case isFullStop = "is_full_stop"
         case isIntended = "is_intended"
         case isStandby = "is_standby"
+        case isDrain = "is_drain"
         case claimTimes = "claim_times"
         case runDeadline = "run_deadline"
     }

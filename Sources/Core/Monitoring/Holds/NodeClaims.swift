@@ -53,6 +53,10 @@ package struct NodeClaims: Sendable {
     ///
     /// No two active ones share a node, and each has a node or a runbook.
     package private(set) var stored: [Hold]
+    /// The nodes that ended runs have left drained, oldest first; they are stored apart, and no two share a node.
+    package internal(set) var drains: [Hold]
+    /// The unfinished commands that drain or return one of those nodes; they follow from the journals.
+    var trafficChanges: [RunID: [Action]] = [:]
     /// The unfinished runs that have each node down, or are about to take it down, in the order of their claims.
     ///
     /// They follow from the journals. No list is empty, and none has a run twice.
@@ -70,8 +74,8 @@ package struct NodeClaims: Sendable {
     /// The configured nodes, whose names all holds and claims have; `nil` if they are not known.
     private var inventory: Inventory?
 
-    package init(stored: [Hold] = []) {
-        self.stored = stored
+    package init(stored: [Hold] = [], drains: [Hold] = []) {
+        (self.stored, self.drains) = (stored, drains)
     }
 
     // MARK: Reading
@@ -123,23 +127,26 @@ package struct NodeClaims: Sendable {
     /// Takes the configured nodes, and moves the holds on a node that is gone to the one node with its identity.
     package mutating func adopt(_ inventory: Inventory) {
         self.inventory = inventory
-        for index in self.stored.indices {
-            for (old, identity) in self.stored[index].identities ?? [:]
-            where self.stored[index].nodes.contains(NodeName(old)) {
-                if let new = self.successor(of: NodeName(old), identity) {
-                    self.stored[index].nodes.remove(NodeName(old))
-                    self.stored[index].nodes.insert(new)
-                    self.stored[index].identities?[old] = nil
-                    self.stored[index].identities?[new.text] = identity
-                }
-            }
-        }
+        (self.stored, self.drains) = (self.stored.map(self.renaming), self.drains.map(self.renaming))
         for (old, claims) in self.claims {
             if let new = self.successor(of: old, claims.first?.identity) {
                 self.claims[old] = nil
                 self.claims[new, default: []] += claims
             }
         }
+    }
+
+    private func renaming(_ hold: Hold) -> Hold {
+        var hold = hold
+        for (old, identity) in hold.identities ?? [:] where hold.nodes.contains(NodeName(old)) {
+            if let new = self.successor(of: NodeName(old), identity) {
+                hold.nodes.remove(NodeName(old))
+                hold.nodes.insert(new)
+                hold.identities?[old] = nil
+                hold.identities?[new.text] = identity
+            }
+        }
+        return hold
     }
 
     /// Keeps the runbooks of a renamed cluster silenced.
@@ -158,11 +165,11 @@ package struct NodeClaims: Sendable {
     }
 
     /// Returns the present name of a node of a run, which keeps the inventory that it started with.
-    private func name(of node: NodeName, in binding: RunBinding) -> NodeName {
+    func name(of node: NodeName, in binding: RunBinding) -> NodeName {
         self.successor(of: node, binding.inventory[node]?.identity) ?? node
     }
 
-    private func identifying(_ hold: Hold) -> Hold {
+    func identifying(_ hold: Hold) -> Hold {
         var hold = hold
         if self.stored.reduce(hold.nodes.count, { $0 + $1.nodes.count }) <= Self.identityLimit {
             let identities = hold.nodes.compactMap { name in self.inventory?[name].map { (name.text, $0.identity) } }
@@ -204,11 +211,16 @@ package struct NodeClaims: Sendable {
             hold.nodes = hold.nodes.filter { self.claims[$0] != nil }
             return hold
         }
-        let ended = (self.holds(at: moment) + hidden).compactMap { hold -> Hold? in
-            var hold = hold
-            hold.nodes.formIntersection(nodes)
-            return hold.nodes.isEmpty ? nil : hold
-        }
+        // The end of an operator's maintenance does not say that the node is back in its load balancer.
+        let maintained = self.stored.filter { $0.isActive(at: moment) }.flatMap(\.nodes)
+        let returned = self.endDrains(of: nodes.subtracting(maintained), before: moment)
+        let ended =
+            returned
+            + (self.holds(at: moment) + hidden).compactMap { hold -> Hold? in
+                var hold = hold
+                hold.nodes.formIntersection(nodes)
+                return hold.nodes.isEmpty ? nil : hold
+            }
         guard let first = ended.first else {
             throw Refusal(text: "there is no hold on \(nodes.sorted().abbreviatedList)")
         }
@@ -248,15 +260,16 @@ package struct NodeClaims: Sendable {
         if case .ended(let effect, _, _) = event, self.starts[binding.run]?[effect] != nil {
             return true
         }
-        return effects.contains { effect in
-            switch effect {
-            case .act(let act), .inquire(let act): self.unmonitoredNode(startedBy: act, in: binding) != nil
-            case .note(.tookDown), .note(.returned): true
-            case .note(.unpaused): self.waiting[binding.run] != nil
-            case .finish: self.waiting[binding.run] != nil || !self.nodes(claimedBy: binding.run).isEmpty
-            default: false
+        return self.concernsDrains(effects, of: binding)
+            || effects.contains { effect in
+                switch effect {
+                case .act(let act), .inquire(let act): self.unmonitoredNode(startedBy: act, in: binding) != nil
+                case .note(.tookDown), .note(.returned): true
+                case .note(.unpaused): self.waiting[binding.run] != nil
+                case .finish: self.waiting[binding.run] != nil || !self.nodes(claimedBy: binding.run).isEmpty
+                default: false
+                }
             }
-        }
     }
 
     /// Follows a run's journal.
@@ -272,6 +285,7 @@ package struct NodeClaims: Sendable {
         }
         var stopped: [NodeName] = []
         for effect in effects {
+            self.followDrains(effect, of: binding, at: event.moment)
             switch effect {
             case .act(let act), .inquire(let act):
                 if let node = self.unmonitoredNode(startedBy: act, in: binding) {
@@ -332,7 +346,7 @@ package struct NodeClaims: Sendable {
 
     /// Takes the holds and claims that were read from the store, in which the journals come one after the other.
     package mutating func restore(from loaded: NodeClaims) {
-        self.stored = loaded.stored
+        (self.stored, self.drains, self.trafficChanges) = (loaded.stored, loaded.drains, loaded.trafficChanges)
         self.claims = loaded.claims.mapValues { $0.sorted { $0.hold.since < $1.hold.since } }
         if let inventory = self.inventory {
             self.adopt(inventory)
@@ -402,7 +416,7 @@ package struct NodeClaims: Sendable {
         }
     }
 
-    private static func fits(_ holds: [Hold]) -> Bool {
+    static func fits(_ holds: [Hold]) -> Bool {
         holds.count <= self.holdLimit && holds.reduce(0) { $0 + $1.nodes.count } <= self.nodeLimit
     }
 

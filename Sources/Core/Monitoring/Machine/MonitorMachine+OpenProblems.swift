@@ -11,7 +11,7 @@ extension MonitorMachine {
     /// The open problems, the most harmful first; an outage is listed as a part of the problem that attempts it.
     package var openProblems: [ProblemStatus] {
         guard !self.problems.open.isEmpty else {
-            return []
+            return self.drainProblems
         }
         let sightings = self.sightings
         let active = Dictionary(self.runs.lazy.filter { $0.ended == nil }.map { ($0.run, $0) }) { $1 }
@@ -25,7 +25,8 @@ extension MonitorMachine {
             parts[problem.key] = unexcused.isEmpty && problem.work.runs.isEmpty ? outages : unexcused
         }
         let included = Set(parts.values.joined().map(\.key))
-        return self.problems.open.values.filter { !included.contains($0.key) }.compactMap { problem in
+        let tracked: [ProblemStatus] = self.problems.open.values.filter { !included.contains($0.key) }.compactMap {
+            problem in
             let outages = problem.outage == nil ? parts[problem.key] ?? [] : [problem]
             let harms = outages.compactMap { sightings[$0.key] }.filter { $0.excuse == nil }.compactMap(\.harm)
             let isPaged = !harms.isEmpty && outages.contains { $0.outage?.isPaged == true }
@@ -52,9 +53,39 @@ extension MonitorMachine {
                 )
             }
         }
-        .sorted {
+        return (tracked + self.drainProblems).sorted {
             ($1.harm?.level ?? -1, $0.severity.rank, $0.since, $0.id) < (
                 $0.harm?.level ?? -1, $1.severity.rank, $1.since, $1.id
+            )
+        }
+    }
+
+    /// The nodes that runs have left drained without declaring it; while such a run has its own problem, that names them.
+    private var drainProblems: [ProblemStatus] {
+        self.planning.drains.compactMap { drain in
+            let nodes = drain.nodes.filter { self.inventory[$0] != nil }.sorted()
+            guard let run = drain.run, drain.isIntended != true, !nodes.isEmpty, !self.isPassive,
+                case let key = ProblemMachine.key(ofRun: run, of: drain.reason), self.problems.open[key] == nil
+            else {
+                return nil
+            }
+            let names = nodes.map(\.text).joined(separator: " ")
+            return ProblemStatus(
+                id: self.problems.id(of: key),
+                key: key,
+                incident: run.text,
+                severity: .warning,
+                harm: nil,
+                isEscalated: false,
+                since: drain.since,
+                summary: drain.text(at: self.now),
+                nodes: nodes,
+                state: .needsOperator,
+                detail:
+                    "return \(nodes.abbreviatedList) with a run, or manually and then: selfheal maintenance end \(names)",
+                run: run,
+                isClosable: false,
+                pageID: nil
             )
         }
     }
@@ -151,7 +182,7 @@ extension MonitorMachine {
         at moment: Instant
     ) -> (refusal: String?, effects: [MonitorEffect]) {
         guard let key = self.problems.open.keys.first(where: { self.problems.id(of: $0) == id }) else {
-            return ("it is already closed", [])
+            return (self.drainProblems.first { $0.id == id }?.detail ?? "it is already closed", [])
         }
         self.problems.now = max(self.now, moment)
         let refusal = self.problems.close(key, by: person, because: reason)

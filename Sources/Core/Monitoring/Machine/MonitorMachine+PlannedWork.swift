@@ -10,20 +10,25 @@ import WatchSettings
 extension MonitorMachine {
     /// The holds and the window as they were last applied.
     struct Planning: Hashable, Sendable {
-        var holds: [Hold] = []
+        private(set) var holds: [Hold] = []
+        private(set) var drains: [Hold] = []
         fileprivate var window: Maintenance.Opening?
         /// The second in which the windows were last checked.
         fileprivate var checkedSecond: Int64?
         /// The next end of a hold, the window or a grace period.
         fileprivate(set) var wakeAt: Instant?
+
+        mutating func take(_ holds: [Hold]) {
+            (self.holds, self.drains) = (holds.filter { $0.isDrain != true }, holds.filter { $0.isDrain == true })
+        }
     }
 
     /// The maximum number of holds that `why` lists for one runbook.
     private static let holdsShown = 5
 
-    /// Gives a new machine the stored holds, which apply from its first event.
+    /// Gives a new machine the stored holds and drains, which apply from its first event.
     package mutating func inherit(holds: [Hold]) {
-        self.planning.holds = holds
+        self.planning.take(holds)
     }
 
     /// Applies the planned work after it, the time or the inventory has changed.

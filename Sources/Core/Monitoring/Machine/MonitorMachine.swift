@@ -363,7 +363,7 @@ package struct MonitorMachine: Hashable, Sendable {
             self.nodes.see(service: facts, of: node, at: self.now)
             self.observeNode(node)
         case .holdsChanged(let holds, _):
-            self.planning.holds = holds
+            self.planning.take(holds)
             self.applyPlannedWork()
         case .runSettled(let run, _):
             self.update(run) { $0.isSettled = true }

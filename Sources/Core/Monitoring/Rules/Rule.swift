@@ -10,6 +10,8 @@ protocol Rule: Sendable {
     var name: String { get }
     /// Its sentence in the manual.
     var text: String { get }
+    /// The cause with which its question about a command pauses the run.
+    var pauseCause: PauseCause { get }
 
     func answer(to start: TriggeredStart) -> Rules.Answer
     func answer(to start: RunStart) -> Rules.Answer
@@ -19,6 +21,8 @@ protocol Rule: Sendable {
 }
 
 extension Rule {
+    var pauseCause: PauseCause { .changed }
+
     func answer(to start: TriggeredStart) -> Rules.Answer { .pass }
     func answer(to start: RunStart) -> Rules.Answer { .pass }
     func answer(to command: PendingCommand) -> Rules.Answer { .pass }

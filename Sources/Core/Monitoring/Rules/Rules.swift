@@ -45,6 +45,7 @@ package enum Rules {
         Entry(DataRisk(),              .yes,      .yes,                          .yes,   [.command]),
         Entry(Quorum(),                .yes,      .yes,                          .yes,   [.command]),
         Entry(Peers(),                 .no,       .alone,                        .alone, [.command]),
+        Entry(EarlierDrain(),          .yes,      .yes,                          .yes,   [.command]),
         Entry(Partitions.monitored,    .yes,      .yes,                          .yes,   [.command]),
         Entry(Partitions.unmonitored,  .no,       .alone,                        .alone, [.command]),
         Entry(BlastRadius.written,     .yes,      .yes,                          .yes,   [.trigger, .command]),

@@ -41,12 +41,13 @@ extension TargetCommandMachine {
         guard case .paused(let digest) = self.phase else {
             return
         }
-        // The engine asks a question only about a node that has left the inventory.
-        let hasDeparture = self.report?.value.deferredBy == .question
-        if hasDeparture, context.endedPause?.value.answer == .resume {
+        // The engine's `question` is always about a node that has left the inventory.
+        let (cause, isAgreed) = (self.report?.value.deferredBy, context.endedPause?.value.answer == .resume)
+        if cause == .question, isAgreed {
             context.acceptedDepartures.formUnion(self.lastAct?.value.namedNodes ?? [])
         }
-        if context.endedPause?.value.isAbandoned == true, self.action(deferredBy: .hold) != nil || hasDeparture,
+        context.acceptsEarlierDrains = context.acceptsEarlierDrains || cause == .drain && isAgreed
+        if context.endedPause?.value.isAbandoned == true, [.hold, .question, .drain].contains(cause),
             case .notSent(let reason)? = self.report?.value.ending
         {
             // A cancel does not stop a cleanup or `finally`, which would pause again.
@@ -64,7 +65,7 @@ extension TargetCommandMachine {
             self.released = digest
             context.work?.value.supersede(step.key, on: self.target)
             self.check(step, &context)
-        case .unfreeze, .release, .limit, .lock, .trigger, nil:
+        case .unfreeze, .release, .limit, .lock, .trigger, .accept, nil:
             self.attempt == 0 ? self.begin(step, &context) : self.check(step, &context)
         }
     }

@@ -342,6 +342,11 @@ struct TargetCommandMachine: Hashable, Sendable {
         act.deletedPaths = step.planned.state.action.guess?.paths ?? []
         act.acceptedDepartures = context.acceptedDepartures
         act.subjects = self.target == nil && step.planned.isMutating ? context.subjects : []
+        // A node that the run already has out costs nothing more.
+        let removed = act.traffic.drained + (act.effectClass.takesDown ? self.target.map { [$0] } ?? act.subjects : [])
+        act.acceptsEarlierDrains =
+            context.acceptsEarlierDrains
+            || !removed.isEmpty && removed.allSatisfy { !context.certainAbsences(of: $0).isEmpty }
         if case let question?? = context.consult({ $0.question(before: &act, of: step, &$1) }) {
             context.add(question)
             return self.move(to: .paused(asking: nil), step, &context)

@@ -121,6 +121,8 @@ final class SharedBinding: Hashable, Sendable {
     let costLimit: Int
     /// Whether a called runbook returns nodes.
     let hasNodeOutputs: Bool
+    /// The steps whose results an undo reads; empty if undos see no later steps.
+    let stepsReadByUndos: Set<StepName>
 
     init(_ binding: RunBinding) {
         self.binding = binding
@@ -133,6 +135,10 @@ final class SharedBinding: Hashable, Sendable {
         self.hasNodeOutputs = self.steps.joined().contains { step in
             step.state.action.callOutputs?.declared.contains { $0.kind == .node || $0.kind == .nodes } ?? false
         }
+        let undos = binding.plan.regions.filter { $0.role == .undo && binding.follows(.showsLaterStepsToUndos) }
+        let paths = undos.flatMap(\.states).flatMap { $0.decidingExpressions.map(\.cel) + $0.commandExpressions }
+            .flatMap(\.referencedPaths).map(\.path)
+        self.stepsReadByUndos = Set(paths.filter { $0.count > 1 && $0[0] == "steps" }.map { StepName($0[1]) })
         let nodes = binding.inventory.nodes
         self.nodeNames = nodes.map(\.name)
         self.unobservedNodes = nodes.indices.map { NodeValue.value(ofNodeAt: $0, in: nodes, seen: nil) }

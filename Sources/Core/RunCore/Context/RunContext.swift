@@ -59,6 +59,8 @@ struct RunContext: Hashable, Sendable {
     var hasChanged = false
     /// The nodes that an operator lets the run change although they have left the inventory.
     var acceptedDepartures: Set<NodeName> = []
+    /// Whether an operator lets the run take out the last node of a role beside those that are left drained.
+    var acceptsEarlierDrains = false
     /// The steps whose deletion has reached a node's data through a symbolic link.
     var linkedWipes: Set<StateID> = []
     /// The loops that had no elements, at most one for each step of the plan.

@@ -20,6 +20,7 @@ struct ChangeLog: Hashable, Sendable {
     /// The latest gate that an approver has denied, which is a decision and no failure.
     fileprivate var denied: StepKey?
     var consent = UndoConsent()
+    var promotions: [IrreversibleChange] = []
     /// The undos and cleanups that have run on a node of their step, and so do not cover its other nodes.
     fileprivate var reversalsByNode: Set<StepKey> = []
 
@@ -74,6 +75,7 @@ extension RunContext {
             if step.planned.isMutating, lane.mayHaveRun || lane.wasDone {
                 self.logChange(by: lane, of: step, on: node)
                 self.logService(after: lane, of: step, on: node)
+                self.addBarriers(of: step, on: lane.target, for: node)
             }
         }
     }

@@ -112,7 +112,8 @@ extension RunContext {
                 : self.result(ofSuccessOn: node, work)
         }
         if outcome.isEarly {
-            let unreached = self.plannedNodes.subtracting(results.compactMap(\.node))
+            let planned = Set(self.plannedLists().flatMap { self.nodes(selectedBy: $0.text) })
+            let unreached = planned.subtracting(results.compactMap(\.node))
             results += unreached.map { EndingSummary.Result(node: $0, status: .notTried) }
         }
         let isOnlyLocalRollback = isRolledBack && !results.contains { $0.node != nil && $0.status == .undone }
@@ -191,17 +192,16 @@ extension RunContext {
         return EndingSummary.Result(node: node, status: status, detail: detail)
     }
 
-    /// The nodes of the selections that the main list would change as a whole.
-    var plannedNodes: Set<NodeName> {
-        let plan = self.plan
-        let lists = plan[Plan.main].states.filter { plan.changesSomething(in: $0) }.compactMap { state -> Expression? in
+    /// Returns the lists of nodes that the steps of the main list change as a whole.
+    func plannedLists(skipping isSkipped: (PlanState) -> Bool = { _ in false }) -> [Expression] {
+        self.plan[Plan.main].states.filter { self.plan.changesSomething(in: $0) && !isSkipped($0) }.compactMap {
+            state in
             switch state.action {
             case .run(let action) where state.drains == nil && state.returns == nil: action.targets?.nodes
             case .forEach(let loop): loop.elements
             default: nil
             }
         }
-        return Set(lists.flatMap { self.nodes(selectedBy: $0.text) })
     }
 
     private func detail(_ lists: KeyValuePairs<String, [StepKey]>) -> String {

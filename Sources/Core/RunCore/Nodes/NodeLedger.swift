@@ -15,6 +15,8 @@ struct NodeLedger: Hashable, Sendable {
         case changing
         case mayBeReversed
         case mustStayStopped
+        case failedOnce
+        case obstructsUndos
 
         fileprivate func includes(_ node: NodeRecord) -> Bool {
             switch self {
@@ -23,6 +25,8 @@ struct NodeLedger: Hashable, Sendable {
             case .changing: node.changingSince != nil
             case .mayBeReversed: !node.possibleReversal.isEmpty
             case .mustStayStopped: node.stopCheck != nil
+            case .failedOnce: node.hasFailedOnce
+            case .obstructsUndos: node.work.map { !$0.barriers.isEmpty || $0.withholding != nil } ?? false
             }
         }
     }
@@ -130,6 +134,8 @@ struct NodeLedger: Hashable, Sendable {
         get { self[node ?? Self.run].work ?? NodeRecord.Work() }
         set { self.change(node ?? Self.run) { $0.work = newValue } }
     }
+
+    var hasObstaclesToUndos: Bool { !self.groups[Group.obstructsUndos.rawValue].isEmpty }
 
     /// The work on each node that a step has been about, in no particular order.
     var work: [(node: NodeName?, work: NodeRecord.Work)] {

@@ -7,6 +7,9 @@ import RunVocabulary
 
 /// Moves a node's state as the run waits for it and its probes answer.
 extension NodeRecord {
+    /// The least time between the two probes that find a node down beforehand.
+    private static let secondProbeDelay = Milliseconds.seconds(1)
+
     /// Begins to wait for it, unless it is excused.
     mutating func expect(within time: Milliseconds, from round: Int, at now: Instant) {
         self.deadline = self.state == .awaited ? max(self.deadline, now + time) : now + time
@@ -14,7 +17,7 @@ extension NodeRecord {
         switch self.before {
         case .notProbed: self.state = .unverifiable
         case .down: self.state = .excused
-        case .serving, .unknown: self.state = .awaited
+        case .serving, .failedOnce, .unknown: self.state = .awaited
         }
     }
 
@@ -29,7 +32,7 @@ extension NodeRecord {
     mutating func see(_ report: ProbeReport, in round: Int, at now: Instant) -> Bool {
         (self.health, self.checkedAt, self.checkedRound) = (report.health, now, round)
         self.hasAlwaysServed = self.hasAlwaysServed && self.health == .serving
-        defer { self.updateBaseline() }
+        defer { self.updateBaseline(at: now) }
         // A probe that got no answer does not show that the process has ended.
         if self.health == .down, case .visible = self.oldProcess {
             self.oldProcess = .gone
@@ -49,15 +52,16 @@ extension NodeRecord {
                 self.hasPassedCheck = false
                 self.expect(within: Self.patience, from: round, at: now)
             }
-            self.keepWaiting(because: report.problem, at: now)
+            self.keepWaiting(because: self.problemLead + report.problem, at: now)
         }
         return false
     }
 
-    private mutating func updateBaseline() {
+    private mutating func updateBaseline(at now: Instant) {
         switch (self.before, self.health) {
         case (_, .serving): self.before = .serving
-        case (.notProbed, .down): self.before = .down
+        case (.notProbed, .down): self.before = self.isKnownToFail ? .down : .failedOnce(at: now)
+        case (.failedOnce(let first), _): self.before = now < first + Self.secondProbeDelay ? self.before : .down
         case (.notProbed, .unknown): self.before = .unknown
         case (.serving, _), (.down, _), (.unknown, _): break
         }

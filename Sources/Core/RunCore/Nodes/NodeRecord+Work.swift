@@ -54,6 +54,12 @@ extension NodeRecord {
         /// The steps of `on_failure` that have changed the node.
         var onFailureChanges: [StepKey] = []
 
+        /// The local commands and requests that have stopped or fenced it, and that leave no ``Absence``.
+        var localStops: [StepKey] = []
+        var barriers: [Barrier] = []
+        /// Set once a rollback has left out one of its undos; it then leaves out all earlier ones too.
+        var withholding: Withholding?
+
         /// The undone changes that a service has loaded and not replaced.
         var stale: [Entry] {
             self.entries.filter { $0.state == .undone && !$0.loadedBy.isEmpty }
@@ -108,10 +114,12 @@ extension NodeLedger {
 
     /// Adds the parts that decide whether an undo is sent to a fingerprint.
     func mixWork(into fingerprint: inout StateFingerprint) {
-        for node in self.work.compactMap(\.node).sorted() {
-            let work = self[workOn: node]
+        for (node, work) in self.work.sorted(by: { $0.node ?? "" < $1.node ?? "" }) {
+            for barrier in work.barriers {
+                fingerprint.mix("\(node ?? "") \(barrier.stop) \(barrier.change.key) \(work.withholding == nil)")
+            }
             for entry in work.entries where entry.state == .done && !entry.absences.isEmpty {
-                fingerprint.mix(node.text)
+                fingerprint.mix(node?.text ?? "")
                 fingerprint.mix(entry.key.text)
                 for absence in entry.absences {
                     fingerprint.mix(absence.step.text)

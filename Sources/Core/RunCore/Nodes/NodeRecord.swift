@@ -38,6 +38,8 @@ struct NodeRecord: Hashable, Sendable {
     enum Baseline: Hashable, Sendable {
         case notProbed
         case serving
+        /// One probe has failed at this time, which excuses nothing.
+        case failedOnce(at: Instant)
         case down
         /// Its monitors had no result.
         case unknown
@@ -91,6 +93,10 @@ struct NodeRecord: Hashable, Sendable {
     private(set) var isVoter = false
     private(set) var isBroker = false
     private(set) var hasKafkaMonitor = false
+    /// Whether one failed probe shows it down, because the run's trigger has seen that too or the rules are older.
+    private(set) var isKnownToFail = false
+    /// The words before a problem that its monitors report.
+    private(set) var problemLead = ""
 
     /// It becomes `serving` as soon as the node is seen to serve, and then stays so.
     var before = Baseline.notProbed
@@ -109,7 +115,7 @@ struct NodeRecord: Hashable, Sendable {
     var changingSince: Int?
     /// The first round that was sent after the last command; an earlier one cannot show it back.
     var firstRound = 0
-    /// The start and the end of the wait for it.
+    /// The start and the end of the wait for it; while it is postponed, the end of a wait for an undeclared start.
     var since = Instant(milliseconds: 0)
     var deadline = Instant(milliseconds: 0)
     var oldProcess = OldProcess.gone
@@ -133,6 +139,13 @@ struct NodeRecord: Hashable, Sendable {
         self.interval = node.allMonitors.map { $0.every ?? binding.monitorInterval ?? Self.defaultInterval }.min()
         (self.isVoter, self.isBroker) = (!binding.inventory.quorums(of: node).isEmpty, node.has(.kafkaBroker))
         self.hasKafkaMonitor = node.allMonitors.contains { if case .kafka = $0.probe { true } else { false } }
+        self.isKnownToFail =
+            !binding.follows(.confirmsEarlierOutages)
+            || binding.triggerFacts?[node.name.text]?["serving"] == .bool(false)
+        if binding.follows(.acceptsAwaitedNodes) {
+            // The merged problem of several monitors names them.
+            self.problemLead = node.allMonitors.count == 1 ? "monitor \(node.allMonitors[0].title): " : "monitor "
+        }
     }
 
     var isWatched: Bool { !self.machine.isEmpty }
@@ -140,6 +153,10 @@ struct NodeRecord: Hashable, Sendable {
     var isHeld: Bool { !self.absences.isEmpty }
     var stops: [Absence] { self.absences.filter { $0.kind == .stop } }
     var drains: [Absence] { self.absences.filter { $0.kind == .drain } }
+
+    var hasFailedOnce: Bool {
+        if case .failedOnce = self.before { true } else { false }
+    }
 
     /// Whether the run has it down and has not tried to start it.
     var isKeptDown: Bool {

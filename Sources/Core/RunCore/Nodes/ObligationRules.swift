@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import RunActions
 import RunPlan
 import RunVocabulary
@@ -24,6 +25,7 @@ enum RunProgress {
     /// An attempt that may have reached its target has ended; its `verify` has not begun.
     case ran(Action, CommandReport, StepMachine)
     case ended(TargetCommandMachine, StepMachine, Outcome)
+    case loopBegan(StepKey, elements: [CELValue])
     case iterationFailed(prefix: String)
     /// The steps have succeeded, and the last wait is over.
     case succeeding
@@ -68,29 +70,6 @@ protocol ObligationRules: Hashable, Sendable {
     func nodes(that standing: NodeStanding, _ context: RunContext) -> [NodeName]
 }
 
-/// The rules of the version that has started a run.
-struct AnyObligationRules: Hashable, Sendable {
-    var rules: any ObligationRules
-
-    init?(of binding: RunBinding) {
-        if binding.follows(.tracksObligations) {
-            self.rules = Obligations()
-        } else if binding.follows(.tracksReturnsAndPremises) {
-            self.rules = ThirdRules()
-        } else {
-            return nil
-        }
-    }
-
-    static func == (left: Self, right: Self) -> Bool {
-        AnyHashable(left.rules) == AnyHashable(right.rules)
-    }
-
-    func hash(into hasher: inout Hasher) {
-        self.rules.hash(into: &hasher)
-    }
-}
-
 extension RunContext {
     /// Calls `body` with the run's rules, or returns `nil` if it has none.
     mutating func consult<Answer>(_ body: (inout any ObligationRules, inout RunContext) -> Answer) -> Answer? {
@@ -102,21 +81,9 @@ extension RunContext {
     }
 
     /// Reports progress to the run's rules.
-    ///
-    /// Without any, a node is back as soon as its start has succeeded.
     mutating func track(_ progress: RunProgress) {
-        guard self.consult({ $0.record(progress, &$1) }) == nil else {
-            return
-        }
-        switch progress {
-        case .sending(let act, let step): self.beginStops(on: act.target, by: step)
-        case .notSent(let target, let step): self.withdrawStops(on: target, by: step)
-        case .ended(let lane, let step, let outcome):
-            for node in self.settleStops(lane, of: step, as: outcome) {
-                self.releaseStarted(node)
-            }
-        case .succeeding: self.releaseRunningNodes()
-        default: break
+        if self.consult({ $0.record(progress, &$1) }) == nil {
+            self.trackWithoutProbes(progress)
         }
     }
 }

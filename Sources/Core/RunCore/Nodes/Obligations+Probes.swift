@@ -14,7 +14,10 @@ extension Obligations {
     mutating func probe(for change: Change, isRepeated: Bool, _ context: inout RunContext) -> Check {
         // An attempt that a crash has kept from being sent alters nothing.
         self.premises.changesInProgress[change.lane] = nil
-        var nodes = self.premises.request(for: change, in: self.rounds.next, &context)
+        let premises = self.premises.request(for: change, in: self.rounds.next, &context)
+        self.rounds.want(premises)
+        var nodes = self.survey(before: change)
+        context.ledger.watch(nodes, in: context.binding)
         let missing = self.needsPeers(change) ? context.ledger.missing : []
         let isPartial = !missing.isEmpty && !isRepeated
         if self.mayHarm(change) {
@@ -29,7 +32,13 @@ extension Obligations {
         if self.needsPeers(change), !isPartial {
             nodes += self.recheck(before: change, in: context.ledger, at: context.now)
         }
-        return Check(round: self.probe(nodes).round, isPartial: isPartial, isRepeated: isRepeated)
+        self.rounds.want(nodes)
+        return Check(
+            round: nodes.isEmpty && premises.isEmpty ? 0 : self.rounds.next,
+            isPartial: isPartial,
+            isRepeated: isRepeated,
+            own: self.mayHarm(change) ? context.ledger.machines(of: change.concerned).map(\.name) : []
+        )
     }
 
     mutating func probe(toEndAs outcome: RunOutcome, _ context: inout RunContext) -> Check {
@@ -61,9 +70,11 @@ extension Obligations {
             }
             return node.state == .awaited || node.state == .excused && now < node.deadline && !node.stops.isEmpty
         }
-        let isEarly = polled.contains { $0.oldProcess != .gone || now < $0.since + NodeRecord.settlingTime }
-        var names = (polled + ledger.all(.mayBeReversed).filter(self.isOnTrial)).map(\.name)
-        if case .open(let nodes, _) = self.question {
+        let doubted = ledger.all(.failedOnce)
+        let isEarly =
+            !doubted.isEmpty || polled.contains { $0.oldProcess != .gone || now < $0.since + NodeRecord.settlingTime }
+        var names = (polled + doubted + ledger.all(.mayBeReversed).filter(self.isOnTrial)).map(\.name)
+        if case .open(let nodes, _, _) = self.question {
             names += nodes
         }
         self.rounds.send(polling: names, every: isEarly ? Self.interval : Self.slowInterval, &context)
@@ -73,20 +84,27 @@ extension Obligations {
         switch event {
         case .observed(let request, let reports, _) where request == self.rounds.request:
             context.discardAnswer(to: request)
-            self.premises.judge(reports, of: self.rounds.current, &context)
-            if case let brokers = self.judge(monitors: reports, &context), !brokers.isEmpty {
-                self.rounds.askForReplicas(of: brokers, &context)
-            } else {
-                self.closeRound()
-            }
+            self.premises.judge(reports, of: self.rounds.current, verifying: nil, &context)
+            self.rounds.askForReplicas(of: self.judge(monitors: reports, &context))
+            self.continueRound(&context)
         case .probed(let request, let reports, _) where request == self.rounds.request:
-            self.judge(replicas: reports, &context)
-            self.closeRound()
+            if let premise = self.rounds.verifiedPremise {
+                self.premises.judge(reports, of: self.rounds.current, verifying: premise, &context)
+            } else {
+                self.judge(replicas: reports, &context)
+            }
+            self.continueRound(&context)
+        case .continued(let continuation, _) where continuation.kind == .accept:
+            let nodes = self.awaitedNodes(context)
+            self.letStayDown(nodes, context)
+            self.confirm(nodes.filter { context.ledger[$0].state == .awaited }, &context)
+            self.hasNews = true
         case .continued(let continuation, _) where continuation.kind == .trigger:
             (self.premises.doubt, self.hasNews) = (nil, true)
         case .resumed:
             self.checks = [:]
-            self.closeRound()
+            self.rounds.close()
+            self.hasNews = false
             if context.now.elapsed(since: self.lastDrivenAt) > context.fresh {
                 self.premises.recordOutage(&context)
             }
@@ -97,8 +115,11 @@ extension Obligations {
         case .voted, .settled, .triggerCleared, .pauseRequested, .continued: break
         default: self.lastDrivenAt = context.now
         }
-        if case .open(let nodes, let deadline) = self.question {
-            let isNeeded = context.isPaused && nodes.contains { context.ledger[$0].isQuestion }
+        if case .open(let nodes, let deadline, let isAboutLoop) = self.question {
+            let records = nodes.map { context.ledger[$0] }
+            let isNeeded =
+                context.isPaused
+                && (isAboutLoop ? records.allSatisfy { $0.health != .serving } : records.contains(where: \.isQuestion))
             if !isNeeded || context.now >= deadline {
                 self.question = isNeeded ? .unanswered : .none
                 context.pause?.value.withdraw(.unconfirmed)
@@ -129,7 +150,7 @@ extension Obligations {
 
     /// Records an operator's word that these nodes are back, or that those which served all along have restarted.
     func confirm(_ names: [NodeName], _ context: inout RunContext) {
-        for name in names where context.ledger[name].isQuestion {
+        for name in names {
             context.judge(name) { node, now in
                 node.state = node.state == .unconfirmed ? .awaited : .unverifiable
                 (node.oldProcess, node.hasPassedCheck, node.deadline) = (.gone, false, now + NodeRecord.patience)
@@ -137,9 +158,10 @@ extension Obligations {
         }
     }
 
-    private mutating func closeRound() {
-        self.rounds.close()
-        self.hasNews = !self.checks.isEmpty
+    private mutating func continueRound(_ context: inout RunContext) {
+        if !self.rounds.askNext(&context) {
+            self.hasNews = !self.checks.isEmpty
+        }
     }
 
     mutating func takeNews(_ context: inout RunContext) -> Bool {
@@ -149,7 +171,7 @@ extension Obligations {
 
     func wakeAt(_ context: RunContext) -> Instant? {
         var moments = [self.rounds.pollAt, self.premises.doubt?.end]
-        if case .open(_, let deadline) = self.question {
+        if case .open(_, let deadline, _) = self.question {
             moments.append(deadline)
         }
         return moments.compactMap { $0 }.min()

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import RunActions
 import RunPlan
 import RunVocabulary
@@ -18,9 +19,12 @@ extension Obligations {
             self.premises.begin(&context)
             self.findDeclaredReversals(context)
             self.inheritReturns(&context)
+            self.planSurvey(&context)
         case .received(let event): self.receive(event, &context)
         case .handledEvent(let awaitsOperator):
-            self.rounds.want(awaitsOperator ? self.premises.requestAltered(in: self.rounds.next, &context) : [])
+            self.rounds.want(
+                self.premises.requestAltered(in: self.rounds.next, awaitsOperator: awaitsOperator, &context)
+            )
             self.sendProbes(&context)
         case .passedGuard(let condition, let step): self.premises.add(guard: condition, of: step, &context)
         case .passedWait(let nodes):
@@ -45,8 +49,13 @@ extension Obligations {
                 self.withdrawTakedown(change, &context)
             }
         case .ran(let act, let report, let step):
-            // The engine reports these nodes only for a command that it has admitted as a takedown.
-            if report.servingBefore != nil, !act.effectClass.takesDown, !act.deletedPaths.isEmpty {
+            // A node that an earlier run has left drained is not excused.
+            let drained = (act.traffic.drained + act.traffic.returned).filter((report.servingBefore ?? []).contains)
+            for node in drained where context.binding.follows(.keepsDrains) && context.ledger[node].isMonitored {
+                context.ledger.update(node) { $0.before = .serving }
+            }
+            // Otherwise the engine reports these nodes only for a command that it has admitted as a takedown.
+            if report.servingBefore != nil, drained.isEmpty, !act.effectClass.takesDown, !act.deletedPaths.isEmpty {
                 context.linkedWipes.insert(step.state)
                 self.hasTakedowns = true
             }
@@ -59,6 +68,10 @@ extension Obligations {
             self.premises.record(change, &context)
             self.recordAttempt(act, report, of: change, &context)
         case .ended(let lane, let step, let outcome): self.end(lane, of: step, as: outcome, &context)
+        case .loopBegan(let loop, let elements):
+            if self.hasTakedowns, context.binding.follows(.asksBeforeEmptyingRole) {
+                self.reversals.loops[loop] = Set(elements.compactMap(NodeValue.nodeName))
+            }
         case .iterationFailed(let prefix):
             let absences = context.ledger.all(.held).flatMap(\.absences).filter { $0.isInForce && $0.step.isIn(prefix) }
             self.failToReverse(absences.map(\.node), because: "its iteration failed", &context)
@@ -75,8 +88,9 @@ extension Obligations {
     private mutating func lift(_ cause: PauseCause, _ reason: String, _ context: inout RunContext) {
         if cause == .changed {
             self.premises.acceptLapses(shownAs: reason, &context)
-        } else if cause == .unconfirmed, case .open(let nodes, _) = self.question {
-            self.confirm(nodes, &context)
+        } else if cause == .unconfirmed, case .open(let nodes, _, _) = self.question {
+            self.letStayDown(nodes, context)
+            self.confirm(nodes.filter { context.ledger[$0].isQuestion }, &context)
             self.question = .none
         }
         // The cluster may have been changed manually during the pause, however short it was.
@@ -115,16 +129,14 @@ extension Obligations {
                 &context
             )
         }
-        guard let node = lane.target.flatMap({ context.inventory[$0] }) else {
-            return
-        }
         if let act = lane.lastAct?.value {
             self.recordStartCommand(act, &context)
         }
-        if change.effect == .stops, context.ledger[node.name].before == .serving {
-            self.premises.add(stopOf: step.planned.service, on: node, &context)
-        } else if step.planned.acting?.verify != nil {
-            self.passCheck(on: [node.name], &context)
+        self.premises.add(stop: change, of: step, &context)
+        if let node = lane.target, step.planned.acting?.verify != nil,
+            change.effect != .stops || context.ledger[node].before != .serving
+        {
+            self.passCheck(on: [node], &context)
         }
     }
 }

@@ -116,7 +116,10 @@ extension Obligations {
         }
         // Any change may be the one that lets a node serve again, such as a return that is not declared.
         for name in change.concerned where hasSucceeded && context.ledger[name].state != .unchecked {
-            context.ledger.update(name) { $0.extendWait(by: NodeRecord.settlingTime, at: now) }
+            context.ledger.update(name) { node in
+                node.extendWait(by: NodeRecord.settlingTime, at: now)
+                node.deadline = node.state == .postponed ? max(node.deadline, now + time) : node.deadline
+            }
         }
     }
 
@@ -226,16 +229,5 @@ extension Obligations {
 extension RunBinding {
     func leavesOut(_ node: NodeName) -> Bool {
         if let leftOut = self.leftOut { leftOut.contains(node) } else { false }
-    }
-}
-
-extension Action {
-    /// Whether systemd, a container engine or Kubernetes completes it only once a new process has replaced the old one.
-    func awaitsNewProcess(in inventory: Inventory) -> Bool {
-        guard case .arguments(let words) = self.command else {
-            return false
-        }
-        return ServiceDriver(command: words) != nil
-            || self.target.flatMap { inventory[$0]?.pod?.command(.restart) } == words
     }
 }

@@ -14,7 +14,12 @@ extension Obligations {
     struct Reversals: Hashable, Sendable {
         /// The services that a step starts or restarts; `nil` stands for any.
         fileprivate var startedServices: Set<String?> = []
+        /// The later starts, by the path of each step that stops something.
+        fileprivate var startsAfter: [String: Set<DeclaredStart>] = [:]
         fileprivate var declaresReturns = false
+        /// The nodes of each loop that has begun, and the loops whose nodes an operator lets stay down.
+        var loops: [StepKey: Set<NodeName>] = [:]
+        fileprivate var waivedLoops: Set<StepKey> = []
         /// The plain changes that have brought a node back.
         fileprivate var proven: Set<Set<StateID>> = []
         /// The end of the settling time in which some steps can show that they do.
@@ -22,19 +27,26 @@ extension Obligations {
     }
 
     mutating func findDeclaredReversals(_ context: RunContext) {
+        var starts: [StateID: DeclaredStart] = [:]
         for (id, state) in context.plan.states where ![.undo, .onFailure].contains(context.plan[id.region].role) {
             self.reversals.declaresReturns = self.reversals.declaresReturns || state.returns != nil
-            if [.starts, .restarts].contains(context.step(id).effect(on: nil, context)) {
-                self.reversals.startedServices.insert(context.step(id).service)
-            }
+            starts[id] = DeclaredStart(id, context)
+        }
+        self.reversals.startedServices = Set(starts.values.map(\.service))
+        let isOrdered = self.hasTakedowns && context.binding.follows(.asksBeforeEmptyingRole)
+        for (path, id) in isOrdered ? context.plan.stepPaths : [] {
+            starts[id] = nil
+            self.reversals.startsAfter[path] = context.step(id).acting?.effect == .stops ? Set(starts.values) : nil
         }
     }
 
     /// Returns the first stop that may keep a node from serving, unless a step is declared to reverse it.
     private func openStop(of node: NodeRecord) -> Absence? {
         node.stops.first { stop in
-            stop.effect == .stops && stop.isCertain && !node.servesDespite.contains(.absence(of: node.name, stop.step))
-                && !self.reversals.startedServices.contains(where: stop.concerns)
+            let later = self.reversals.startsAfter[stop.step.path]?.filter { $0.mayReach(node) }.map(\.service)
+            return stop.effect == .stops && stop.isCertain
+                && !node.servesDespite.contains(.absence(of: node.name, stop.step))
+                && !(later ?? Array(self.reversals.startedServices)).contains(where: stop.concerns)
         }
     }
 
@@ -88,8 +100,13 @@ extension Obligations {
 
     /// Awaits the peers of a change, or all nodes at the ending, whose plain changes have proved to be a reversal.
     ///
-    /// - Returns: The reason to wait for that proof, or `nil`.
-    mutating func decideReturns(before change: Change?, mayWait: Bool, _ context: inout RunContext) -> String? {
+    /// - Returns: The wait for that proof or the question that follows it, or `nil` if there is neither.
+    mutating func decideReturns(
+        before change: Change?,
+        mayWait: Bool,
+        in check: inout Check,
+        _ context: inout RunContext
+    ) -> Clearance? {
         var nodes = context.ledger.all(.mayBeReversed)
         if let change, !nodes.isEmpty {
             // The work on a stopped node relies on the run's stops, so a node that serves then is a lapse.
@@ -108,8 +125,71 @@ extension Obligations {
         for node in nodes where self.reversals.trials[node.possibleReversal] == nil {
             self.reversals.trials[node.possibleReversal] = context.now + NodeRecord.settlingTime
         }
-        let settling = nodes.filter(self.isOnTrial).map(\.name)
-        return settling.isEmpty ? nil : "checking whether the last change brings \(settling.abbreviatedList) back"
+        let lane = change?.lane ?? Self.ending
+        guard let last = nodes.max(by: { $0.takedown.round < $1.takedown.round }),
+            let role = self.role(emptiedWith: last, and: change?.removed ?? [], context)
+        else {
+            let settling = nodes.filter(self.isOnTrial).map(\.name)
+            let reason = "checking whether the last change brings \(settling.abbreviatedList) back"
+            return settling.isEmpty ? nil : self.wait(reason, in: &check, at: lane, &context)
+        }
+        // The node gets as long as after a restart.
+        self.reversals.trials[last.possibleReversal].map {
+            self.reversals.trials[last.possibleReversal] = max($0, last.deadline)
+        }
+        let names = nodes.map(\.name)
+        let problem = "the loop would leave no node\(role.isEmpty ? "" : " of the role '\(role)'") in service"
+        let isBusy = self.premises.changesInProgress.values.contains { $0.concerned.contains(last.name) }
+        guard !self.isOnTrial(last), !isBusy else {
+            check.awaited = [last.name]
+            let advice = "If it is meant to stay down: selfheal resume \(context.binding.run) --skip"
+            return self.wait(
+                "\(last.name) must be back first, or \(problem). \(advice)",
+                in: &check,
+                at: lane,
+                &context
+            )
+        }
+        guard self.question != .unanswered, !context.wasCancelled else {
+            self.failToReverse(names, because: "no step has brought it back, and \(problem)", &context)
+            return nil
+        }
+        check.hasWaited = true
+        let text = "\(names.abbreviatedList) did not come back, and \(problem). Going on leaves all of its nodes down"
+        return self.ask(text, about: names, isAboutLoop: true, at: context.now)
+    }
+
+    private func loops(around node: NodeRecord) -> [StepKey] {
+        node.takedown.step.enclosing.map(\.withoutTurn).filter { self.reversals.loops[$0] != nil }
+    }
+
+    /// Returns a role of which the loops around a node's takedown would leave no node, unless that is declared or accepted.
+    private func role(emptiedWith node: NodeRecord, and removed: [NodeName], _ context: RunContext) -> String? {
+        let loops = self.loops(around: node)
+        guard !loops.isEmpty, self.reversals.waivedLoops.isDisjoint(with: loops), !self.fullStop.contains(node.name),
+            !context.mayLeaveStopped(node.name), !node.absences.contains(where: \.mayLast),
+            context.changes.undoing == nil
+        else {
+            return nil
+        }
+        let reach = Set(loops.flatMap { self.reversals.loops[$0, default: []] } + removed)
+        let cluster = context.inventory.nodes.filter { $0.cluster == context.inventory[node.name]?.cluster }
+        return node.roles.sorted().first { role in
+            let members = cluster.filter { $0.roles.contains(role) || $0.roles.isEmpty && role.isEmpty }.map(\.name)
+            return members.count > 1
+                && members.allSatisfy {
+                    reach.contains($0) && !context.binding.leavesOut($0) || context.ledger[$0].isHeld
+                        || context.wasDown($0)
+                }
+        }
+    }
+
+    /// Records that an operator lets these nodes stay down, and with them all others of their loops.
+    mutating func letStayDown(_ names: [NodeName], _ context: RunContext) {
+        for node in names.map({ context.ledger[$0] }) where node.state == .postponed {
+            self.reversals.waivedLoops.formUnion(self.loops(around: node))
+            self.reversals.trials[node.possibleReversal] = node.checkedAt
+        }
     }
 
     /// Ends the stops and drains of those of some nodes that have had a reversal, and returns these nodes.
@@ -150,23 +230,6 @@ extension RunContext {
     fileprivate mutating func markStarted(_ stop: Absence) {
         self.changeStops(of: stop.node) { stops in
             stops.firstIndex(of: stop).map { stops[$0].state = .returning }
-        }
-    }
-}
-
-extension Action {
-    /// Whether it is this command, or a script that has it as an unindented line, with or without sudo.
-    fileprivate func runs(_ command: [String]) -> Bool {
-        func bare(_ words: [String]) -> String {
-            words.drop(while: ["sudo", "-n"].contains).joined(separator: " ")
-        }
-        switch self.command {
-        case .arguments(let words): return bare(words) == bare(command)
-        case .script(let text, _):
-            return text.split(whereSeparator: \.isNewline).contains { line in
-                bare(line.split(separator: " ", omittingEmptySubsequences: false).map(String.init)) == bare(command)
-            }
-        case .request: return false
         }
     }
 }

@@ -3,7 +3,7 @@
 
 import RunActions
 import RunPlan
-import RunVocabulary
+package import RunVocabulary
 
 /// Everything that a run relies on: the guards that it has passed, the stops that must hold, and the nodes that must serve again.
 ///
@@ -25,11 +25,18 @@ struct Obligations: ObligationRules {
         /// Whether that round has left out the earlier nodes, because a wait was likely.
         var isPartial = false
         var isRepeated = false
+        /// The nodes that it last waited for, which an operator may accept.
+        var awaited: [NodeName] = []
+        /// The nodes of the change's machines, whose health beforehand it needs.
+        var own: [NodeName] = []
+        /// Whether the run has said which monitor it waits for.
+        var hasNamedMonitor = false
     }
 
     enum Question: Hashable, Sendable {
         case none
-        case open(about: [NodeName], until: Instant)
+        /// With `isAboutLoop`, it asks whether the nodes may stay down, and otherwise whether they are back.
+        case open(about: [NodeName], until: Instant, isAboutLoop: Bool)
         case unanswered
     }
 
@@ -46,6 +53,8 @@ struct Obligations: ObligationRules {
     /// The iterations whose first change has been sent.
     var begunIterations: Set<StepKey> = []
     var question = Question.none
+    /// The targets that must still be probed before the first change.
+    var survey: [NodeName] = []
     /// Whether a step of the plan takes nodes down or drains them.
     ///
     /// Other runs watch no node.
@@ -67,13 +76,22 @@ struct Obligations: ObligationRules {
         var check = (isNew ? nil : self.checks[change.lane]) ?? self.probe(for: change, isRepeated: false, &context)
         defer { self.checks[change.lane] = check }
         while self.rounds.answered >= check.round {
-            if self.needsPeers(change), let reason = self.decideReturns(before: change, mayWait: true, &context) {
-                return self.wait(reason, in: &check, at: change.lane, &context)
+            guard !(check.own + self.survey(before: change)).contains(where: { context.ledger[$0].hasFailedOnce })
+            else {
+                return .wait
             }
-            let missing =
-                self.needsPeers(change) ? self.peers(of: change, among: context.ledger.missing, in: context.ledger) : []
-            if !missing.isEmpty {
-                return self.clearance(awaiting: missing, in: &check, at: change.lane, &context)
+            self.reportSurvey(before: change, keeping: check.own + self.checks.values.flatMap(\.own), &context)
+            if self.needsPeers(change) {
+                if let clearance = self.decideReturns(before: change, mayWait: true, in: &check, &context) {
+                    return clearance
+                }
+                // The rollback of the others does not wait for a node that it has given up.
+                let missing = context.ledger.missing.filter {
+                    if case .downBeforehand = $0.work?.withholding { false } else { true }
+                }
+                if case let peers = self.peers(of: change, among: missing, in: context.ledger), !peers.isEmpty {
+                    return self.clearance(awaiting: peers, in: &check, at: change.lane, &context)
+                }
             }
             if self.premises.doubt != nil, !change.isCompletion {
                 // A held node fires no trigger, so an attempt that the outage kept from being sent must hold none.
@@ -134,8 +152,8 @@ struct Obligations: ObligationRules {
         defer { self.checks[Self.ending] = check }
         while self.rounds.answered >= check.round {
             let mayWait = !outcome.isEarly && self.canceller == nil
-            if let reason = self.decideReturns(before: nil, mayWait: mayWait, &context) {
-                return self.wait(reason, in: &check, at: Self.ending, &context)
+            if let clearance = self.decideReturns(before: nil, mayWait: mayWait, in: &check, &context) {
+                return clearance
             }
             self.abandonWaits(&context)
             let missing = context.ledger.missing.filter {
@@ -150,6 +168,12 @@ struct Obligations: ObligationRules {
             check = self.probe(toEndAs: outcome, &context)
         }
         return .wait
+    }
+
+    func awaitedNodes(_ context: RunContext) -> [NodeName] {
+        Set(self.checks.values.flatMap(\.awaited)).sorted().filter {
+            context.ledger[$0].state == .awaited || self.isOnTrial(context.ledger[$0])
+        }
     }
 
     /// Gives up the awaited nodes if the last wait was cancelled.
@@ -179,20 +203,34 @@ struct Obligations: ObligationRules {
             }
             let first = pending[0]
             let problem = names.count == 1 ? first.problem : "\(first.name): \(first.problem)"
-            return self.wait("\(names.abbreviatedList) must be back first (\(problem))", in: &check, at: lane, &context)
+            var reason = "\(names.abbreviatedList) must be back first (\(problem))"
+            if context.binding.follows(.acceptsAwaitedNodes) {
+                check.awaited = pending.map(\.name)
+                reason +=
+                    first.hasPassedCheck ? ", although the runbook's own check passed. A corrected monitor counts" : ""
+                reason += ". To go on without waiting: selfheal resume \(context.binding.run) --skip"
+                if !check.hasNamedMonitor, first.problem.hasPrefix(first.problemLead) {
+                    (check.hasWaited, check.hasNamedMonitor) = (false, true)
+                }
+            }
+            return self.wait(reason, in: &check, at: lane, &context)
         }
         let complaint = self.complaint(about: missing, context)
         guard missing.allSatisfy(\.isQuestion), self.question != .unanswered, !context.wasCancelled else {
             return .refuse(complaint)
         }
-        self.question = .open(about: names, until: context.now + Self.answerTime)
         check.hasWaited = true
+        return self.ask(complaint, about: names, isAboutLoop: false, at: context.now)
+    }
+
+    mutating func ask(_ text: String, about nodes: [NodeName], isAboutLoop: Bool, at now: Instant) -> Clearance {
+        self.question = .open(about: nodes, until: now + Self.answerTime, isAboutLoop: isAboutLoop)
         return .ask(
-            Pause(.unconfirmed, reason: "\(complaint). Without an answer within \(Self.answerTime), the run escalates")
+            Pause(.unconfirmed, reason: "\(text). Without an answer within \(Self.answerTime), the run escalates")
         )
     }
 
-    private func wait(
+    func wait(
         _ reason: String,
         in check: inout Check,
         at lane: FactFreshness.Lane,
@@ -233,5 +271,17 @@ struct Obligations: ObligationRules {
 
     func nodes(that standing: NodeStanding, _ context: RunContext) -> [NodeName] {
         context.ledger.watched.filter { standing.includes($0, in: context.binding) }.map(\.name).sorted()
+    }
+}
+
+extension RunMachine {
+    /// The nodes that the run waits for, and that an operator may accept as they are.
+    package var acceptableNodes: [NodeName] {
+        guard self.outcome == nil, self.pause == nil,
+            let rules = self.knowledge.obligations?.value.rules as? Obligations
+        else {
+            return []
+        }
+        return rules.awaitedNodes(self.knowledge)
     }
 }

@@ -11,8 +11,10 @@ struct Premise: Hashable, Sendable {
     enum Subject: Hashable, Sendable {
         /// An `ensure` over the facts of nodes holds.
         case passed(name: String, Expression, scopes: [Scope])
-        /// A node that the run has stopped is not serving.
+        /// A node that the run has stopped is not serving, and does not answer again.
         case stop(NodeName)
+        /// The `verify` of a fence, or of a stop that no monitor sees, still passes.
+        case verified(name: String, Verify, ProbeRequest, scopes: [Scope])
         /// The run's trigger still fires.
         case trigger
         /// No pause or outage has outdated the evidence on which the run began without an approval.
@@ -28,7 +30,15 @@ struct Premise: Hashable, Sendable {
     /// The time of that, or `nil` if the run has been paused or interrupted since.
     var checkedAt: Instant?
     /// The nodes whose facts the run itself may have altered since; they cannot make it false.
-    var altered: Set<NodeName> = []
+    var altered: Set<NodeName?> = []
+    /// The nodes of a guard that the run has since taken down, started or promoted; they keep their earlier facts for good.
+    var exempt: Set<NodeName?> = []
+    /// Whether a change may have had effects on all its nodes, and no probe has found it true since.
+    var isDormant = false
+    /// Whether it was probed so soon after such a change that only a pause or an outage makes it due.
+    var isProvisional = false
+    /// Whether it is a stop that a plain change may reverse without the run noticing; that change then alters it.
+    var isLoose = false
     /// The last round that was asked to check it, or `nil` if it has been altered since.
     var round: Int?
     /// The reason that its last check failed.
@@ -36,22 +46,27 @@ struct Premise: Hashable, Sendable {
     /// Whether it is a stop that an undeclared start may have reversed since the run last waited for an operator.
     var mayBeReversed = false
 
-    var nodes: [NodeName] { self.facts.compactMap(\.target) }
+    /// The targets of its probes; that of a local command's `verify` is `nil`.
+    var nodes: [NodeName?] { self.facts.map(\.target) }
+    var probedNodes: [NodeName] { self.nodes.filter { !self.exempt.contains($0) }.compactMap { $0 } }
+
+    var isVerified: Bool {
+        if case .verified = self.subject { true } else { false }
+    }
 
     var isGuard: Bool {
         if case .passed = self.subject { true } else { false }
     }
 
     /// Returns those of its nodes that a change may alter: all of them, unless it is a plain change of known nodes.
-    func nodes(alteredBy change: Change) -> [NodeName] {
-        guard self.isGuard else {
-            return self.nodes.filter(change.restored.contains)
-        }
-        return change.effect != .changes || change.concerned.isEmpty
-            ? self.nodes : self.nodes.filter(change.concerned.contains)
+    func nodes(alteredBy change: Change) -> [NodeName?] {
+        let concerned = self.isGuard || self.isLoose ? change.concerned : Set(change.restored)
+        let isEverywhere =
+            self.isGuard && change.effect != .changes || (self.isGuard || self.isLoose) && concerned.isEmpty
+        return self.nodes.filter { node in isEverywhere || node.map(concerned.contains) ?? true }
     }
 
-    mutating func alter(_ nodes: [NodeName]) {
+    mutating func alter(_ nodes: [NodeName?]) {
         if !nodes.isEmpty {
             (self.altered, self.round) = (self.altered.union(nodes), nil)
         }
@@ -62,7 +77,7 @@ struct Premise: Hashable, Sendable {
     /// The time of the run's own changes counts only for the guards of a takedown, so that a job does not probe as it works.
     func isDue(for change: Change, lastChangeAt: Instant, _ context: RunContext) -> Bool {
         let isReliedOn = change.needsStop && change.affected.contains { self.subject == .stop($0) }
-        guard !change.isCompletion || isReliedOn, !self.step.isInIteration(before: change.lane.step),
+        guard !change.isCompletion || isReliedOn, !self.isDormant, !self.step.isInIteration(before: change.lane.step),
             !change.lane.step.isInIteration(before: self.step)
         else {
             return false
@@ -70,7 +85,9 @@ struct Premise: Hashable, Sendable {
         guard let checkedAt = self.checkedAt, self.lapse == nil else {
             return true
         }
-        let since = self.isGuard && !change.removed.isEmpty ? checkedAt : max(checkedAt, lastChangeAt)
+        let since =
+            self.isProvisional
+            ? context.now : self.isGuard && !change.removed.isEmpty ? checkedAt : max(checkedAt, lastChangeAt)
         return (!self.mayBeReversed || change.effect != .changes) && context.now.elapsed(since: since) > context.fresh
     }
 
@@ -82,15 +99,16 @@ struct Premise: Hashable, Sendable {
         _ context: RunContext
     ) {
         // A later request may have replaced that for this round, whose answer its command still waits for.
-        let facts = self.facts.compactMap { reports[$0.target] }
+        let facts = self.facts.compactMap { self.exempt.contains($0.target) ? $0 : reports[$0.target] }
         guard let asked = self.round, asked >= round, facts.count == self.facts.count else {
             return
         }
         self.lapse = self.lapse(given: facts, context)
         if self.lapse == nil {
             (self.facts, self.altered) = (facts, asked == round ? [] : self.altered)
+            self.isDormant = self.isDormant && !self.altered.isEmpty
         } else {
-            let altered = Set<NodeName?>(self.altered.union(changes.flatMap(self.nodes(alteredBy:))).map(\.self))
+            let altered = self.altered.union(changes.flatMap(self.nodes(alteredBy:)))
             let unaltered = zip(self.facts, facts).map { old, new in altered.contains(new.target) ? old : new }
             self.lapse = self.lapse(given: unaltered, context) == nil ? nil : self.lapse
         }
@@ -109,7 +127,24 @@ struct Premise: Hashable, Sendable {
             case .unknown(let reason): return "the check '\(name)' now has no result: \(reason)"
             }
         case .stop(let node):
+            let answers = [self.facts, facts].map { $0.first?.facts["answered"] } == [.bool(false), .bool(true)]
+            if facts.first?.health != .serving, answers, context.binding.follows(.rechecksEveryStop) {
+                return "\(node), which it stopped, answers again"
+            }
             return facts.first?.health == .serving ? "\(node), which it stopped, is serving again" : nil
+        case .verified(let name, let verify, let order, let scopes):
+            var context = context
+            context.scopes = scopes
+            let results = verify.probe.results(from: facts, for: order.targets, context)
+            let target = order.targets.first.map { NodeValue.value(of: $0, in: context) } ?? .null
+            let names: NamedValues = ["result": results.first ?? .null, "results": .list(results), "target": target]
+            switch context.verdict(on: verify.expect, with: names) {
+            // A host that does not answer takes no writes either.
+            case .holds, .unknown: return nil
+            case .fails:
+                let place = order.targets.map { " on \($0)" }.joined()
+                return "'\(name)'\(place) no longer holds: \(context.explanation(ofFalse: verify.expect, with: names))"
+            }
         case .trigger, .evidence: return nil
         }
     }

@@ -8,7 +8,7 @@ import RunVocabulary
 
 /// Keeps a run's premises up to date, and finds those that a delayed change has lost.
 struct RunPremises: Hashable, Sendable {
-    /// The number of guards that are kept, the latest ones.
+    /// The number of guards that are kept, the latest ones, and that of the verified fences.
     private static let guardLimit = 100
     /// The number of lapses that a question names.
     private static let lapseLimit = 10
@@ -21,6 +21,10 @@ struct RunPremises: Hashable, Sendable {
     /// The latest reasons to pause that an operator has accepted.
     private var accepted: [String] = []
     private var hasWaitedForLock = false
+    /// Whether a premise may be dormant and not yet probed, so that other events need not look for one.
+    private var hasChanges = false
+    private var awaitsOperator = false
+    private var precedesPromotion = false
     private var lastChangeAt = Instant(milliseconds: 0)
     /// Set while the run's first change must wait for the daemon's view of the trigger.
     var doubt: TriggerDoubt?
@@ -54,6 +58,7 @@ struct RunPremises: Hashable, Sendable {
     // MARK: Recording
 
     mutating func begin(_ context: inout RunContext) {
+        self.precedesPromotion = context.plan.states.contains { $0.state.action.effect == .promotes }
         if context.isRepair {
             self.add(Premise(subject: .trigger, checkedAt: self.doubt == nil ? context.now : nil), &context)
         }
@@ -67,45 +72,94 @@ struct RunPremises: Hashable, Sendable {
         guard !facts.isEmpty else {
             return
         }
-        if self.ofRun.count(where: \.isGuard) >= Self.guardLimit, let oldest = self.ofRun.firstIndex(where: \.isGuard) {
-            self.ofRun.remove(at: oldest)
-        }
+        self.makeRoom(among: \.isGuard)
         let subject = Premise.Subject.passed(name: step.planned.state.words, expression, scopes: context.scopes)
         self.add(Premise(subject: subject, step: step.key, facts: facts, checkedAt: context.now), &context)
     }
 
-    /// Adds a stop.
+    private mutating func makeRoom(among isCounted: (Premise) -> Bool) {
+        if self.ofRun.count(where: isCounted) >= Self.guardLimit, let oldest = self.ofRun.firstIndex(where: isCounted) {
+            self.ofRun.remove(at: oldest)
+        }
+    }
+
+    /// Adds the premises of a change that has succeeded, if it is a stop or a fence.
     ///
-    /// Unless it is that of the node's only service, it counts once the node has been seen down.
-    mutating func add(stopOf service: String?, on node: Node, _ context: inout RunContext) {
-        let traits = context.inventory.traits(of: node)
-        let isOnlyService =
-            !node.roles.isEmpty
-            && node.roles.allSatisfy { role in service == traits.first { $0.name == role }?.service ?? role }
-        guard isOnlyService || context.ledger[node.name].stopCheck == nil else {
+    /// Unless it has stopped the only service of a node that was serving, it counts once a probe has found it in force.
+    mutating func add(stop change: Change, of step: StepMachine, _ context: inout RunContext) {
+        let (checksAll, target) = (context.binding.follows(.rechecksEveryStop), change.lane.target)
+        guard change.effect == .stops || change.effect == .fences && checksAll else {
             return
         }
-        var stop = Premise(subject: .stop(node.name), facts: [ProbeReport(target: node.name, facts: [:])])
-        (stop.checkedAt, stop.altered) = (context.now, isOnlyService ? [] : [node.name])
-        self.add(stop, &context)
+        let nodes = (checksAll ? change.affected : [target].compactMap { $0 }).compactMap { context.inventory[$0] }
+        for node in nodes where context.ledger[node.name].isMonitored {
+            let traits = context.inventory.traits(of: node)
+            let services = node.roles.map { role in traits.first { $0.name == role }?.service ?? role }
+            let isCertain = target != nil && change.effect == .stops && context.ledger[node.name].before == .serving
+            let isOnlyService = isCertain && !services.isEmpty && services.allSatisfy { $0 == step.planned.service }
+            if isOnlyService || context.ledger[node.name].stopCheck == nil && (isCertain || checksAll) {
+                var stop = Premise(subject: .stop(node.name), facts: [ProbeReport(target: node.name, facts: [:])])
+                (stop.checkedAt, stop.altered, stop.isLoose) = (
+                    context.now, isOnlyService ? [] : [node.name], !isCertain
+                )
+                stop.isDormant = !isCertain
+                self.add(stop, &context)
+            }
+        }
+        let isSeen = change.effect == .stops && target.map { context.ledger[$0].isMonitored } ?? false
+        if checksAll, !isSeen, let verify = step.planned.acting?.verify,
+            let order = ProbeRequest(
+                verify.probe,
+                targets: [target].compactMap { $0 },
+                timeout: .seconds(5),
+                maxOutput: step.planned.state.maxOutput,
+                context
+            )
+        {
+            var fence = Premise(
+                subject: .verified(name: step.planned.state.words, verify, order, scopes: context.scopes)
+            )
+            (fence.facts, fence.checkedAt) = ([ProbeReport(target: target, facts: [:])], context.now)
+            (fence.altered, fence.isLoose, fence.isDormant) = ([target], true, true)
+            self.makeRoom(among: \.isVerified)
+            self.add(fence, &context)
+        }
     }
 
     /// Records a change that may have reached its target.
     mutating func record(_ change: Change, _ context: inout RunContext) {
-        (self.lastChangeAt, self.doubt) = (context.now, nil)
+        (self.lastChangeAt, self.doubt, self.hasChanges) = (context.now, nil, true)
+        self.precedesPromotion = self.precedesPromotion && change.effect != .promotes
         self.update(&context) { premise, context in
-            switch premise?.subject {
-            // The effects of a stop, a start or a promotion spread to other nodes, and take their time.
-            case .passed where change.effect != .changes, .trigger: premise = nil
-            case .stop(let node) where !context.ledger[node].isKeptDown: premise = nil
-            default: premise.map { premise?.alter($0.nodes(alteredBy: change)) }
+            guard var kept = premise.take() else { return }
+            switch kept.subject {
+            case .trigger: return
+            case .passed where change.effect != .changes:
+                // The effects of a stop, a start or a promotion spread to other nodes, and take their time.
+                guard context.binding.follows(.keepsGuards), !kept.step.isInIteration(before: change.lane.step) else {
+                    return
+                }
+                kept.exempt.formUnion(
+                    Set(kept.nodes).intersection(
+                        context.inventory.nodes(sharingFateWith: change.affected) as [NodeName?]
+                    )
+                )
+                kept.isDormant = true
+                guard !kept.probedNodes.isEmpty else { return }
+            case .stop(let node) where kept.isLoose ? change.restored.contains(node) : !context.ledger[node].isKeptDown:
+                return
+            case .passed, .stop, .verified, .evidence: break
             }
+            kept.alter(kept.nodes(alteredBy: change))
+            premise = kept
         }
     }
 
     /// Records that a `wait` has passed, with which the author expects the state of its nodes to change.
     mutating func record(waitOn nodes: [NodeName], _ context: inout RunContext) {
-        self.update(&context) { premise, _ in premise.map { premise?.alter($0.nodes.filter(nodes.contains)) } }
+        self.update(&context) { premise, _ in
+            premise.map { premise?.alter($0.nodes.filter { node in nodes.contains { $0 == node } }) }
+        }
     }
 
     /// Forgets the guards, because an operator may have changed their nodes on purpose.
@@ -173,40 +227,78 @@ struct RunPremises: Hashable, Sendable {
         return consent
     }
 
-    /// Returns the nodes that a round must probe for a change.
-    mutating func request(for change: Change, in round: Int, _ context: inout RunContext) -> [NodeName] {
+    /// Returns the premises that a round must check for a change.
+    mutating func request(for change: Change, in round: Int, _ context: inout RunContext) -> [Premise] {
         self.request(in: round, &context) { [time = self.lastChangeAt] in $0.isDue(for: change, lastChangeAt: time, $1)
         }
     }
 
-    /// Returns the nodes that show whether the premises have survived the run's own changes.
+    /// Returns the premises to probe so that the run can tell a later lapse from its own work.
     ///
-    /// The run probes them as it begins to wait for an operator, so that it can tell a later lapse from its own work.
-    mutating func requestAltered(in round: Int, _ context: inout RunContext) -> [NodeName] {
-        self.update(&context) { premise, _ in premise?.mayBeReversed = false }
-        return self.request(in: round, &context) { premise, _ in !premise.altered.isEmpty && premise.round == nil }
+    /// It probes all as it begins to wait for an operator. A new stop is probed at once, and so is a guard once the
+    /// takedowns of other nodes are over, or provisionally before a promotion.
+    mutating func requestAltered(in round: Int, awaitsOperator: Bool, _ context: inout RunContext) -> [Premise] {
+        let (checksAll, beginsToWait) = (
+            context.binding.follows(.rechecksEveryStop), awaitsOperator && !self.awaitsOperator
+        )
+        self.awaitsOperator = awaitsOperator
+        guard awaitsOperator || checksAll && self.hasChanges else {
+            return []
+        }
+        let isCalm = self.changesInProgress.isEmpty && context.ledger.all(.held).isEmpty
+        let isEarly = self.precedesPromotion && self.changesInProgress.isEmpty && !awaitsOperator
+        self.update(&context) { premise, _ in
+            guard var own = premise else { return }
+            let isSettled = awaitsOperator || isCalm && own.exempt.isEmpty
+            if own.isGuard,
+                own.isProvisional ? isSettled && own.checkedAt != nil : own.isDormant && isEarly && !isSettled
+            {
+                (own.isProvisional, own.isDormant) = (!isSettled, true)
+                own.alter(own.nodes)
+            }
+            own.mayBeReversed = own.mayBeReversed && !awaitsOperator
+            own.round = beginsToWait && own.isDormant ? nil : own.round
+            premise = own
+        }
+        self.hasChanges =
+            !isCalm
+            && self.ofRun.contains {
+                $0.isGuard
+                    && ($0.isProvisional
+                        || $0.isDormant && $0.round == nil && ($0.exempt.isEmpty || self.precedesPromotion))
+            }
+        return self.request(in: round, &context) { premise, _ in
+            let isUnseen = !premise.altered.isEmpty || checksAll && premise.facts.allSatisfy(\.facts.isEmpty)
+            let isUrgent = !premise.isGuard || isCalm && premise.exempt.isEmpty || premise.isProvisional && isEarly
+            return isUnseen && premise.round == nil && (awaitsOperator || premise.isDormant && isUrgent)
+        }
     }
 
     private mutating func request(
         in round: Int,
         _ context: inout RunContext,
         where isChosen: (Premise, RunContext) -> Bool
-    ) -> [NodeName] {
-        var nodes: [NodeName] = []
+    ) -> [Premise] {
+        var all: [Premise] = []
         self.update(&context) { premise, context in
             if let chosen = premise, !chosen.facts.isEmpty, isChosen(chosen, context) {
                 premise?.round = round
-                nodes += chosen.nodes
+                all.append(chosen)
             }
         }
-        return nodes
+        return all
     }
 
-    mutating func judge(_ reports: [ProbeReport], of round: Int, _ context: inout RunContext) {
+    /// Takes the answer of the monitors, or that of the probe of one verified premise.
+    mutating func judge(_ reports: [ProbeReport], of round: Int, verifying number: Int?, _ context: inout RunContext) {
         let (byNode, changes) = (
             Dictionary(reports.map { ($0.target, $0) }) { $1 }, Array(self.changesInProgress.values)
         )
-        self.update(&context) { premise, context in premise?.judge(byNode, of: round, during: changes, context) }
+        self.update(&context) { premise, context in
+            if let own = premise, number == (own.isVerified ? own.number : nil) {
+                premise?.judge(byNode, of: round, during: changes, context)
+            }
+        }
     }
 
     /// Returns the pause for a change whose premises have lapsed, once its round has been answered.
@@ -230,5 +322,15 @@ struct RunPremises: Hashable, Sendable {
         let isObsolete = context.isTriggered && !context.hasChanged && self.changesInProgress.isEmpty
         let reason = "after the delay, " + (lapses.prefix(Self.lapseLimit) + more).joined(separator: "; ")
         return Pause(isObsolete ? .obsolete : .changed, reason: reason)
+    }
+}
+
+extension Inventory {
+    /// Returns the nodes on the machines of some nodes, and the voters of their quorums.
+    fileprivate func nodes(sharingFateWith names: [NodeName]) -> [NodeName] {
+        let nodes = names.flatMap(self.nodes(onMachineOf:))
+        return (nodes + nodes.flatMap { node in self.quorums(of: node).flatMap(self.cluster(of: node).voters) }).map(
+            \.name
+        )
     }
 }

@@ -29,12 +29,12 @@ package struct Pause: Hashable, Sendable {
 
     /// Whether it concerns one command, and so does not hold up a command that the operator has already released.
     var isAboutOneCommand: Bool {
-        self.cause == .step || self.cause == .question
+        self.cause == .step || self.cause == .question || self.cause == .drain
     }
 
     /// Whether it asks an operator for a decision, which needs the permission to start the run.
     package var isQuestion: Bool {
-        self.cause == .question || self.cause == .changed || self.cause == .unconfirmed
+        [.question, .changed, .unconfirmed, .drain].contains(self.cause)
     }
 }
 
@@ -45,9 +45,11 @@ package struct Continuation: Hashable, Sendable {
         case resume = "resume"
         /// An operator continues the run, which skips the commands that it asked about.
         case skip = "skip"
+        /// An operator accepts the nodes that the run waits for, as they are; all pauses remain.
+        case accept = "accept"
         /// The freeze that paused the run was lifted; other pauses remain.
         case unfreeze = "unfreeze"
-        /// The holds that paused the run have ended; other pauses remain.
+        /// The holds or the drains that paused the run have ended; other pauses remain.
         case release = "release"
         /// The limit that paused the run has passed; other pauses remain.
         case limit = "limit"
@@ -65,10 +67,10 @@ package struct Continuation: Hashable, Sendable {
             switch self {
             case .resume, .skip: cause != .freeze
             case .unfreeze: cause == .freeze
-            case .release: cause == .hold
+            case .release: cause == .hold || cause == .drain
             case .limit: cause == .limit
             case .lock: cause == .lock
-            case .trigger: false
+            case .trigger, .accept: false
             }
         }
     }
@@ -85,6 +87,7 @@ package struct Continuation: Hashable, Sendable {
         switch self.kind {
         case .resume: "continued by \(self.by)"
         case .skip: "continued by \(self.by), who skips the command"
+        case .accept: "\(self.by) accepts the awaited nodes as they are"
         case .unfreeze: "the freeze was lifted"
         case .release: "the hold has ended"
         case .limit: "the limit has passed"
@@ -156,7 +159,7 @@ package struct PauseReport: Hashable, Sendable {
         guard !self.pauses.contains(where: { $0.cause == .changed || $0.cause == .unconfirmed }) else {
             return "Check that, and then go on with: selfheal resume \(run). To stop: selfheal cancel \(run)"
         }
-        guard self.pauses.contains(where: { $0.cause == .question }) else {
+        guard self.pauses.contains(where: { $0.cause == .question || $0.cause == .drain }) else {
             return "To continue: selfheal resume \(run)"
         }
         guard self.asksToSend else {

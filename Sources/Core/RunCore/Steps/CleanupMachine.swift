@@ -163,7 +163,7 @@ struct CleanupMachine: Hashable, Sendable {
         }
         context.undoable.removeAll { self.isLater($0, than: cleanup) }
         (context.hasBegunRollback, self.hasUndone) = (true, true)
-        return UndoMachine(later)
+        return UndoMachine(later, mayAsk: false)
     }
 
     /// Moves the undos, and returns whether they are over.
@@ -176,9 +176,9 @@ struct CleanupMachine: Hashable, Sendable {
         self.undoing = nil
         context.removeUndoEntries(under: "undo/\(self.prefix)")
         if case .stopped(let stop) = ending, !stop.left.isEmpty {
-            // The runbook's own rollback stops at the same entry, and reports it.
+            // The runbook's own rollback stops at the same entry or leaves out the same ones, and reports it.
             context.undoable += stop.left
-            context.undoable[context.undoable.count - 1].stopCause = stop.cause
+            context.undoable[context.undoable.count - 1].stopCause = stop.isLimited ? nil : stop.cause
         }
         return true
     }

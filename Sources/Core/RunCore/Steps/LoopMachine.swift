@@ -57,6 +57,7 @@ struct LoopMachine: Hashable, Sendable {
             return refusal
         }
         context.work?.value.name(iterationsOf: step.key, self.elements)
+        context.track(.loopBegan(step.key, elements: self.elements))
         return self.fill(step, &context)
     }
 

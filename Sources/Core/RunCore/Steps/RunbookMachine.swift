@@ -344,7 +344,7 @@ struct RunbookMachine: Hashable, Sendable {
         let mine = context.undoable.filter { $0.key.isIn(self.prefix) }
         context.removeUndoEntries(under: self.prefix)
         self.keepReason(context)
-        self.stage = .undoing(CopyOnWriteBox(UndoMachine(mine)))
+        self.stage = .undoing(CopyOnWriteBox(UndoMachine(mine, mayAsk: true)))
         return self.make(.enter, &context)
     }
 
@@ -353,7 +353,9 @@ struct RunbookMachine: Hashable, Sendable {
             self.restoreReason(&context)
         }
         context.removeUndoEntries(under: "undo/\(self.prefix)")
-        if case .stopped(let stop) = ending, !self.prefix.isEmpty {
+        if case .stopped(let stop) = ending, !self.prefix.isEmpty, stop.isLimited {
+            context.undoable += stop.left
+        } else if case .stopped(let stop) = ending, !self.prefix.isEmpty {
             let call = StepKey(around: self.prefix)
             context.addUndo(UndoEntry(halfUndone: call, self.regions.main, because: stop.reason(context)))
         }

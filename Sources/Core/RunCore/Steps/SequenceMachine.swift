@@ -336,6 +336,9 @@ struct SequenceMachine: Hashable, Sendable {
             declared: declared
         )
         context.scopes[last].keep(record, isFirst: self.visits[step.id.index] == 1)
+        if context.pinned.stepsReadByUndos.contains(step.state.step) {
+            context.show(record, toUndosIn: self.prefix)
+        }
         for entry in completion.values.entries {
             context.scopes[last].variables.set(entry.name, to: entry.value, sealed: entry.sealed)
         }

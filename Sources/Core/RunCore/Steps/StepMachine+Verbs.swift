@@ -109,8 +109,10 @@ extension StepMachine {
             } catch {
                 return StepCompletion(.refused, reason: error.reason(in: context))
             }
+            // An undo halts at its first failure, so the nodes that were down come last.
+            let down = context.changes.undoing == nil ? [] : nodes.filter(context.wasDown)
             var command = CommandMachine(
-                targets: action.targets == nil ? [nil] : nodes,
+                targets: action.targets == nil ? [nil] : nodes.filter { !down.contains($0) } + down,
                 outputLimit: context.outputShare(of: nodes.count, in: self.planned.state),
                 computedBatch: batch
             )

@@ -273,7 +273,11 @@ enum DataRules {
         guard region.loop == nil, region.effects.contains(.promotes) else {
             return []
         }
-        let fences = Set(region.acts.filter { $0.effect == .fences || Self.pausesWrites($0) }.map(\.index))
+        let fences = Set(
+            region.acts.filter {
+                $0.effect == .fences || $0.effect == .stops && Self.isVerified($0, in: region) || Self.pausesWrites($0)
+            }.map(\.index)
+        )
         let unfenced = region.reachable { fences.contains($0) }
         return region.acts.compactMap { act in
             guard act.effect == .promotes, unfenced.contains(act.index),
@@ -285,9 +289,17 @@ enum DataRules {
                 Code(423),
                 "'\(act.step.name.value)' promotes a cluster, but the old primary may not be fenced yet",
                 at: act.step.name.span,
-                help: "fence the old primary in an earlier step (effect: fences), and check it with 'verify'"
+                help: "stop or fence the old primary in an earlier step, and check that with 'verify'"
             )
         }
+    }
+
+    /// Whether a step has a `verify`, or a probe or a wait follows it directly.
+    private static func isVerified(_ act: RuleRegion.Action, in region: RuleRegion) -> Bool {
+        if case .state(let next) = region.states[act.index].routes.succeeded, region.steps[next].probing {
+            return true
+        }
+        return act.step.verify != nil
     }
 
     private static func unprovedFences(_ region: RuleRegion) -> [Diagnostic] {
@@ -295,10 +307,7 @@ enum DataRules {
             return []
         }
         return region.acts.compactMap { act in
-            guard act.effect == .fences, act.step.verify == nil else {
-                return nil
-            }
-            if case .state(let next) = region.states[act.index].routes.succeeded, region.steps[next].probing {
+            guard act.effect == .fences, !Self.isVerified(act, in: region) else {
                 return nil
             }
             return .advice(

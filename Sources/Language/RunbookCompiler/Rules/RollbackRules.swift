@@ -23,6 +23,8 @@ struct RollbackRules {
     private var open: [Precaution: [StepName]] = [:]
     /// The last `file` step that no reload has followed.
     private var written: StepName?
+    /// Whether an earlier promotion or move has no undo, so that a restored file would point at the stopped node.
+    private var isPastNoReturn = false
     private var found: [Diagnostic] = []
 
     static func check(_ plan: Plan, lists: [RegionID: RuleRegion]) -> [Diagnostic] {
@@ -72,7 +74,8 @@ struct RollbackRules {
         if state.action.effect == .stops {
             self.open[.stop, default: []] += []
         }
-        if state.action.file == .write {
+        self.isPastNoReturn = self.isPastNoReturn || state.action.effect != .wipes && self.plan.endsRollback(at: state)
+        if state.action.file == .write, !self.isPastNoReturn {
             self.written = state.step
         } else if self.written != nil, state.reloads, let file = self.written.take(), state.undo == nil,
             !self.reloadsAfterRollback

@@ -72,7 +72,9 @@ struct UndoRules {
                 }
             }
         }
-        for (index, state) in list.states.enumerated() {
+        // A rollback does not pass this step without asking, so escalating from there on is as good.
+        let last = self.plan.undoesOnFailure == true ? list.states.firstIndex(where: self.plan.endsRollback) : nil
+        for (index, state) in list.states.enumerated().prefix(last ?? .max) {
             guard let change = due[index] else { continue }
             self.checkEndings(at: index, of: list, after: change)
             switch state.action {
@@ -131,5 +133,13 @@ struct UndoRules {
         } else if escalates(state.routes.succeeded) {
             report("the escalation after this step", at: step.name.span, fix: "move the route's steps to 'on_failure'")
         }
+    }
+}
+
+extension Plan {
+    /// Whether a step promotes, wipes or moves data without an undo, in a runbook that stops or fences a node.
+    func endsRollback(at state: PlanState) -> Bool {
+        state.undo == nil && [.promotes, .wipes, .movesData].contains(state.action.effect)
+            && self.states.contains { [.stops, .fences].contains($0.state.action.effect) }
     }
 }

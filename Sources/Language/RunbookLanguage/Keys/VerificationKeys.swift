@@ -46,12 +46,12 @@ extension KeyTable {
             Key(
                 "full_stop",
                 .texts,
-                "The selections whose nodes are meant to be down together, so that 'verify' does not warn."
+                "The selections whose nodes are meant to be down together. A run then takes down the next of them without waiting for the previous one's monitors, and 'verify' does not warn."
             ),
             Key(
                 "left_stopped",
                 .texts,
-                "The selections whose nodes a run may leave stopped or drained, so that 'verify' does not warn."
+                "The selections whose nodes a run may leave stopped or drained. A loop over them then does not wait or ask, such a node opens no problem, and 'verify' does not warn."
             ),
             Key(
                 "live_wipes",

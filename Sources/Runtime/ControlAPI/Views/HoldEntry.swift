@@ -8,7 +8,8 @@ package struct HoldEntry: Hashable, Sendable, Codable {
     package var runbook: String?
     /// The only cluster in which the runbook is silenced.
     package var cluster: String?
-    /// `active`, or `lapsed` if it has expired or its run has ended, and the nodes were not seen up since.
+    /// `active`; `lapsed` if it has expired or its run has ended, and the nodes were not seen up since; or `drained` if
+    /// its run has ended without returning them.
     package var state: String
     package var by: String
     /// The run that has taken the nodes down.
@@ -45,12 +46,14 @@ package struct HoldEntry: Hashable, Sendable, Codable {
         self.isEndable = isEndable
     }
 
-    /// The summary, with the effect of a lapsed hold.
+    /// The summary, with the effect of a lapsed hold or a drain.
     package var text: String {
-        self.summary
-            + (self.state == "lapsed"
-                ? "; an automatic start needs approval until 'selfheal maintenance end \(self.nodes.joined(separator: " "))'"
-                : "")
+        let end = "'selfheal maintenance end \(self.nodes.joined(separator: " "))'"
+        switch self.state {
+        case "lapsed": return "\(self.summary); an automatic start needs approval until \(end)"
+        case "drained": return "\(self.summary); that lasts until a step with 'returns', or \(end)"
+        default: return self.summary
+        }
     }
 
     private enum CodingKeys: String, CodingKey {

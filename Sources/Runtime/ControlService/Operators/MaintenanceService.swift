@@ -43,7 +43,7 @@ struct MaintenanceService {
         try principal.require(.read, on: nil)
         let (selected, now) = (try self.clusterName(name), SystemWallClock().now)
         let clusters = self.clustersOfNodes
-        return try await self.holds.current().compactMap { hold in
+        return try await self.holds.withDrains().compactMap { hold in
             var hold = hold
             hold.nodes = hold.nodes.filter { node in
                 (selected == nil || clusters[node] == selected)
@@ -62,7 +62,7 @@ struct MaintenanceService {
                 nodes: hold.nodes.sorted().map(\.text),
                 runbook: hold.runbook,
                 cluster: hold.cluster,
-                state: hold.isActive(at: now) ? "active" : "lapsed",
+                state: hold.isDrain == true ? "drained" : hold.isActive(at: now) ? "active" : "lapsed",
                 by: hold.by.text,
                 run: hold.run?.text,
                 since: hold.since.milliseconds,
@@ -106,7 +106,7 @@ struct MaintenanceService {
 
     private func end(_ subject: MaintenanceEnd, as principal: Principal) async throws -> String {
         // A held node may have left the inventory.
-        let held = Set(try await self.holds.current().flatMap(\.nodes))
+        let held = Set(try await self.holds.withDrains().flatMap(\.nodes))
         let (nodes, cluster) = try self.resolve(subject, besides: held, for: principal)
         // An alert that has recovered under the hold's silence must not start a run once the hold is gone.
         if self.silences.isWatchingAlerts {
@@ -121,9 +121,9 @@ struct MaintenanceService {
         }
         let released = Set(ended.flatMap(\.nodes)).sorted().abbreviatedList
         let change = subject.runbook.map { "'\($0)' is no longer silenced" } ?? "released \(released)"
-        let others = try await self.holds.current().filter { !$0.nodes.isDisjoint(with: nodes) }
+        let others = try await self.holds.withDrains().filter { !$0.nodes.isDisjoint(with: nodes) }
         var notes: [String] = others.map { "\nnote: \($0.text(at: now))" }
-        if ended.contains(where: { $0.runbook == nil && !$0.isActive(at: now) }) {
+        if ended.contains(where: { $0.runbook == nil && $0.isDrain != true && !$0.isActive(at: now) }) {
             notes.append(
                 "\nnote: a run that already waits for approval still needs it; 'selfheal status' lists such runs"
             )

@@ -39,8 +39,16 @@ extension ReachableRun {
             try await self.require { .continued(Continuation(.resume, by: principal.name), at: $0) }
             return .continued(self.id, waitingFor: nil)
         }
+        let awaited = machine.acceptableNodes
+        if skipping, since == nil, !awaited.isEmpty {
+            let clusters = configuration.clusterNames(of: machine.binding)
+            try principal.require(.start, on: machine.binding.plan.runbook, inEach: clusters)
+            try await self.require { .continued(Continuation(.accept, by: principal.name), at: $0) }
+            return .continued(self.id, waitingFor: "without waiting for \(awaited.abbreviatedList)")
+        }
         guard let report = machine.pause else {
-            let state = machine.openGates.isEmpty ? "" : "; it is waiting for an answer, see 'selfheal show \(self.id)'"
+            var state = machine.openGates.isEmpty ? "" : "; it is waiting for an answer, see 'selfheal show \(self.id)'"
+            state += awaited.isEmpty ? "" : "; it waits for \(awaited.abbreviatedList), and --skip ends that wait"
             throw ControlFailure(.conflict, "run \(self.id) is not paused\(state)")
         }
         guard !report.isOnlyFrozen || isRestored else {

@@ -83,7 +83,7 @@ extension ControlService: RemoteControl {
             runs: runs,
             health: self.engine.daemon?.nodeHealth ?? [:],
             freezes: try await self.engine.activeFreezes(),
-            holds: try await self.engine.holds.current()
+            holds: try await self.engine.holds.withDrains()
         )
     }
 }

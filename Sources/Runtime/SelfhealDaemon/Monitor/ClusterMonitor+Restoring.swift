@@ -31,7 +31,7 @@ extension ClusterMonitor {
             problems: problems
         )
         machine.label = self.label
-        machine.inherit(holds: try await self.engine.holds.current())
+        machine.inherit(holds: try await self.engine.holds.withDrains())
         machine.isPassive = scope == .spanning
         machine.lockConflicts = await self.lockConflicts()
         machine.inherit(

@@ -243,7 +243,7 @@ struct ClusterMonitor: Reporter {
                 }
             }
         case .holdsChanged(let holds, let moment) where self.scope == .main:
-            self.nodeHealthTable.history.add(holds, at: moment)
+            self.nodeHealthTable.history.add(holds.filter { $0.isDrain != true }, at: moment)
         case .runChanged(let run, let node, _): self.nodeHealthTable.history.add(.run(run), of: node, at: now)
         case .asked(let run, _, _, _, _, let parameters, _, _):
             self.nodeHealthTable.history.add(run, with: parameters, in: self.configuration.inventory, at: now)

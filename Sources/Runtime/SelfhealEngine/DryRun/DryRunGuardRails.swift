@@ -113,7 +113,7 @@ struct DryRunGuardRails {
 
     private mutating func admit(_ act: Action) async -> Verdict {
         var ticket = self.records.announce(act, in: self.admission.inventory, at: self.now)
-        let checks = self.admission.checks(for: act)
+        let checks = self.admission.checks(for: act, records: self.records)
         // After an assumed start the probes would show too few nodes, and could cause a refusal that the real run would
         // not meet.
         let observations = self.hasStarted ? nil : await self.probes.run(checks)
@@ -130,6 +130,7 @@ struct DryRunGuardRails {
             self.lastObstacle = refusal
             return .refused(DependentUnits.explaining(refusal.reason, of: act))
         }
+        self.records.endDrains(of: Set(act.traffic.returned), before: self.now)
         let isDetermined = checks.isEmpty || !self.hasTakenDown && !self.hasStarted
         self.hasTakenDown = self.hasTakenDown || act.effectClass.takesDown
         self.hasStarted = self.hasStarted || act.effectClass == .starts

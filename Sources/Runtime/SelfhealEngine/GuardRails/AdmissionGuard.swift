@@ -60,7 +60,7 @@ final class AdmissionGuard: ActionStage {
                 // Under the third rules only the engine that sent it knew which nodes were serving.
                 admission.nodesToSeeBack(after: call.act).filter {
                     self.thirdRules != nil || admission.inheritsOutage(of: $0, in: records, at: self.clock.now)
-                }
+                } + admission.inheritedDrains(of: call.act, in: records)
             }
             report.servingBefore = nodes.isEmpty ? nil : nodes
             return report
@@ -110,7 +110,8 @@ final class AdmissionGuard: ActionStage {
                     serving?.contains($0) == true || admission.inheritsOutage(of: $0, in: records, at: evidence.now)
                 }
             }
-            report.servingBefore = isTakedown ? owed : nil
+            let drained = self.update { $0.inheritedDrains(of: act, in: $1) }
+            report.servingBefore = isTakedown ? owed + drained : drained.isEmpty ? nil : drained
             return report
         }
         // A freeze or a hold may also have begun while the connection was opened.
@@ -140,8 +141,8 @@ final class AdmissionGuard: ActionStage {
     ///
     /// A freeze that cannot be read applies.
     private func evidence(for act: Action) async -> (Admission.Evidence, Freeze?) {
-        let (checks, dependsOnConnectivity) = self.admission.withLock {
-            ($0.checks(for: act), $0.dependsOnConnectivity(act.effectClass))
+        let (checks, dependsOnConnectivity) = self.update {
+            ($0.checks(for: act, records: $1), $0.dependsOnConnectivity(act.effectClass))
         }
         let observations = await self.probes.run(checks)
         let connectivityProblem = dependsOnConnectivity ? await self.connectivityProblem?() : nil

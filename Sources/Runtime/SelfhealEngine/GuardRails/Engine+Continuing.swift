@@ -59,7 +59,7 @@ extension Engine {
 
     private func continueIfReleased(_ run: RunID) async {
         guard let handle = self.handle(of: run), let machine = await handle.snapshot(),
-            machine.pause?.pauses.contains(where: { $0.cause == .hold }) == true
+            machine.pause?.pauses.contains(where: { $0.cause == .hold || $0.cause == .drain }) == true
         else {
             return
         }
@@ -68,7 +68,10 @@ extension Engine {
             acts.append(await DependentUnits(binding: machine.binding, probes: self.probes).completing(act))
         }
         let (rules, records) = (machine.binding.holdRules, self.holds.records.current)
-        if acts.allSatisfy({ rules.isReleased($0, in: records, at: self.clock.now) }) {
+        let isReturned = machine.actions(deferredBy: .drain).allSatisfy {
+            records.weakenedRoles(by: $0, of: machine.binding).isEmpty
+        }
+        if isReturned, acts.allSatisfy({ rules.isReleased($0, in: records, at: self.clock.now) }) {
             _ = await handle.submit { .continued(Continuation(.release, by: Self.daemonName), at: $0) }
         }
     }
@@ -100,7 +103,7 @@ struct PauseObserver: RunObserver {
         if let yielding = self.yielding, report.pauses.contains(where: { $0.cause == .lock }) {
             Task { await self.engine.continueWithLocks(yielding, of: run) }
         }
-        if report.pauses.contains(where: { $0.cause == .hold }) {
+        if report.pauses.contains(where: { $0.cause == .hold || $0.cause == .drain }) {
             self.engine.heldRuns.withLock { _ = $0.insert(run) }
             self.engine.continueReleasedRuns()
         }

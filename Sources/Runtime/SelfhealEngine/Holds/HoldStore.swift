@@ -54,19 +54,25 @@ package final class HoldStore: Sendable {
         try await self.loaded().holds(at: self.clock.now)
     }
 
+    /// Returns the holds, and the drains that have outlived their runs.
+    package func withDrains() async throws -> [Hold] {
+        let records = try await self.loaded()
+        return records.holds(at: self.clock.now) + records.drains
+    }
+
     /// Takes the nodes of a new configuration.
     func adopt(_ inventory: Inventory) {
         let isRenamed = self.records.update { [now = self.clock.now] records in
-            let old = records.holds(at: now)
+            let old = records.holds(at: now) + records.drains
             records.adopt(inventory)
-            return records.holds(at: now) != old
+            return records.holds(at: now) + records.drains != old
         }
         if isRenamed {
             self.notifyObserver()
         }
     }
 
-    /// Calls `body` after each change, in order.
+    /// Calls `body` with the holds and the drains after each change, in order.
     func observe(_ body: (@Sendable ([Hold]) -> Void)?) {
         self.observer.withLock { $0 = body.map { Observer(notify: $0) } }
     }
@@ -151,9 +157,13 @@ package final class HoldStore: Sendable {
             let old = try await self.loaded()
             var new = old
             let (value, events) = try body(&new)
-            if new.stored != old.stored {
-                let rows = try self.audit?.rows(events) ?? []
-                try await self.store.set(StateKeys.holds, to: new.stored.isEmpty ? nil : new.stored, audit: rows)
+            var rows = try self.audit?.rows(events) ?? []
+            for (key, holds, before) in [
+                (StateKeys.drains, new.drains, old.drains), (StateKeys.holds, new.stored, old.stored),
+            ]
+            where holds != before {
+                try await self.store.set(key, to: holds.isEmpty ? nil : holds, audit: rows)
+                rows = []
             }
             try self.records.update { _ = try body(&$0) }
             self.notifyObserver()
@@ -163,7 +173,8 @@ package final class HoldStore: Sendable {
 
     private func notifyObserver() {
         if let observer = self.observer.withLock({ $0 }) {
-            observer.notify(self.records.current.holds(at: self.clock.now))
+            let records = self.records.current
+            observer.notify(records.holds(at: self.clock.now) + records.drains)
         }
     }
 
@@ -171,7 +182,10 @@ package final class HoldStore: Sendable {
         guard !self.isLoaded.withLock({ $0 }) else {
             return self.records.current
         }
-        var records = NodeClaims(stored: try await self.store.value(for: StateKeys.holds) ?? [])
+        var records = NodeClaims(
+            stored: try await self.store.value(for: StateKeys.holds) ?? [],
+            drains: try await self.store.value(for: StateKeys.drains) ?? []
+        )
         for summary in try await self.store.runs(.unfinished) where summary.state != RunState.stopped.rawValue {
             do {
                 let binding = try await self.store.binding(of: RunID(summary.id))

@@ -20,6 +20,8 @@ package enum StateKeys {
     static let watchedClusters = StateKey<[String]>(rebuildableJSON: "watched clusters")
     /// The holds of operators and of ended runs.
     static let holds = StateKey<[Hold]>(json: "holds")
+    /// The nodes that ended runs have left drained.
+    static let drains = StateKey<[Hold]>(json: "drains")
     /// The name under which hosts keep this store's receipts.
     static let receiptFamily = StateKey(text: "receipts family")
 

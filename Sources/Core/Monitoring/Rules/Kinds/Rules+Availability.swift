@@ -74,6 +74,35 @@ extension Rules {
         }
     }
 
+    struct EarlierDrain: Rule {
+        let name = "earlier drain"
+        let text =
+            "A run pauses and asks before it drains or takes down the last node of a role, if an earlier run has left "
+            + "another one drained."
+        let pauseCause = PauseCause.drain
+
+        func answer(to command: PendingCommand) -> Answer {
+            let (binding, now) = (command.run.holdRules.binding, command.evidence.now)
+            let roles = command.records.weakenedRoles(by: command.act, of: binding)
+            guard !roles.isEmpty else { return .pass }
+            let own = command.records.holds(at: now).filter { $0.run == binding.run }.flatMap(\.nodes)
+            let reports = command.evidence.observations?.monitored ?? []
+            let down = Set(reports.filter { $0.facts["serving"] == .bool(false) }.compactMap(\.target))
+            // A peer whose monitors have no result cannot be counted on.
+            let unseen = reports.filter { $0.facts["serving"] != .bool(true) }.compactMap(\.target)
+            let out = command.heldNodes.union(own).union(unseen)
+            guard let role = roles.first(where: { !down.contains($0.node) && out.isSuperset(of: $0.others) }) else {
+                return .pass
+            }
+            let drained = role.drain.nodes.sorted()
+            return .ask(
+                "\(role.node) is the last node\(role.name.map { " of the role '\($0)'" } ?? "") in service, because "
+                    + "\(role.drain.text(at: now)). Take it out anyway? If \(drained.abbreviatedList) "
+                    + "\(drained.count == 1 ? "is" : "are") back in service, say so with '\(Hold.release(of: drained[0]))'"
+            )
+        }
+    }
+
     enum Partitions: Rule {
         case monitored
         case unmonitored

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import RunActions
 import RunPlan
 import RunVocabulary
 
@@ -17,8 +18,8 @@ struct UndoEntry: Hashable, Sendable {
     /// The step that did it.
     let key: StepKey
     let region: RegionID
-    /// The scopes that were visible when the step ended.
-    let scopes: [Scope]
+    /// The scopes that were visible when the step ended, with the later steps that an undo reads.
+    var scopes: [Scope]
     /// The nodes on which it ran, in step order.
     ///
     /// Empty for an action without targets.
@@ -35,6 +36,8 @@ struct UndoEntry: Hashable, Sendable {
     var stopCause: String?
     /// The number of an undo in the order of execution; a cleanup has that of the last undo before it.
     var position = 0
+    /// Whether it covers all nodes of its step, and not only its `targets`.
+    var isWhole = true
 }
 
 /// Undoes completed actions one at a time, in reverse order.
@@ -46,7 +49,8 @@ struct UndoEntry: Hashable, Sendable {
 /// ```
 ///
 /// Each undo is a regular step with receipts, verification and retries. After one fails, nothing further is undone,
-/// because earlier actions may depend on it and an operator must intervene.
+/// because earlier actions may depend on it and an operator must intervene. The exception is a ``Withholding``, which
+/// leaves out only the undos of its node. If an irreversible step is the reason, the machine asks about those last.
 struct UndoMachine: Hashable, Sendable {
     enum Ending: Hashable, Sendable {
         case completed
@@ -57,6 +61,8 @@ struct UndoMachine: Hashable, Sendable {
         let cause: String
         /// The entries that were not undone, in execution order.
         let left: [UndoEntry]
+        /// Whether only the undos of withheld nodes are left, so that an outer rollback goes on.
+        var isLimited = false
 
         func reason(_ context: RunContext) -> String {
             let names = self.left.reversed().map { context.leftoverName(of: $0.key) ?? $0.key.text }
@@ -74,10 +80,15 @@ struct UndoMachine: Hashable, Sendable {
     /// The entries to undo, with the next one last.
     private var waiting: [UndoEntry]
     private var current: Current?
+    /// The entries that were left out, in execution order.
+    private var withheld: [UndoEntry] = []
+    /// Whether it is the rollback of a runbook; one between cleanups leaves its question to that.
+    private let mayAsk: Bool
+    private var isAsking = false
     private var isCancelling = false
 
-    init(_ entries: [UndoEntry]) {
-        self.waiting = entries
+    init(_ entries: [UndoEntry], mayAsk: Bool) {
+        (self.waiting, self.mayAsk) = (entries, mayAsk)
     }
 
     mutating func make(_ move: RunbookMachine.Move, _ context: inout RunContext) -> Ending? {
@@ -85,6 +96,7 @@ struct UndoMachine: Hashable, Sendable {
         case .enter: return self.beginNext(&context)
         case .cancel: self.isCancelling = true
         case .resume(let isOverdue): self.isCancelling = self.isCancelling || isOverdue
+        case .handle(.continued) where self.isAsking && !self.isCancelling: return self.takeAnswer(&context)
         case .handle: break
         }
         guard var current = self.current else {
@@ -113,7 +125,7 @@ struct UndoMachine: Hashable, Sendable {
     }
 
     private mutating func beginNext(_ context: inout RunContext) -> Ending? {
-        while let entry = self.waiting.popLast() {
+        while var entry = self.waiting.popLast() {
             if let cause = entry.stopCause {
                 return self.stopped(cause, before: entry)
             }
@@ -123,6 +135,10 @@ struct UndoMachine: Hashable, Sendable {
             guard entry.hasHappened else {
                 return self.stopped(self.doubt(of: entry, &context), before: entry)
             }
+            let (due, left) = context.withhold(from: entry, before: self.waiting)
+            self.withheld.insert(contentsOf: [left].compactMap { $0 }, at: 0)
+            guard let due else { continue }
+            entry = due
             var sequence = SequenceMachine(region: entry.region, prefix: StepKey.undoPrefix, name: entry.key.text)
             let ending = Self.inside(entry, &context) { sequence.make(.enter, &$0) }
             guard let ending else {
@@ -133,7 +149,30 @@ struct UndoMachine: Hashable, Sendable {
                 return stopped
             }
         }
-        return .completed
+        guard !self.withheld.isEmpty else {
+            return .completed
+        }
+        let (reason, isQuestion) = context.reason(forWithholding: self.withheld)
+        guard isQuestion, self.mayAsk, context.hasOperator, !context.changes.consent.isUnanswered else {
+            return .stopped(Stop(cause: reason, left: self.withheld, isLimited: true))
+        }
+        let advice = "Lift it anyway? Without an answer within \(UndoConsent.answerTime), the run escalates"
+        var question = Pause(.question, reason: "\(reason). \(advice)")
+        (question.offersSkip, question.expiresAt) = (true, context.now + UndoConsent.answerTime)
+        self.isAsking = true
+        context.add(question)
+        return nil
+    }
+
+    private mutating func takeAnswer(_ context: inout RunContext) -> Ending? {
+        self.isAsking = false
+        if context.endedPause?.value.answer == .resume {
+            context.waiveBarriers(of: self.withheld)
+            (self.waiting, self.withheld) = (self.withheld, [])
+        } else {
+            context.changes.consent.isUnanswered = true
+        }
+        return self.beginNext(&context)
     }
 
     private mutating func end(
@@ -145,7 +184,7 @@ struct UndoMachine: Hashable, Sendable {
     }
 
     /// Checks whether the undo must stop at this entry.
-    private func judge(
+    private mutating func judge(
         _ entry: UndoEntry,
         _ ending: SequenceMachine.Ending,
         _ context: inout RunContext
@@ -159,7 +198,12 @@ struct UndoMachine: Hashable, Sendable {
         case .failed(let key, let outcome, let reason):
             let why = outcome == .failed ? reason : "\(outcome.rawValue): \(reason)"
             let name = context.leftoverName(of: key) ?? context.mention(of: key)
-            return self.stopped("\(name): \(why)", before: entry)
+            guard !self.isCancelling, outcome != .inDoubt, let left = context.giveUp(entry, because: "\(name): \(why)")
+            else {
+                return self.stopped("\(name): \(why)", before: entry)
+            }
+            self.withheld.insert(left, at: 0)
+            return nil
         case .cancelled: return self.stopped("the run was cancelled", before: entry)
         }
     }
@@ -172,7 +216,7 @@ struct UndoMachine: Hashable, Sendable {
     }
 
     private func stopped(_ reason: String, before entry: UndoEntry? = nil) -> Ending {
-        .stopped(Stop(cause: reason, left: self.waiting + (entry.map { [$0] } ?? [])))
+        .stopped(Stop(cause: reason, left: self.waiting + (entry.map { [$0] } ?? []) + self.withheld))
     }
 
     /// Runs `body` with the undone step's scopes, and with its affected nodes in `undone`, in reverse order.
@@ -197,6 +241,17 @@ extension RunContext {
         self.lastUndoPosition += 1
         self.undoable.append(entry)
         self.undoable[self.undoable.count - 1].position = self.lastUndoPosition
+    }
+
+    /// Lets the undos of the earlier steps in and inside a list see the first result of one of its later steps.
+    mutating func show(_ record: StepRecord, toUndosIn list: String) {
+        let depth = self.scopes.count - 1
+        for (index, undo) in self.undoable.enumerated()
+        where undo.key.isIn(list) && undo.scopes.indices.contains(depth)
+            && undo.scopes[depth].record(of: record.name) == nil
+        {
+            self.undoable[index].scopes[depth].keep(record, isFirst: true)
+        }
     }
 
     /// Removes the undo entries of the steps whose keys have this prefix.
@@ -282,6 +337,9 @@ extension UndoMachine {
         }
         fingerprint.mix(UInt64(self.waiting.count))
         fingerprint.mix(self.isCancelling)
+        for entry in self.withheld {
+            entry.mix(into: &fingerprint, view)
+        }
         if let current = self.current {
             current.entry.mix(into: &fingerprint, view)
             current.sequence.mix(into: &fingerprint, view, context, isOutermost: true)

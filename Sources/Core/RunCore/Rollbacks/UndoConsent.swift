@@ -7,12 +7,13 @@ import RunVocabulary
 
 /// The operator's answers to a rollback that would send undos outside the stop or drain in which their steps ran.
 struct UndoConsent: Hashable, Sendable {
-    fileprivate static let answerTime = Milliseconds.minutes(30)
+    static let answerTime = Milliseconds.minutes(30)
 
     /// The absences that the open question names, and those that the operator has waived.
     fileprivate var asked: Set<Absence> = []
     fileprivate var waived: Set<Absence> = []
-    fileprivate var isUnanswered = false
+    /// Whether a question of the rollback has had no answer, after which it asks no further one.
+    var isUnanswered = false
 
     mutating func close(with answer: Continuation.Kind?) {
         if answer == .resume {

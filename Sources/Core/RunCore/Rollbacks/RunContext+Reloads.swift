@@ -139,7 +139,7 @@ extension PlanState {
         return !own.isEmpty && (own.isSubset(of: others) || others.isSubset(of: own))
     }
 
-    fileprivate var targetsText: String? {
+    var targetsText: String? {
         if case .run(let action) = self.action { action.targets?.nodes.text } else { nil }
     }
 
