@@ -38,6 +38,8 @@ struct LeftDrainedTests {
         try await second.says("web1 is the last node of the role 'web' in service")
         #expect(try await BalancedSite.drained(on: host) == ["web2"])
         let id = String(try #require(second.complaint.firstMatch(of: /run (\S+):/)).1)
+        let asking = try await project.run("status")
+        #expect(asking.output.contains("Take it out anyway? To go on: selfheal resume \(id)"), "\(asking)")
         #expect(try await project.run("resume", id).status == 0)
         let ended = try await second.end()
         #expect(ended.status == 0, "\(ended)")

@@ -17,7 +17,7 @@ import Testing
             """
         let diagnostics = CheckedRunbook(path: "job.yaml", text: text).diagnostics
         #expect(diagnostics.allSatisfy { $0.severity != .error }, "\(diagnostics)")
-        return Set(diagnostics.map(\.code.number))
+        return Set(diagnostics.map { Int($0.code.number) })
     }
 
     private static func switchover(check: String = Self.verify, effect: String = "promotes") -> Set<Int> {

@@ -24,9 +24,20 @@ extension RunDetail {
                 "If not: \(command) --not-happened --reason TEXT",
             ]
         }
-        let resumption = self.pause.map { pause in
-            pause.causes.allSatisfy(["freeze", "limit"].contains) ? [] : ["To continue: selfheal resume \(run)"]
+        return votes + settlements + (self.pause?.answeringCommands(for: run) ?? [])
+    }
+}
+
+extension PauseDetail {
+    /// A pause that asks something shows its question before `resume`, because that answer may do harm.
+    fileprivate func answeringCommands(for run: String) -> [String] {
+        guard self.causes.contains(where: ["question", "changed", "unconfirmed", "drain"].contains) else {
+            return self.causes.allSatisfy(["freeze", "limit"].contains) ? [] : ["To continue: selfheal resume \(run)"]
         }
-        return votes + settlements + (resumption ?? [])
+        let text = self.reason.replacing("\n", with: " ").printable
+        let question = text.firstIndex(of: "?").map { String(text[...$0]) } ?? text + "."
+        return ["It asks: \(question) To go on: selfheal resume \(run)"]
+            + (self.offersSkip ? ["To leave that out: selfheal resume \(run) --skip"] : [])
+            + ["To stop: selfheal cancel \(run)"]
     }
 }
