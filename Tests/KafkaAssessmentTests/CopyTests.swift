@@ -68,7 +68,11 @@ import Testing
         #expect(finding?.repair == .start && (finding?.dataRisk != nil) == (began > 500))
     }
 
-    private static func finding(ofMember own: [String: Fact], beside others: [String: Fact], votes: Bool = true)
+    private static func finding(
+        ofMember own: [String: Fact],
+        beside others: [String: Fact],
+        votes: Bool = true
+    )
         -> KafkaFinding?
     {
         let servers = (0..<3).map { (index: Int) -> KafkaObservations.Server in

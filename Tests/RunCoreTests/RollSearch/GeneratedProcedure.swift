@@ -12,7 +12,9 @@ struct GeneratedProcedure {
 
     init(_ dice: inout Dice) throws {
         var roll = GeneratedRoll()
-        (roll.size, roll.hasNeighbours, roll.hasRoles) = (dice.pick([2, 3]), dice.pick([true, false]), !dice.one(in: 4))
+        (roll.size, roll.hasNeighbours, roll.hasRoles) = (
+            dice.pick([2, 3]), dice.pick([true, false]), !dice.one(in: 4)
+        )
         var steps = dice.one(in: 2) ? ["{ ensure: 'web.all(n, n.serving)' }"] : []
         steps += dice.one(in: 3) ? Self.steps(on: "'[web[0]]'", &dice) : []
         steps += dice.one(in: 3) ? [Self.approval] : []
@@ -35,24 +37,28 @@ struct GeneratedProcedure {
         let hasUndos = dice.one(in: 2)
         func step(_ action: String, undo: String? = nil, _ more: String = "") -> String {
             let place = action.contains("local") ? "" : "targets: \(node), "
-            return "{ run: { \(place)\(action) }\(undo.flatMap { hasUndos ? ", undo: { run: { \($0) } }" : nil } ?? "")\(more) }"
+            return
+                "{ run: { \(place)\(action) }\(undo.flatMap { hasUndos ? ", undo: { run: { \($0) } }" : nil } ?? "")\(more) }"
         }
         func plain(_ words: String, _ effect: String = "changes") -> String { "command: [\(words)], effect: \(effect)" }
         let (stop, start, restart) = ("service: web, do: stop", "service: web, do: start", "service: web, do: restart")
         let (drain, undrain) = (plain("drain") + ", drains: target", plain("undrain") + ", returns: target")
         let verify = dice.pick(["", "", "80", "22"])
-        let check = verify.isEmpty ? "" : ", timeout: 30s, verify: { tcp: { port: \(verify) }, expect: result.open, every: 5s }"
+        let check =
+            verify.isEmpty ? "" : ", timeout: 30s, verify: { tcp: { port: \(verify) }, expect: result.open, every: 5s }"
         let install = step(plain("install"), undo: plain("uninstall"))
         let work = dice.pick([
             [step(restart, undo: restart, check)], [install, step(plain("bounce", "restarts"), undo: restart, check)],
             [step(plain("reboot", "restarts"), check)], [install], [step(stop, undo: start)],
-            [step(stop, undo: start), install, step(start, undo: stop, check)], [step(stop, undo: start), install, step(start)],
+            [step(stop, undo: start), install, step(start, undo: stop, check)],
+            [step(stop, undo: start), install, step(start)],
             [step(stop), step(plain("launch"), check)], [step(stop), install, step(plain("systemctl, start, web"))],
             [step(stop, ", cleanup: { run: { \(start) } }"), install], [step(stop), step(plain("uninstall"))],
             [step(stop, undo: start), step(plain("wipe", "wipes")), step(start, undo: stop)],
             [step(plain("systemctl, stop, other")), install], [step(stop), Self.approval, install, step(start)],
             [step(plain("fence", "fences"), undo: plain("unfence", "starts")), step(plain("promote", "promotes"))],
-            node == "node" ? [step("local: true, " + plain("stop", "stops")), step("local: true, " + plain("launch"))] : [install],
+            node == "node"
+                ? [step("local: true, " + plain("stop", "stops")), step("local: true, " + plain("launch"))] : [install],
             [step(restart), "{ wait: { targets: \(node), tcp: { port: 22 }, until: result.open }, timeout: 1m }"],
             [step(stop), "{ pause: 40s }", step(plain("launch")), "{ pause: 20s }"],
         ])

@@ -55,14 +55,19 @@ extension ModelFleet {
         self.processes[node]?.hiccups -= hasHiccup ? 1 : 0
         return ProbeReport(
             target: node,
-            facts: ["serving": .bool(self.serves(node) && !hasHiccup), "answered": .bool(self.isUp(node, at: self.now))]
+            facts: [
+                "serving": .bool(self.serves(node) && !hasHiccup), "answered": .bool(self.isUp(node, at: self.now)),
+            ]
         )
     }
 
     /// Every host has sshd, and the only command that a probe runs asks whether the node is fenced.
     func probe(_ node: NodeName, _ question: ProbeRequest.Question) -> ProbeReport {
         if case .ssh = question {
-            return ProbeReport(target: node, facts: ["exit_status": .int(self.processes[node]?.isFenced == true ? 0 : 1)])
+            return ProbeReport(
+                target: node,
+                facts: ["exit_status": .int(self.processes[node]?.isFenced == true ? 0 : 1)]
+            )
         }
         return ProbeReport(
             target: node,
