@@ -40,7 +40,7 @@ notifications:
 watch:
   channels: [oncall]
   # The runbooks that the daemon starts when their triggers fire: files, or builtin:NAME from 'selfheal library list'.
-  # runbooks: [runbooks/start_nginx.yaml]
+  # runbooks: [builtin:repair_service]
   # The approvers of runbooks that do not start automatically.
   # ask: { from: ["role:sre"], timeout: 30m }
 

@@ -267,8 +267,8 @@ cases:
     expect: { outcome: escalated }
 
   - case: the broker's state is unknown
-    answers: [{ ssh: has-room, on: kafka2, from: 1m3s, stdout: "82 % used\n" }]
-    timeline: [{ at: 1m4s235ms, cut: kafka2 }]
+    answers: [{ ssh: has-room, on: kafka2, from: 1m2s, stdout: "82 % used\n" }]
+    timeline: [{ at: 1m3s235ms, cut: kafka2 }]
     expect: { outcome: escalated, path: [..., has_it_room, ...], reason: "'Is one of them down?' has no result" }
 
   - case: no records are deleted while the state of the brokers is unknown

@@ -69,3 +69,49 @@ cases:
   - case: with one more dead host, the service is restarted
     timeline: [{ at: 1s, kill: web1 }, { at: 1s, cut: web2 }]
     expect: { outcome: succeeded, commands: [{ web1: restart web }] }
+
+  - case: a young process gets its start time
+    timeline: [{ at: 1s, kill: web1 }]
+    answers: [{ service: web, state: running, running: true, uptime: 48s }]
+    table:
+      - row: it becomes healthy
+        timeline: [{ at: 32s, start: web1 }]
+        expect: { outcome: not_needed, commands: [] }
+      - row: it does not
+        expect: { outcome: succeeded, commands: [{ web1: restart web }], ends_after: 252s }
+
+  - case: a hung service is restarted only after a confirmation
+    timeline: [{ at: 1s, hang: web1 }]
+    people: { ada: { roles: sre, after: 1m } }
+    table:
+      - row: confirmed
+        expect: { outcome: succeeded, path: [..., confirm_restart, restart, ...], commands: [{ web1: restart web }] }
+      - row: refused
+        people: { ada: { answer: deny } }
+        expect: { outcome: escalated, reason: "hangs, and was not restarted", commands: [] }
+      - { row: unanswered, people: { ada: { answer: never } }, expect: { outcome: escalated, commands: [] } }
+      - row: its process is gone
+        answers: [{ service: web, state: crashed, running: false }]
+        expect: { outcome: escalated, reason: its state is unknown, commands: [] }
+
+  - case: the approver of a triggered start is not asked again about a hang
+    watch: { ask: { from: ["role:sre"] } }
+    start: on_trigger
+    timeline: [{ at: 1m, kill: web1 }]
+    answers:
+      - { service: web, state: running, running: true, uptime: 1h }
+      - { http: /health, silent: true, from: 2m }
+      - { http: /health, status: 200, from: 2m42s }
+    people: { ada: { roles: sre, after: 1m } }
+    expect: { outcome: succeeded, commands: [{ web1: restart web }], ends_within: 2m }
+
+  - case: a service that is stopped during its start time is not started without a confirmation
+    timeline: [{ at: 1s, kill: web1 }]
+    answers:
+      - { service: web, state: running, running: true, uptime: 48s }
+      - { service: web, state: stopped, running: false, from: 1m }
+    people: { ada: { roles: sre, answer: deny } }
+    expect: { outcome: escalated, path: [..., let_it_start, ..., confirm_start, ...], commands: [] }
+
+cannot_be_walked:
+  - { step: has_answered, on: "false", because: the condition is true or unknown }

@@ -5,7 +5,8 @@ severity: warning
 description: |
   Restarts the web service of one node if it refuses connections or answers with a server error. The repair counts only
   if the service is still healthy after a settling time, so that a crash loop is not reported as a success.
-  The runbook asks before it starts a service that was stopped.
+  The runbook lets a young process finish starting, and asks before it starts a service that was stopped or restarts one
+  that hangs.
 
 parameters:
   node: { type: string, description: The name of the node in the configuration }
@@ -13,6 +14,7 @@ parameters:
     type: duration
     default: 30s
     description: How long the service must stay healthy for the repair to count
+  start_time: { type: duration, default: 5m, description: How long a new process may take until it is healthy }
 
 settings:
   web_health_path: { type: string, default: /health, description: The path that answers with a status below 400 while the service is healthy }
@@ -20,6 +22,10 @@ settings:
 targets:
   web: { role: web }
   chosen: { role: web, nodes: ["${{ parameters.node }}"] }
+
+define:
+  first: steps.first_reading.results[0]
+  service: steps.read_service.results[0]
 
 triggers:
   - title: A web server is down
@@ -29,9 +35,16 @@ triggers:
     for: 30s                               # give the node's service manager time to restart it
     cooldown: 10m
     limit: 6 per 24h
+  - title: A web server hangs
+    for_each: { as: server, in: web }
+    condition: server.hung
+    parameters: { node: server.name }
+    for: 30s
+    cooldown: 10m
+    limit: 6 per 24h
 autonomy: approve
 deadline: 1h
-locks: [web]
+locks: [{ name: web, sharing: yields }]
 
 properties:
   - before: { first: look, then: restart }
@@ -56,15 +69,54 @@ steps:
             ${{ parameters.node }} was not restarted: ${{ settings.web_health_path }} answers with the status
             ${{ steps.look.results[0].status }}. Check the setting web_health_path.
       - finish: { outcome: not_needed, message: "${{ parameters.node }} is healthy" }
-    if_unknown:
-      escalate: >-
-        ${{ parameters.node }} was not restarted: its state is unknown (${{ steps.look.results[0].problem }}). The service
-        may be stuck, overloaded or unreachable.
+    if_unknown: continue                   # a service that does not answer is restarted only after a confirmation
 
+  - id: first_reading
+    title: Ask the service manager for the age of the process
+    probe: { targets: chosen, service: { name: web } }
+    timeout: 30s
+  - title: Is the process still starting?
+    if: >-
+      (first.state == 'starting' || first.running && first.uptime < parameters.start_time)
+      && !(run.start_approved && chosen[0].hung)
+    then:
+      - id: let_it_start
+        title: Give it time to start
+        wait: { targets: chosen, http: *health, until: result.status < 400, every: 2s }
+        timeout: "first.running ? parameters.start_time - first.uptime : parameters.start_time"
+        if_timed_out: continue
+      - title: Has it started?
+        if: steps.let_it_start.succeeded
+        then:
+          - finish: { outcome: not_needed, message: "${{ parameters.node }} has finished starting" }
+    if_unknown: continue                   # only systemd and container engines know the age of a process
   - id: read_service
     title: Ask the service manager why it is down
     probe: { targets: chosen, service: { name: web } }
     timeout: 30s
+  - id: has_answered
+    title: The service has answered or refused the connection
+    ensure: steps.look.results.all(r, r.answered || !r.answered)
+    if_unknown:
+      - title: Its host answers
+        ensure: service.running
+        else: &unknown
+          escalate: >-
+            ${{ parameters.node }} was not restarted: its state is unknown (${{ steps.look.results[0].problem }}). The
+            service may be stuck, overloaded or unreachable.
+        if_unknown: *unknown
+      - id: confirm_restart
+        title: Restart a service that hangs?
+        when: "!run.start_approved"
+        confirm:
+          message: |
+            The web service on ${{ parameters.node }} is running, but does not answer: ${{ steps.look.results[0].problem }}
+            It may only be overloaded, or waiting for another service. If you confirm, it is restarted.
+          timeout: 15m
+          channels: [oncall]
+        if_failed:
+          escalate: "${{ parameters.node }} hangs, and was not restarted: ${{ run.reason }}"
+        next: restart
   - title: Was the service stopped?
     if: steps.read_service.results.exists(r, r.state in ['stopped', 'stopping'])
     then:

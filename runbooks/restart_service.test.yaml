@@ -326,7 +326,7 @@ cases:
     expect: { outcome: not_needed, path: [..., ask_about_broker, check_broker_again, ...], commands: [{ kafka3: script }] }
 
   - case: a start is in doubt, and no operator settles it
-    timeline: [{ at: 1s, kill: zk3 }, { at: 11s900ms, cut: zk3 }]
+    timeline: [{ at: 1s, kill: zk3 }, { at: 10s900ms, cut: zk3 }]
     commands: [{ on: zk3, do: start, doubtful: always }]
     expect:
       outcome: failed

@@ -140,15 +140,15 @@ cases:
         timeline: [{ at: 4m23s800ms, start: zk4 }]
         expect: { path: [..., start_trusted, ...], reason: Do not start empty members manually, commands: [..., { zk5: script }] }
       - row: the survivor exits after its start
-        timeline: [{ at: 4m34s, kill: zk1 }]
+        timeline: [{ at: 4m31s, kill: zk1 }]
         expect: { path: [..., trusted_answers, ...], reason: Do not start empty members manually }
       - row: the survivor exits while the majority starts
         cluster: &five { zookeeper: { zk6: { state: down, data: lost }, zk7: { state: down, data: lost } } }
-        timeline: [{ at: 4m39s, kill: zk1 }]
+        timeline: [{ at: 4m35s, kill: zk1 }]
         expect: { path: [..., start_majority, ...], reason: Do not start empty members manually, commands: [..., { zk4: start zookeeper }] }
       - row: the survivor exits while the rest starts
         cluster: *five
-        timeline: [{ at: 4m48s200ms, kill: zk1 }]
+        timeline: [{ at: 4m47s200ms, kill: zk1 }]
         expect: { path: [..., start_rest, ...], reason: does not hold, commands: [..., { zk6: start zookeeper }] }
       - row: no leader is elected
         durations: { election: 20m }

@@ -306,7 +306,7 @@ cases:
     expect: { outcome: escalated, path: [..., start_holders, start_holder, escalate] }
 
   - case: the trusted member responds once and then crashes
-    timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m33s, kill: zk1 }]
+    timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m32s, kill: zk1 }]
     expect:
       outcome: escalated
       path: [..., start_holder, trusted_member_answers, escalate]
@@ -315,7 +315,7 @@ cases:
 
   - case: no empty member is started without the trusted one
     cluster: { zookeeper: { zk4: {}, zk5: {} } }
-    timeline: [{ at: 1s, wipe: [zk2, zk3, zk4, zk5] }, { at: 4m34s, kill: zk1 }]
+    timeline: [{ at: 1s, wipe: [zk2, zk3, zk4, zk5] }, { at: 4m33s, kill: zk1 }]
     expect: { outcome: escalated, path: [..., start_empty_members, ..., "start_empty_members[1]/start_empty_member", escalate] }
 
   - case: no leader is elected
@@ -329,7 +329,7 @@ cases:
     expect: { outcome: escalated, path: [..., start_other_members, ..., "start_other_members[1]/start_other_empty_member", escalate] }
 
   - case: an empty member that does not join escalates
-    timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m43s, hang: zk3 }]
+    timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m42s, hang: zk3 }]
     expect: { outcome: escalated, path: [..., start_other_empty_member, other_member_serves, escalate] }
 
   - case: the brokers stay stopped if the quorum is lost again

@@ -6,12 +6,12 @@ import Glibc
 
 /// Runs seeded histories of the daemon: `DaemonCampaign FIRST COUNT`, or `DaemonCampaign SEED` for the trace of one.
 ///
-/// `--operated`, `--varied` and `--obscured` choose a world with more kinds of trouble.
+/// `--operated`, `--varied`, `--obscured` and `--stalled` choose a world with more kinds of trouble.
 @main enum DaemonCampaign {
     static func main() throws {
         let numbers = CommandLine.arguments.dropFirst().compactMap { UInt64($0) }
         guard let first = numbers.first else {
-            print("usage: DaemonCampaign FIRST_SEED [COUNT] [--operated | --varied | --obscured]")
+            print("usage: DaemonCampaign FIRST_SEED [COUNT] [--operated | --varied | --obscured | --stalled]")
             exit(2)
         }
         let (site, count) = (try Site(), numbers.dropFirst().first ?? 1)

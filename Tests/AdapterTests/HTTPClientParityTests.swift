@@ -127,8 +127,20 @@ import Testing
         }
         let server = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
         defer { server.stop() }
-        for facts in try await Self.both(server.port, timeout: Milliseconds(100)) {
+        for facts in try await Self.both(server.port, timeout: .seconds(2)) {
             #expect(facts["answered"] == nil && !facts.problemText.isEmpty, "\(facts)")
+            #expect(ProbeFailureKind(in: facts) == .stalled, "\(facts)")
         }
+    }
+
+    @Test func `a server that accepts a connection and never begins its handshake is stalled`() async throws {
+        let server = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
+        defer { server.stop() }
+        let facts = try await ProbeFixture.healthCheck(
+            .http(url: "https://127.0.0.1:\(server.port)/", port: nil, path: ""),
+            at: ProbeFixture.node(),
+            timeout: .seconds(2)
+        )
+        #expect(ProbeFailureKind(in: facts) == .stalled, "\(facts)")
     }
 }

@@ -65,6 +65,18 @@ import Testing
         #expect(Self.violations(0..<300, try Site(), fault, in: .operated).contains { $0.contains(words) })
     }
 
+    @Test(arguments: 0..<UInt64(isExhaustive ? 8 : 1))
+    func `a mass timeout restarts nothing`(part: UInt64) throws {
+        #expect(Array(Self.violations(part * 30..<part * 30 + 30, try Site(), in: .stalled)) == [])
+    }
+
+    @Test(arguments: [
+        (History.Fault.omitsCommands, "no page with a command"), (.ignoresSeveralHangs, "several nodes hang"),
+    ])
+    func `a planted fault in the offers is found`(fault: History.Fault, words: String) throws {
+        #expect(Self.violations(0..<100, try Site(), fault, in: .stalled).contains { $0.contains(words) })
+    }
+
     /// Crashes between a decision and its write, reloads during an outage, and alerts that queue behind others.
     @Test(arguments: [694, 1_810, 10_736, 16_513, 27_526, 43_276, 45_929, 49_461, 49_762] as [UInt64])
     func `rare histories keep the invariants too`(seed: UInt64) throws {

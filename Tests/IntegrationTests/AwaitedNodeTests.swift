@@ -32,7 +32,7 @@ struct AwaitedNodeTests {
             project.arguments(["run", Selfheal.write(Self.runbook, "move.yaml", in: host.directory)])
         )
         defer { run.signal(SIGKILL) }
-        try await run.says("web1 must be back first (monitor http")
+        try await run.says("web1 must be back first (monitor web")
         if corrects {
             let text = host.text(of: "selfheal.yaml").replacing("port: \(ports[0]),", with: "port: \(ports[4]),")
             _ = try Selfheal.write(text, "selfheal.yaml", in: host.directory)

@@ -14,7 +14,7 @@ import WatchSettings
     private static let names: [NodeName] = ["n1", "n2", "n3"]
 
     private static func expired(_ node: NodeName) -> [String: Fact] {
-        ["problem": .string("\(node):9093: connect: certificate has expired")]
+        .failed(.refused, "\(node):9093: connect: certificate has expired")
     }
 
     private static func plan(_ name: String) throws -> Plan {
@@ -92,7 +92,7 @@ import WatchSettings
 
     @Test(arguments: [
         ["answered": Fact.bool(true), "symptoms.offline_partitions": .bool(false)],
-        ["problem": .string("the broker supports no version of this request that Selfheal supports")],
+        .failed(.notOffered, "the broker supports no version of this request that Selfheal supports"),
     ])
     func `what a cluster does not offer is not blindness`(facts: [String: Fact]) {
         var watching = MonitorFixture(
@@ -140,7 +140,7 @@ import WatchSettings
             inventory.nodes[index].roles += ["kafka_broker"]
             inventory.nodes[index].symptomMonitors?[0].name = "disk"
         }
-        let missing = ["problem": Fact.string("the known-hosts file 'known_hosts' cannot be opened")]
+        let missing = [String: Fact].failed(.unconfigured, "the known-hosts file 'known_hosts' cannot be opened")
         var first = MonitorFixture([], inventory: inventory)
         first.monitors["disk"] = { _ in hasWorked ? ["symptoms.disk_full": .bool(false)] : missing }
         first.wait(.minutes(1))

@@ -45,7 +45,7 @@ import WatchSettings
         reason: String
     ) throws {
         let watching = MonitorFixture([try Self.plan()], alerts: [Self.alert(1)], answers: ["n2": facts, "n3": facts])
-        #expect(watching.launches.isEmpty)
+        #expect(watching.launches.map(\.plan.hasEntryGate) == (reason == "panic threshold" ? [true] : []))
         #expect(watching.decision()?.reason.contains(reason) == true)
     }
 
@@ -64,7 +64,7 @@ import WatchSettings
         #expect(watching.launches.count == 4)
     }
 
-    @Test func `approval does not bypass the concurrency limit, a freeze or the panic threshold`() throws {
+    @Test func `approval does not bypass the concurrency limit or a freeze, and answers the panic threshold`() throws {
         var watching = MonitorFixture(
             [try Self.plan("approve")],
             settings: MonitorFixture.settings { $0.concurrentRuns = 1 }
@@ -85,7 +85,7 @@ import WatchSettings
         watching.answer(["serving": .bool(false)], from: "n1", "n2")
         watching.wait(.minutes(1))
         machine = watching.machine
-        #expect(machine.admit("run-1")?.contains("panic threshold") == true)
+        #expect(machine.admit("run-1") == nil)
     }
 
     @Test(arguments: [("09:30", 1), ("10:30", 0)])
@@ -287,7 +287,8 @@ import WatchSettings
         let alone = MonitorFixture([plan], nodes: 5, alerts: [Self.alert(1)], down: ["n1"])
         #expect(alone.launches.count == 1)
         let many = MonitorFixture([plan], nodes: 5, alerts: [Self.alert(1)], down: ["n1", "n2", "n3"])
-        #expect(many.launches.isEmpty && many.decision()?.reason.contains("3 of its 5 nodes are down") == true)
+        #expect(many.launches.map(\.plan.hasEntryGate) == [true])
+        #expect(many.decision()?.reason.contains("3 of its 5 nodes are down") == true)
     }
 
     @Test func `an alert waits while an earlier run has a command in doubt`() throws {

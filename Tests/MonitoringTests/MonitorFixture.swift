@@ -198,7 +198,7 @@ struct MonitorFixture {
                         at: self.now
                     )
                 )
-            case .inspect(let node): self.send(.inspected(node, self.services[node] ?? [:], at: self.now))
+            case .inspect(let node, _): self.send(.inspected(node, self.services[node] ?? [:], at: self.now))
             case .execute(let run): self.carriedOut.append(run)
             case .decline(let run, let reason): self.declined.append((run, reason))
             // Accepted requests are persisted immediately and are deduplicated.

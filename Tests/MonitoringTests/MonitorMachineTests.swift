@@ -208,7 +208,7 @@ import WatchSettings
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `above the panic threshold only mass-failure runbooks start, and only with approval`() throws {
+    @Test func `above the panic threshold a runbook starts only with approval`() throws {
         var calm = MonitorFixture([try MonitorFixture.plan(head: "")], nodes: 5)
         calm.answer(Self.down, from: "n1", "n2")
         calm.wait(.minutes(2))
@@ -217,7 +217,7 @@ import WatchSettings
         var panic = MonitorFixture([try MonitorFixture.plan(head: "")], nodes: 5)
         panic.answer(Self.down, from: "n1", "n2", "n3")
         panic.wait(.minutes(2))
-        #expect(panic.decision()?.kind == .held)
+        #expect(panic.launches.map(\.plan.hasEntryGate) == [true])
         #expect(panic.decision()?.reason.contains("3 of its 5 nodes are down") == true)
 
         var written = MonitorFixture([try MonitorFixture.plan()], nodes: 5)

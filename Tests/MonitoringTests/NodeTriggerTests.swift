@@ -65,9 +65,11 @@ import WatchSettings
         #expect(watching.decided.last?.reason.contains("2 of its 10 nodes are down") == true)
     }
 
-    @Test func `nothing starts above the panic threshold, and the rest starts below it`() throws {
+    @Test func `without approvers nothing starts above the panic threshold, and the rest starts below it`() throws {
         let down: [NodeName] = ["n1", "n2", "n3"]
-        var watching = MonitorFixture([try Self.plan()], nodes: 5, settings: Self.unattended, down: down)
+        var settings = Self.unattended
+        settings.entryApprovers = []
+        var watching = MonitorFixture([try Self.plan()], nodes: 5, settings: settings, down: down)
         watching.wait(.minutes(5))
         #expect(watching.launches.isEmpty && watching.decision()?.reason.contains("panic threshold") == true)
         #expect(watching.notified.contains { $0.contains("selfheal run heal --param") }, "\(watching.notified)")
@@ -196,10 +198,10 @@ import WatchSettings
 
     @Test func `a node that hangs is reported as such, and starts no run`() throws {
         var watching = MonitorFixture([try Self.plan()], nodes: 5)
-        watching.answer(["problem": .string("connected, but the response timed out")], from: "n1")
+        watching.answer(.failed(.stalled, "connected, but the response timed out"), from: "n1")
         watching.wait(.minutes(11))
         let told = watching.notified.joined(separator: "\n")
-        #expect(told.contains("n1 is unresponsive") && !told.lowercased().contains("unreachable"), "\(told)")
+        #expect(told.contains("n1 is hung") && !told.lowercased().contains("unreachable"), "\(told)")
         #expect(watching.launches.isEmpty)
     }
 }

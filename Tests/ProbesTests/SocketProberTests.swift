@@ -276,7 +276,7 @@ import Testing
         let prober = try SocketProber(limits: .init(sockets: 1))
         let held = try await prober.connect(to: "127.0.0.1", port: server.port, timeout: .seconds(20))
         let request = SocketExchange(address: "127.0.0.1", port: server.port, timeout: .milliseconds(100))
-        guard case .notTried(let reason) = await prober.exchange(request).outcome else {
+        guard case .overloaded(let reason) = await prober.exchange(request).outcome else {
             Issue.record("the exchange was tried although no socket was free")
             return
         }
@@ -296,7 +296,7 @@ import Testing
         let request = SocketExchange(address: "127.0.0.1", port: server.port, timeout: .seconds(60))
         let first = Task { await prober.exchange(request) }
         for await _ in arrivals { break }
-        guard case .notTried(let reason) = await prober.exchange(request).outcome else {
+        guard case .overloaded(let reason) = await prober.exchange(request).outcome else {
             Issue.record("the second call was taken")
             return
         }
@@ -465,7 +465,7 @@ import Testing
         await prober.shutdown()
         for task in tasks {
             switch await task.value {
-            case .refused, .notTried: break
+            case .refused, .notTried, .overloaded: break
             case let outcome: Issue.record("\(outcome)")
             }
         }

@@ -23,6 +23,7 @@ import Testing
     private static func switchover(check: String = Self.verify, effect: String = "promotes") -> Set<Int> {
         Self.codes(
             [
+                "approve: { message: Switch?, from: [role:dba], timeout: 5m, on_timeout: refused }",
                 "run: { targets: old, service: db, do: stop }, undo: { run: { service: db, do: start } }\(check)",
                 "run: { targets: new, command: [promote], effect: \(effect) }",
                 "file: { targets: new, path: /etc/pool, content: x }",

@@ -12,6 +12,7 @@ import Testing
     private static func parsers(in file: Repository.File) -> [Int] {
         let parser =
             /\b(?:key|(?:act|gate|lane|stop|premise)\.step)\.text\.(?:hasPrefix|hasSuffix|split|contains|drop|prefix|firstIndex|lastIndex|utf8)/
+            .wordBoundaryKind(.simple)
         return file.lines.filter { $0.1.contains(".text.") && $0.1.contains(parser) }.map(\.0)
     }
 

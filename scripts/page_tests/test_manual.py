@@ -65,9 +65,10 @@ class Incidents(Incident):
             # The next sentence names either the recovery or the run.
             self.show("end", "".join(self.sms("^Resolved").partition("needs an operator")[:2]) + " …")
 
-    def test_cooldown(self) -> None:
+    def test_breaker(self) -> None:
         shop = Shop(self)
-        self.configure(shop.configuration(), [RESTART], autonomy=AUTOMATIC, report_after="5m")
+        brake = {"ask_after": 1, "refuse_after": 1}
+        self.configure(shop.configuration(), [RESTART], autonomy=AUTOMATIC, report_after="5m", brake=brake)
         with self.on_call():
             shop.control("web2", "stop")
             self.wait_for_runs(1)

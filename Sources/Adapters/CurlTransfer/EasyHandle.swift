@@ -24,6 +24,13 @@ internal import CLibcurl
     /// Whether the request counts as sent from the start, because this libcurl does not announce it.
     var assumesSending = false
 
+    /// The one source of the system's authorities that the next transfer uses, or `nil` for libcurl's default.
+    var systemAuthorities: SystemAuthorities?
+    /// Whether the transfer uses that source, and not its own authorities.
+    private var usesSystemAuthorities = false
+    /// Whether the transfer had less than half of its time left when it began.
+    private var isLate = false
+
     private(set) var transfer: Transfer?
     var received = Reception()
     /// The part of a mail that has not been passed to libcurl yet.
@@ -65,6 +72,7 @@ internal import CLibcurl
     func prepare(_ transfer: Transfer) -> Bool {
         self.discard()
         self.transfer = transfer
+        self.isLate = transfer.deadline - .now < transfer.age
         self.prepareAny(transfer)
         switch transfer.work {
         case .request(let request): self.prepare(request)
@@ -85,7 +93,7 @@ internal import CLibcurl
         self.lists = []
         unsafe self.errorText[0] = 0
         self.setup = CURLE_OK
-        self.assumesSending = false
+        (self.assumesSending, self.usesSystemAuthorities) = (false, false)
         self.transfer = nil
         self.received = Reception()
         self.unsent = []
@@ -130,13 +138,19 @@ extension EasyHandle {
         unsafe self.check(clibcurl_set_blob(self.pointer, text, value, value.utf8.count))
     }
 
-    /// Trusts only the certificate authorities in one file.
+    /// Trusts only the certificate authorities in one file, or without one those of the system.
     ///
     /// Debian's libcurl would also trust the system directory.
     func trust(_ authorities: String?) {
-        guard let authorities else { return }
-        self.setPEM(authorities, file: CURLOPT_CAINFO, text: CURLOPT_CAINFO_BLOB)
-        unsafe self.check(clibcurl_set_string(self.pointer, CURLOPT_CAPATH, nil))
+        if let authorities {
+            self.setPEM(authorities, file: CURLOPT_CAINFO, text: CURLOPT_CAINFO_BLOB)
+            unsafe self.check(clibcurl_set_string(self.pointer, CURLOPT_CAPATH, nil))
+        } else if let source = self.systemAuthorities {
+            self.usesSystemAuthorities = true
+            unsafe self.check(
+                clibcurl_set_string(self.pointer, source == .directory ? CURLOPT_CAINFO : CURLOPT_CAPATH, nil)
+            )
+        }
     }
 
     /// Sends a copy of these bytes as the body.
@@ -216,9 +230,17 @@ extension EasyHandle {
             systemError: CInt(truncatingIfNeeded: self.number(CURLINFO_OS_ERRNO)),
             excess: self.received.excess,
             reply: self.received.dialogue.latest,
-            transfer: transfer
+            transfer: transfer,
+            isConnected: unsafe clibcurl_is_connected(self.pointer),
+            isLate: self.isLate
         )
         return .failure(TransferError(failure))
+    }
+
+    /// Whether a transfer has failed because its source of the system's authorities lacks the server's issuer.
+    func lacksIssuer(after result: CURLcode) -> Bool {
+        result == CURLE_PEER_FAILED_VERIFICATION && self.usesSystemAuthorities
+            && SystemAuthorities.unknownIssuerResults.contains(self.number(CURLINFO_SSL_VERIFYRESULT))
     }
 
     var answer: Answer {

@@ -106,12 +106,21 @@ package final class TLSConnection: Sendable {
 
     // MARK: On the exchange's thread
 
-    private func connect(as identity: Identity?) -> Result<[UInt8], TransferError> {
+    private func connect(
+        as identity: Identity?,
+        trusting fallback: SystemAuthorities? = nil
+    ) -> Result<[UInt8], TransferError> {
         guard let handle = EasyHandle() else { return .failure(.outOfMemory(self.transfer.target.origin)) }
+        handle.systemAuthorities = fallback ?? .preferred
         guard handle.prepareForOpenConnection(self.transfer, as: identity) else {
             return .failure(handle.setupFailure())
         }
-        switch handle.outcome(of: unsafe curl_easy_perform(handle.pointer)) {
+        let result = unsafe curl_easy_perform(handle.pointer)
+        if fallback == nil, handle.lacksIssuer(after: result) {
+            return self.connect(as: identity, trusting: handle.systemAuthorities?.other)
+        }
+        if result == CURLE_OK { fallback?.prefer() }
+        switch handle.outcome(of: result) {
         case .failure(let error): return .failure(error)
         case .success(let answer):
             switch answer.handshake {

@@ -15,6 +15,10 @@ struct CurlFailure {
     /// The last reply of a mail server.
     var reply: MailReceipt.Reply?
     var transfer: Transfer
+    /// Whether a TCP connection was established.
+    var isConnected = false
+    /// Whether the transfer had less than half of its time left when it began.
+    var isLate = false
 }
 
 extension TransferError {
@@ -59,6 +63,9 @@ extension TransferError {
         case CURLE_OPERATION_TIMEDOUT where failure.transfer.isSent:
             (code, isRetriable) = (.timedOut, true)
             message = "\(place) accepted the request but did not send a complete response in time (\(words))"
+        case CURLE_OPERATION_TIMEDOUT where failure.hasReachedServer:
+            (code, isRetriable) = (.timedOut, true)
+            message = "\(place) accepted the connection, but the handshake timed out (\(words))"
         case CURLE_OPERATION_TIMEDOUT:
             (code, isRetriable) = (.timedOut, true)
             message =
@@ -113,6 +120,7 @@ extension TransferError {
             isRetriable: isRetriable,
             requestMayHaveArrived: failure.transfer.isSent
         )
+        self.delay = failure.isLate ? .queue : failure.hasReachedServer ? .server : .network
         self.isResponseBroken =
             [CURLE_GOT_NOTHING, CURLE_PARTIAL_FILE].contains(failure.result)
             || failure.result == CURLE_RECV_ERROR && failure.text.contains("chunk")
@@ -159,6 +167,11 @@ extension CurlFailure {
         guard case .request(let request) = self.transfer.work, request.proxy == .environment else { return false }
         let names = ["http_proxy", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"]
         return names.contains { unsafe getenv($0) != nil }
+    }
+
+    /// Whether the server itself, and not only a proxy, has accepted the connection.
+    var hasReachedServer: Bool {
+        (self.isConnected || self.transfer.isSent) && self.proxy == nil && !self.mayUseProxy
     }
 
     /// The reply that ended a mail, if a reply did and not the network.

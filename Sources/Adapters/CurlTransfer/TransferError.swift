@@ -49,6 +49,16 @@ package struct TransferError: Error, Hashable, Sendable, CustomStringConvertible
     package var requestMayHaveArrived: Bool
     /// Whether the server closed the connection in an orderly way, but its response was missing, short or garbled.
     package var isResponseBroken = false
+    /// The place at which the time of a transfer with the code `timedOut` has passed.
+    package internal(set) var delay = Delay.network
+
+    package enum Delay: Hashable, Sendable {
+        /// Most of the time has passed here, before the transfer began.
+        case queue
+        case network
+        /// The server itself has accepted the connection.
+        case server
+    }
 
     package init(
         _ code: Code,
@@ -109,11 +119,13 @@ extension TransferError {
     }
 
     static func waitedTooLong(_ host: String) -> Self {
-        Self(
+        var error = Self(
             .timedOut,
             "the transfer to \(host) timed out in the queue, because too many others are in progress",
             host: host,
             isRetriable: true
         )
+        error.delay = .queue
+        return error
     }
 }

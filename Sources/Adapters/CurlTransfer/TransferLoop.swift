@@ -21,6 +21,8 @@ internal import Glibc
     private let multi: UnsafeMutableRawPointer?
     private var waiting: [Transfer] = []
     private var live: [UInt: EasyHandle] = [:]
+    /// The second source of authorities, for the live handles whose first one has lacked the issuer.
+    private var fallbacks: [UInt: SystemAuthorities] = [:]
     /// The idle handles.
     ///
     /// Together with `live` they never exceed the concurrency limit.
@@ -81,16 +83,19 @@ internal import Glibc
         for transfer in starters { self.start(transfer) }
     }
 
-    private func start(_ transfer: Transfer) {
+    /// Starts a transfer; with a `fallback`, for the second time.
+    private func start(_ transfer: Transfer, trusting fallback: SystemAuthorities? = nil) {
         guard let handle = self.idle.popLast() ?? EasyHandle() else {
             return transfer.settle(.failure(.outOfMemory(transfer.target.origin)))
         }
+        handle.systemAuthorities = fallback ?? .preferred
         guard handle.prepare(transfer), unsafe curl_multi_add_handle(self.multi, handle.pointer) == CURLM_OK else {
             transfer.settle(.failure(handle.setupFailure()))
             handle.discard()
             return self.idle.append(handle)
         }
         self.live[handle.id] = handle
+        self.fallbacks[handle.id] = fallback
     }
 
     private func settleFinished() {
@@ -99,14 +104,22 @@ internal import Glibc
             guard unsafe message.pointee.msg == CURLMSG_DONE,
                 let handle = unsafe self.live[UInt(bitPattern: message.pointee.easy_handle)]
             else { continue }
-            let outcome = unsafe handle.outcome(of: clibcurl_message_result(message))
-            handle.transfer?.settle(outcome)
+            let (result, fallback) = (unsafe clibcurl_message_result(message), self.fallbacks[handle.id])
+            if fallback == nil, handle.lacksIssuer(after: result), let transfer = handle.transfer {
+                let other = handle.systemAuthorities?.other
+                self.release(handle)
+                self.start(transfer, trusting: other)
+                continue
+            }
+            if result == CURLE_OK { fallback?.prefer() }
+            handle.transfer?.settle(handle.outcome(of: result))
             self.release(handle)
         }
     }
 
     private func release(_ handle: EasyHandle) {
         self.live.removeValue(forKey: handle.id)
+        self.fallbacks[handle.id] = nil
         _ = unsafe curl_multi_remove_handle(self.multi, handle.pointer)
         handle.discard()
         self.idle.append(handle)

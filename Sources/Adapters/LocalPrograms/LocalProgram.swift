@@ -26,6 +26,7 @@ package struct LocalProgram: Sendable {
         /// A predicate, such as "did not end within 5s".
         package let message: String
         package var hasStarted = true
+        package var isTimeout = false
     }
 
     /// `F_SETPIPE_SZ`, which Glibc does not export.
@@ -59,7 +60,7 @@ package struct LocalProgram: Sendable {
 
     /// Runs the program, and then kills what is left of its process group.
     package func run(input: [UInt8] = [], within limit: Duration) async throws(Failure) -> Output {
-        let timeout = Failure(message: "did not end within \(Milliseconds(limit))")
+        let timeout = Failure(message: "did not end within \(Milliseconds(limit))", isTimeout: true)
         let result = await withTaskGroup(of: Result<Output, Failure>.self) { group in
             group.addTask {
                 let processes = ProcessGroup()

@@ -18,7 +18,7 @@ package struct PostgresError: Error, Hashable, Sendable {
         self.sqlState = sqlState
     }
 
-    static let timedOut = Self("the server did not answer in time")
+    package static let timedOut = Self("the server did not answer in time")
     static let cancelled = Self("cancelled")
     static let closed = Self("the connection was closed after an earlier failure")
     static let zeroByte = Self("a setting, a statement or a parameter contains a zero byte")

@@ -142,6 +142,8 @@ extension Action {
         package let questions: [String]
         /// Whether the run has waited for a lock that it had yielded, so that its fault may be over.
         package var hasWaitedForLock = false
+        /// Whether a run that yields its lock has seen the node down, so that a restart takes nothing out of service.
+        package var isNodeDown = false
 
         package init(isMissing: Bool, questions: [String]) {
             (self.isMissing, self.questions) = (isMissing, questions)

@@ -227,7 +227,7 @@ extension MonitorSettings {
             "panic_threshold",
             .int(0...100),
             \Self.panicThreshold,
-            "If more than this percentage of a runbook's nodes are down, it starts only with 'mass_failure: true' and an approval."
+            "If more than this percentage of a runbook's nodes have failed, a repair needs an approval, and a job waits."
         ),
         Key(
             "ask_if_several_down",

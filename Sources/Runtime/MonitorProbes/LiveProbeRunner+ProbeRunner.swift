@@ -53,7 +53,7 @@ extension LiveProbeRunner: ProbeRunner {
         within time: Milliseconds?
     ) async -> [String: Fact] {
         guard let question = monitor.question(about: node) else {
-            return ["problem": .string("the inventory lacks a value that the monitor '\(monitor.title)' needs")]
+            return .failed(.unconfigured, "the inventory lacks a value that the monitor '\(monitor.title)' needs")
         }
         return await self.facts(of: node, by: monitor, asking: question, in: inventory, within: time) {
             monitor,

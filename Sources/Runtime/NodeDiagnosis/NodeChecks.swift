@@ -64,7 +64,7 @@ struct NodeChecks: Sendable {
             case .nameNotFound, .lookupFailed, .timedOut(.lookup): "unresolved"
             case .timedOut: "timeout"
             case .unreachable: "unreachable"
-            case .reset, .endedEarly, .tooLong, .cancelled, .notTried: nil
+            case .reset, .endedEarly, .tooLong, .cancelled, .notTried, .overloaded: nil
             }
         let unknown = Fact.unknown(outcome.description)
         return [

@@ -64,6 +64,18 @@ static inline CURLcode clibcurl_get_long(CURL *easy, CURLINFO name, long *value)
     return curl_easy_getinfo(easy, name, value);
 }
 
+/// Whether the last transfer has established its TCP connection.
+static inline _Bool clibcurl_is_connected(CURL *easy) {
+    curl_off_t time = 0;
+    return curl_easy_getinfo(easy, CURLINFO_CONNECT_TIME_T, &time) == CURLE_OK && time > 0;
+}
+
+/// Whether libcurl was built to trust both a bundle and a directory of certificate authorities.
+static inline _Bool clibcurl_has_both_authorities(void) {
+    const curl_version_info_data *version = curl_version_info(CURLVERSION_NOW);
+    return version->age >= CURLVERSION_SEVENTH && version->cainfo != NULL && version->capath != NULL;
+}
+
 /// The socket of the established connection, or CURL_SOCKET_BAD.
 static inline curl_socket_t clibcurl_active_socket(CURL *easy) {
     curl_socket_t socket = CURL_SOCKET_BAD;

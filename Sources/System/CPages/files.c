@@ -503,6 +503,12 @@ static const cpages_file files[] = {
 {"runbooks/redis_failover.yaml", (const unsigned char[]){
 #embed "../../../runbooks/redis_failover.yaml" suffix(,)
 0}},
+{"runbooks/repair_service.test.yaml", (const unsigned char[]){
+#embed "../../../runbooks/repair_service.test.yaml" suffix(,)
+0}},
+{"runbooks/repair_service.yaml", (const unsigned char[]){
+#embed "../../../runbooks/repair_service.yaml" suffix(,)
+0}},
 {"runbooks/replace_broker_disk.test.yaml", (const unsigned char[]){
 #embed "../../../runbooks/replace_broker_disk.test.yaml" suffix(,)
 0}},

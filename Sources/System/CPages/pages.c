@@ -234,6 +234,7 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0476.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0477.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0478.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0479.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0480.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0481.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0499.md" suffix(, 0,)

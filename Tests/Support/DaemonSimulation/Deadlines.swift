@@ -18,7 +18,7 @@ struct Deadlines {
     /// The nodes that are under a planned hold.
     private var planned: Set<NodeName> = []
     /// The latest time at which each node was under a planned hold.
-    private var excusedAt: [NodeName: Instant] = [:]
+    private(set) var excusedAt: [NodeName: Instant] = [:]
     /// The periods without a daemon.
     private var gaps: [Range<Instant>] = []
 

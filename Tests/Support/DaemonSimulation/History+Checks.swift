@@ -57,7 +57,7 @@ extension History {
     private static let recoveryTime = Milliseconds.seconds(270)
 
     /// Whether the daemon has run without a break since a moment that is at least `span` ago.
-    private func hasWatched(since moment: Instant, for span: Milliseconds) -> Bool {
+    func hasWatched(since moment: Instant, for span: Milliseconds) -> Bool {
         self.daemon.map { max($0.startedAt, moment) + span <= self.now } ?? false
     }
 
@@ -102,7 +102,8 @@ extension History {
         return Pager.Page(
             at: message.at,
             isCritical: message.severity == .critical,
-            text: message.title + " " + message.text,
+            text: message.title + " "
+                + (self.fault == .omitsCommands ? message.text.replacing("selfheal ", with: "") : message.text),
             named: named,
             subjects: subjects,
             run: run?.id,
@@ -122,7 +123,9 @@ extension History {
         let lasting = page.subjects.filter {
             // A hold ends the problem of a trigger; that of the node remains.
             let isHeld = self.truth.maintenance[NodeName($0)].map { $0.upperBound >= page.at } ?? false
-            return !isHeld && self.truth.troubledSince($0).map { $0 + .seconds(25) <= page.at } ?? false
+            // The report is about the other database if a run has stopped this one.
+            let isStopped = run?.runbook == "report" && self.truth.stoppedBy[NodeName($0)] != nil
+            return !isHeld && !isStopped && self.truth.troubledSince($0).map { $0 + .seconds(25) <= page.at } ?? false
         }
         let isShared = run?.runbook == "report" || page.subjects.count > 1 && run == nil
         guard run?.isManual != true, let subject = lasting.first, !isShared || lasting.count == page.subjects.count
@@ -159,6 +162,7 @@ extension History {
             }
         }
         self.checkBlindness()
+        self.checkOffers()
         if !self.isLong {
             self.checkEarlyReports()
         }

@@ -164,6 +164,7 @@ extension History {
                 self.schedule(work: .monitor(.healthChecked([report], by: monitor, at: self.now)))
             case .start(let launch):
                 self.checkStart(launch, by: daemon.monitor)
+                self.checkMassTimeout(at: launch)
                 self.schedule(work: .launch(launch), after: self.span(upTo: .seconds(1)))
             case .execute(let run): daemon.manualRuns[run].map { self.begin($0, answering: nil, subject: nil) }
             case .answer(let numbers, _):

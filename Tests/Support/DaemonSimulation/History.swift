@@ -29,7 +29,8 @@ package struct History {
         case ignoresHoldsInManualRuns
         case forgetsHoldsAtRename
         case missesSilencedRecoveries
-
+        case omitsCommands
+        case ignoresSeveralHangs
     }
 
     /// The kinds of trouble that a history has.
@@ -41,6 +42,8 @@ package struct History {
         case varied
         /// The operated world with blind and optional monitors, a maintenance window, and nodes that crash twice.
         case obscured
+        /// The plain world in which timeouts are hangs, for which an automatic runbook restarts web servers.
+        case stalled
     }
 
     enum Event {
@@ -92,6 +95,8 @@ package struct History {
     var truth = Truth()
     var pager = Pager()
     var deadlines = Deadlines()
+    /// The latest time at which the daemon has counted each node as flapping, which keeps its triggers from firing.
+    var flappedAt: [NodeName: Instant] = [:]
     /// The start of each outage for which the sender has an alert.
     var alertedNodes: [NodeName: Instant] = [:]
     /// The starts of the failures whose repair asked because the node had crashed before.
@@ -109,6 +114,7 @@ package struct History {
     var inventory: Inventory
     var settings = Site.settings
     var plans: [Plan] = []
+    var configuredAt = Instant(milliseconds: 0)
     var outbox = SimulatedOutbox()
     var runs: [SimulatedRun] = []
     var alerts: [(accepted: AcceptedAlert, isAnswered: Bool)] = []
@@ -135,7 +141,9 @@ package struct History {
         for _ in 0..<(3 + self.number(below: 10)) {
             self.planTrouble(at: Milliseconds(Int64(self.number(below: Int(Self.troubleTime.count) - 200_000))))
         }
-        if world != .plain {
+        if world == .stalled {
+            self.planMassTimeout()
+        } else if world != .plain {
             self.planOperations()
         }
         if world == .varied {
@@ -181,7 +189,10 @@ package struct History {
             self.configureVariety()
         } else if self.world == .obscured {
             self.plans = self.plans.filter { $0.runbook != "restart" } + [self.site.restartOnEvidence]
+        } else if self.world == .stalled {
+            self.plans = self.plans.filter { $0.runbook != "restart" } + [self.site.restartWhenHung]
         }
+        self.configuredAt = self.now
     }
 
     /// Runs until all is quiet or a check fails.

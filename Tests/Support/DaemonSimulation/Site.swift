@@ -34,6 +34,7 @@ package struct Site: Sendable {
     let maintain: Plan
     /// An automatic repair that asks if its node has crashed before.
     let restartOnEvidence: Plan
+    let restartWhenHung: Plan
     let generatedRepairs: [Plan]
     /// The repair that an alert about a node starts, with each autonomy.
     let revive: [Plan]
@@ -59,6 +60,9 @@ package struct Site: Sendable {
         self.holdingRestart = try autonomies.map { try PlanFixture.plan(Self.restart($0, effect: "restarts")) }
         self.restartOnEvidence = try PlanFixture.plan(
             Self.restart("automatic", effect: "changes").replacing("for: 20s", with: #"for: 20s, objection: "''""#)
+        )
+        self.restartWhenHung = try PlanFixture.plan(
+            Self.restart("automatic", effect: "changes").replacing("== 'down'", with: "== 'down' || n.hung")
         )
         self.upgrade = try PlanFixture.plan(Self.upgrade)
         self.report = try PlanFixture.plan(Self.report)

@@ -30,6 +30,8 @@ struct Truth {
     var blindSince: [NodeName: Instant] = [:]
     /// The maintenance window for all runbooks.
     var window: Range<Instant>?
+    /// Whether an unreachable node still accepts connections.
+    var areTimeoutsHangs = false
     /// Whether the trouble is over.
     var isCalm = false
 
@@ -73,7 +75,7 @@ struct Truth {
             return [Symptom.factName("starting"): .bool(isStarting)]
         case _ where self.failure(of: node) == .unreachable: return self.facts(of: node)
         case "metrics": return ["answered": .bool(true), "problem": .string("status 401")]
-        case "disk" where self.blindSince[node] != nil: return ["problem": .string("\(node):22 refused the key")]
+        case "disk" where self.blindSince[node] != nil: return .failed(.refused, "\(node):22 refused the key")
         case "disk": return ["answered": .bool(true), Symptom.factName("disk_full"): .bool(false)]
         default: return self.facts(of: node)
         }
@@ -83,7 +85,7 @@ struct Truth {
         switch self.failure(of: node) {
         case nil: ["serving": .bool(true), "answered": .bool(true)]
         case .crashed, .broken, .looping: ["serving": .bool(false), "answered": .bool(false)]
-        case .unreachable: ["problem": .string("timed out")]
+        case .unreachable: .failed(self.areTimeoutsHangs ? .stalled : .silent, "timed out")
         }
     }
 }

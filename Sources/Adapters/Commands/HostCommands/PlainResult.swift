@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandReceipts
+import RunPlan
+import SSHClient
 import Synchronization
 
 /// The result of a command without a receipt.
@@ -23,6 +25,34 @@ struct PlainResult: Sendable {
     var standardOutput = ReceiptOutput()
     var standardError = ReceiptOutput()
     var session: PlainProgram.Session?
+    /// The meaning for a probe of an ending without an exit status.
+    var failure = ProbeFailureKind.silent
+}
+
+extension ProbeFailureKind {
+    fileprivate init(_ result: ShellResult, hasStarted: Bool) {
+        switch result {
+        case .notSent(_, let code?): self.init(code)
+        case .notSent(_, nil): self = .unconfigured
+        // The login's shell or sudo has ended before the command.
+        case .exited where !hasStarted: self = .refused
+        case .exited, .broken, .ended: self = .silent
+        }
+    }
+
+    /// A hung sshd says nothing about the node's own service, so no error means `stalled`.
+    private init(_ code: SSHError.Code) {
+        switch code {
+        case .invalidHost, .invalidCommand, .unknownHostKey, .knownHostsUnusable, .agentUnavailable, .keyFileUnreadable:
+            self = .unconfigured
+        case .changedHostKey, .hostKeyTypeNotPinned, .revokedHostKey, .authenticationRefused, .connectionRefused,
+            .channelRefused:
+            self = .refused
+        case .overloaded: self = .overloaded
+        case .nameNotFound, .unreachable, .handshakeFailed, .timedOut, .connectionLost, .cancelled, .shutDown:
+            self = .silent
+        }
+    }
 }
 
 extension ReceiptCommandRunner.Place {
@@ -58,7 +88,8 @@ extension ReceiptCommandRunner.Place {
             ending: parser.answer.map(self.ending) ?? self.ending(result, parser),
             standardOutput: parser.standardOutput,
             standardError: parser.standardError,
-            session: parser.session
+            session: parser.session,
+            failure: parser.answer == nil ? ProbeFailureKind(result, hasStarted: parser.hasStarted) : .silent
         )
     }
 
@@ -76,7 +107,7 @@ extension ReceiptCommandRunner.Place {
     /// The ending of a command for which the host sent no verdict.
     private func ending(_ result: ShellResult, _ parser: PlainAnswerParser) -> PlainResult.Ending {
         switch result {
-        case .notSent(let reason): return .notStarted(reason: reason)
+        case .notSent(let reason, _): return .notStarted(reason: reason)
         case .broken(let reason): return .unknown(reason: reason)
         case .ended(.timeIsUp): return .timedOut
         case .ended(.cancelled): return .stopped

@@ -442,7 +442,7 @@ package final class ReceiptCommandRunner: CommandRunner {
             place.transport.renewLogin()
         }
         switch result {
-        case .notSent(let reason): return .notSent(reason)
+        case .notSent(let reason, _): return .notSent(reason)
         case .exited(let status, let errors):
             var report = parser.finish(exitStatus: status)
             if case .refused(.loginFailed(let output)) = report.answer {

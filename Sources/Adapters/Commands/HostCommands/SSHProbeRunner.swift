@@ -23,6 +23,7 @@ package final class SSHProbeRunner: Sendable {
 
     package struct Problem: Error {
         package let message: String
+        package var kind = ProbeFailureKind.silent
         /// The bytes of standard output that arrived before the command was given up.
         package var outputCount = 0
     }
@@ -86,6 +87,7 @@ package final class SSHProbeRunner: Sendable {
             let isLate = result.session != nil && ContinuousClock.now >= deadline
             throw Problem(
                 message: isLate ? "\(timedOut); the host kills it" : reason,
+                kind: result.failure,
                 outputCount: result.standardOutput.head.count
             )
         }
@@ -102,7 +104,8 @@ package final class SSHProbeRunner: Sendable {
                 store: try ReceiptStore(directory: ReceiptStore.defaultDirectory)
             )
         } catch {
-            throw Problem(message: (error as? ReceiptCommandRunner.PlaceError)?.message ?? "\(error)")
+            let message = (error as? ReceiptCommandRunner.PlaceError)?.message ?? "\(error)"
+            throw Problem(message: message, kind: .unconfigured)
         }
     }
 

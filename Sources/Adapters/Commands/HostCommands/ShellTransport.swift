@@ -38,8 +38,8 @@ extension ShellTransport {
 
 enum ShellResult: Hashable, Sendable {
     case exited(status: Int32?, standardError: [UInt8])
-    /// The program did not run.
-    case notSent(reason: String)
+    /// The program did not run; the code is that of SSH's error.
+    case notSent(reason: String, code: SSHError.Code? = nil)
     /// The program may have run, wholly or in part.
     case broken(reason: String)
     /// The program was killed and its session is gone.
@@ -103,7 +103,8 @@ struct SSHTransport: ShellTransport {
             let result = try await self.result(of: script, timeout: timeout, keeping: limit, onOutput: onOutput)
             return .exited(status: result.exitStatus, standardError: result.standardError)
         } catch {
-            return error.commandMayHaveStarted ? .broken(reason: error.message) : .notSent(reason: error.message)
+            return error.commandMayHaveStarted
+                ? .broken(reason: error.message) : .notSent(reason: error.message, code: error.code)
         }
     }
 

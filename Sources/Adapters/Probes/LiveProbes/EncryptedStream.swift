@@ -59,7 +59,7 @@ extension TransferError {
     func outcome(in phase: SocketReply.Phase) -> SocketReply.Outcome {
         switch self.code {
         case .refused: .refused
-        case .timedOut: .timedOut(phase: phase)
+        case .timedOut: .timedOut(phase: self.delay == .server ? .reply : phase)
         case .nameNotFound: .nameNotFound
         case .connectionLost: .endedEarly
         case .cancelled: .cancelled

@@ -40,7 +40,7 @@ extension LiveProbeRunner {
         case .redis: await self.probe(call, on: node, timeout, with: RedisProbe.probe)
         case .postgres: await self.probe(call, on: node, timeout, with: PostgresProbe.probe)
         case .plugin, .nagios: await PluginProbe(call: call, node: node, timeout: timeout).facts()
-        default: ["problem": .string("the probe '\(call.descriptor)' has no adapter")]
+        default: .failed(.unconfigured, "the probe '\(call.descriptor)' has no adapter")
         }
     }
 
@@ -53,7 +53,7 @@ extension LiveProbeRunner {
     ) async -> [String: Fact] {
         let portName = call.port ?? ""
         guard let node, let port = node.port(named: portName).flatMap({ UInt16(exactly: $0) }) else {
-            return ["problem": .string("\(node?.name.text ?? "the target") has no port '\(portName)'")]
+            return .failed(.unconfigured, "\(node?.name.text ?? "the target") has no port '\(portName)'")
         }
         var secrets: [String: Secret<String>] = [:]
         for argument in call.descriptor.arguments where argument.type == .secret {
@@ -62,7 +62,7 @@ extension LiveProbeRunner {
                     secrets[argument.name] = try await SecretReading.fetch(source)
                 }
             } catch {
-                return ["problem": .string("cannot read '\(argument.name)': \(error.message)")]
+                return .failed(.unconfigured, "cannot read '\(argument.name)': \(error.message)")
             }
         }
         let server = ProbedServer(

@@ -22,7 +22,7 @@ extension LiveProbeRunner {
                 return await self.askListener(questions, of: node, in: inventory, timeout)
             }
             let remedy = "give it a 'port', or give it an 'id' and list the brokers of its cluster"
-            return ["problem": .string("the controller \(node.name) cannot be asked; \(remedy)")]
+            return .failed(.unconfigured, "the controller \(node.name) cannot be asked; \(remedy)")
         }
         let start = ContinuousClock.now
         var own: [String: Fact]?
@@ -41,6 +41,7 @@ extension LiveProbeRunner {
             own.addProblem(report.problem.map { "through the brokers: \($0)" })
             return own
         }
+        own?.setFailure(nil)
         var facts = (own ?? [:]).merging(report.facts) { $1 }
         facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
         if report.serving == true {

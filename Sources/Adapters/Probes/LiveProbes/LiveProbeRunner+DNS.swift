@@ -16,20 +16,20 @@ extension LiveProbeRunner {
             let type = DNSAddressType(rawValue: asked[required: "type"]) ?? .four
             question = try DNSQuery(name: asked.name, type: type, id: .random(in: 0...UInt16.max))
         } catch {
-            return ["problem": .string(error.message)]
+            return .failed(.unconfigured, error.message)
         }
         let servers: [HostAndPort]
         if let server = asked["server"] {
             guard let known = HostAndPort(server) ?? HostAndPort("\(server):53") ?? HostAndPort(host: server, port: 53)
             else {
-                return ["problem": .string("'\(server)' is not a valid name server address")]
+                return .failed(.unconfigured, "'\(server)' is not a valid name server address")
             }
             servers = [known]
         } else {
             servers = ResolverFile.servers(in: ResolverFile.read(self.resolverFile))
         }
         guard !servers.isEmpty else {
-            return ["problem": .string("'\(self.resolverFile)' lists no name server; give the probe a 'server'")]
+            return .failed(.unconfigured, "'\(self.resolverFile)' lists no name server; give the probe a 'server'")
         }
         return await self.ask(question, named: asked, of: servers, timeout)
     }
@@ -47,6 +47,7 @@ extension LiveProbeRunner {
         var problems: [String] = []
         var hasAnswered = false
         var areAllClosed = true
+        var failures: [ProbeFailureKind] = []
         for (index, server) in servers.enumerated() {
             let share = (start + timeout.duration - .now) / (servers.count - index)
             guard share > .zero else { break }
@@ -74,10 +75,13 @@ extension LiveProbeRunner {
             } catch {
                 areAllClosed = areAllClosed && error.outcome == .refused
                 problems.append("\(server.host): \(error.outcome)")
+                failures.append(ProbeFailureKind(error.outcome))
             }
         }
         var facts: [String: Fact] = ["problem": .string(problems.joined(separator: "; "))]
         if hasAnswered || areAllClosed && problems.count == servers.count { facts["answered"] = .bool(hasAnswered) }
+        // A query over UDP has no connection that the server could have accepted.
+        facts.setFailure(failures.contains(.overloaded) ? .overloaded : nil)
         return facts
     }
 

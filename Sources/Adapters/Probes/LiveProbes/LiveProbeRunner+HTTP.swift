@@ -26,10 +26,10 @@ extension LiveProbeRunner {
             return await self.get(url, in: inventory, timeout)
         }
         guard let node, let port, let number = node.port(named: port).flatMap({ UInt16(exactly: $0) }) else {
-            return ["problem": .string("the node has no port '\(port ?? "")'")]
+            return .failed(.unconfigured, "the node has no port '\(port ?? "")'")
         }
         guard path.hasPrefix("/") else {
-            return ["problem": .string("the path must start with '/'")]
+            return .failed(.unconfigured, "the path must start with '/'")
         }
         return await self.get(inventory.url(of: node, port: number, path: path), in: inventory, timeout)
     }
@@ -37,7 +37,7 @@ extension LiveProbeRunner {
     private func get(_ url: String, in inventory: Inventory, _ timeout: Milliseconds) async -> [String: Fact] {
         guard url.hasPrefix("https://") || url.hasPrefix("http://") else {
             // Do not quote the URL, because it may contain a password.
-            return ["problem": .string("the URL must begin with 'http://' or 'https://'")]
+            return .failed(.unconfigured, "the URL must begin with 'http://' or 'https://'")
         }
         // Only libcurl resolves dot segments and encodes characters outside ASCII.
         guard let parts = WebURL(url), !parts.isEncrypted, !parts.hasUserInfo, inventory.endpoint(for: url) == nil,
@@ -75,14 +75,14 @@ extension LiveProbeRunner {
         read: (HTTPResponse) -> [String: Fact]
     ) async -> [String: Fact] {
         guard let transfer = self.transfer else {
-            return ["problem": .string("this engine cannot send requests to '\(request.origin)'")]
+            return .failed(.unconfigured, "this engine cannot send requests to '\(request.origin)'")
         }
         var request = request
         let used: [Secret<String>]
         do {
             used = try await request.apply(settingsOf: inventory, secrets: self.secrets)
         } catch {
-            return ["problem": .string(error.message)]
+            return .failed(.unconfigured, error.message)
         }
         request.timeout = timeout.duration
         request.connectTimeout = timeout.duration
@@ -93,7 +93,7 @@ extension LiveProbeRunner {
         do throws(TransferError) {
             let response = try await transfer.performWithLogin(request)
             if request.proxy != .direct, url?.isEncrypted != true, Self.proxyStatuses.contains(response.status) {
-                return ["problem": .string("status \(response.status) for \(request.origin) may come from the proxy")]
+                return .failed(.silent, "status \(response.status) for \(request.origin) may come from the proxy")
             }
             facts = read(response)
             facts["answered"] = .bool(true)
@@ -111,7 +111,7 @@ extension LiveProbeRunner {
                 case .tooLarge: ["answered": .bool(true), "problem": .string(error.message)]
                 case .connectionLost where anyReplyCounts && error.isResponseBroken && request.proxy == .direct:
                     ["answered": .bool(true), "problem": .string("\(ProblemPhrase.notHTTP): \(error.message)")]
-                default: ["problem": .string(error.message)]
+                default: .failed(ProbeFailureKind(error), error.message)
                 }
         }
         return Self.masking(used, in: facts)

@@ -41,11 +41,11 @@ extension LiveProbeRunner {
         let probe: KafkaProbe
         do throws(SecretReading.Problem) {
             guard let found = try self.probe(of: node, asking: questions, in: inventory, timeout) else {
-                return ["problem": .string("\(node.name) has no port 'broker'")]
+                return .failed(.unconfigured, "\(node.name) has no port 'broker'")
             }
             probe = found
         } catch {
-            return ["problem": .string("the Kafka password is unavailable: \(error.message)")]
+            return .failed(.unconfigured, "the Kafka password is unavailable: \(error.message)")
         }
         let asked = Set(questions.compactMap { ProbeKafka.KafkaProbeSpec(rawValue: $0.rawValue) })
         let start = ContinuousClock.now
@@ -192,6 +192,7 @@ extension KafkaReport {
     /// Unknown values are omitted.
     var facts: [String: Fact] {
         var facts: [String: Fact] = ["problem": .string(self.problem ?? "")]
+        facts.setFailure(.first(among: self.failures.map(ProbeFailureKind.init)))
         facts["answered"] = self.answered.map { .bool($0) }
         facts["serving"] = self.serving.map { .bool($0) }
         facts["controller"] = self.controller.map { .bool($0) }

@@ -16,22 +16,22 @@ extension LiveProbeRunner {
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard let node, node.has(.kafkaBroker) else {
-            return ["problem": .string("the probe needs a Kafka broker as its target")]
+            return .failed(.unconfigured, "the probe needs a Kafka broker as its target")
         }
         let port = call.port ?? (node.port(named: "clients") == nil ? "broker" : "clients")
         guard let endpoint = Self.endpoint(of: node, port: port) else {
-            return ["problem": .string("\(node.name) has no port '\(port)'")]
+            return .failed(.unconfigured, "\(node.name) has no port '\(port)'")
         }
         // A silent listener must leave time to find out whether the broker is alive.
         let reserve = min(Milliseconds(timeout.count / 3), BrokerWitnesses.timeLimit)
         var probe: KafkaProbe
         do throws(SecretReading.Problem) {
             guard let found = try self.probe(of: node, asking: [.metadata], in: inventory, timeout) else {
-                return ["problem": .string("\(node.name) has no port 'broker'")]
+                return .failed(.unconfigured, "\(node.name) has no port 'broker'")
             }
             probe = found
         } catch {
-            return ["problem": .string("the Kafka password is unavailable: \(error.message)")]
+            return .failed(.unconfigured, "the Kafka password is unavailable: \(error.message)")
         }
         let isBrokerPort = probe.endpoint == endpoint
         (probe.endpoint, probe.timeout) = (endpoint, timeout.duration - reserve.duration)
@@ -47,6 +47,7 @@ extension LiveProbeRunner {
             "latency": .span(Milliseconds(ContinuousClock.now - start)),
             "problem": .string(report.problem?.description ?? ""),
         ]
+        facts.setFailure(report.problem.map { ProbeFailureKind($0.reason) })
         facts["answered"] = report.answered.map { .bool($0) }
         if report.problem == nil {
             (facts["accepted"], facts["refuses_clients"]) = (.bool(true), .bool(false))

@@ -19,18 +19,17 @@ extension LiveProbeRunner {
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard let access = inventory.kubernetes else {
-            return [
-                "problem": .string("the address of the Kubernetes API is not configured; add kubernetes: { url: … }")
-            ]
+            let problem = "the address of the Kubernetes API is not configured; add kubernetes: { url: … }"
+            return .failed(.unconfigured, problem)
         }
         for name in [asked.namespace, asked.pod].compactMap({ $0 }) where !KubernetesName.isValid(name) {
-            return ["problem": .string("'\(name)' is not a valid Kubernetes name")]
+            return .failed(.unconfigured, "'\(name)' is not a valid Kubernetes name")
         }
         let login: KubernetesLogin
         do {
             login = try await KubernetesLogin(access, secrets: self.secrets)
         } catch {
-            return ["problem": .string(error.message)]
+            return .failed(.unconfigured, error.message)
         }
         let pods = "namespaces/\(asked.namespace)/pods"
         let path =

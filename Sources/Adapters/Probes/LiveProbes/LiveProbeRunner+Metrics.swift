@@ -13,7 +13,7 @@ extension LiveProbeRunner {
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard let base = Self.base(of: asked[required: "url"]) else {
-            return ["problem": Self.invalidBase]
+            return .failed(.unconfigured, Self.invalidBase.text)
         }
         let url = "\(base)/api/v1/query?query=\(WebURL.escaped(asked[required: "query"]))&timeout=\(timeout.count)ms"
         return await self.askForJSON(HTTPRequest(url: url), in: inventory, timeout, PrometheusAnswer.facts)
@@ -28,13 +28,13 @@ extension LiveProbeRunner {
         let url: String
         if let whole = asked.address {
             guard let base = Self.base(of: whole) else {
-                return ["problem": Self.invalidBase]
+                return .failed(.unconfigured, Self.invalidBase.text)
             }
             url = "\(base)/"
         } else {
             guard let node, let name = asked.port, let port = node.port(named: name).flatMap({ UInt16(exactly: $0) })
             else {
-                return ["problem": .string("the node has no port '\(asked.port ?? "")'")]
+                return .failed(.unconfigured, "the node has no port '\(asked.port ?? "")'")
             }
             url = inventory.url(of: node, port: port, path: "/jolokia/")
         }

@@ -28,7 +28,7 @@ extension LiveProbeRunner {
         case .malformed(let what):
             return ["answered": .bool(true), "problem": .string("\(ProblemPhrase.notHTTP): \(what)")]
         case .failed(.refused): return ["answered": .bool(false), "problem": .string("connection refused")]
-        case .failed(let outcome): return ["problem": .string("\(outcome)")]
+        case .failed(let outcome): return .failed(ProbeFailureKind(outcome), "\(outcome)")
         }
     }
 }

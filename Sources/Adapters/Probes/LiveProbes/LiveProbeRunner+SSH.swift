@@ -40,7 +40,7 @@ extension LiveProbeRunner {
             facts[OutputLimit.cutFact] = cut.isEmpty ? nil : .strings(cut)
             return facts
         } catch {
-            return ["problem": .string(error.message)]
+            return .failed(error.kind, error.message)
         }
     }
 

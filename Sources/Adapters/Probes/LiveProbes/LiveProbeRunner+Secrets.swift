@@ -29,7 +29,7 @@ extension LiveProbeRunner {
             }
         }
         if let missing {
-            return ["problem": .string(missing.message)]
+            return .failed(.unconfigured, missing.message)
         }
         return Self.masking(used, in: await self.ask(revealed, of: node, in: inventory, timeout))
     }
@@ -42,7 +42,7 @@ extension LiveProbeRunner {
             guard let text = try? self.secrets.reveal(healthy.text, used: &used),
                 let expression = CELExpression.parse(text).0
             else {
-                return ["problem": .string("a secret in 'healthy' is missing, or makes the expression invalid")]
+                return .failed(.unconfigured, "a secret in 'healthy' is missing, or makes the expression invalid")
             }
             monitor.healthy = Expression(expression, place: healthy.place)
         }

@@ -15,19 +15,19 @@ extension LiveProbeRunner {
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard let transfer = self.transfer else {
-            return ["problem": .string("this engine cannot send TLS probes")]
+            return .failed(.unconfigured, "this engine cannot send TLS probes")
         }
         let place: HostAndPort
         if let address = asked.address {
             guard let known = HostAndPort(address) else {
-                return ["problem": .string("'\(address)' is not a host and port")]
+                return .failed(.unconfigured, "'\(address)' is not a host and port")
             }
             place = known
         } else {
             guard let node, let name = asked.port, let port = node.port(named: name).flatMap({ UInt16(exactly: $0) }),
                 let known = HostAndPort(host: node.host, port: port)
             else {
-                return ["problem": .string("the node has no port '\(asked.port ?? "")'")]
+                return .failed(.unconfigured, "the node has no port '\(asked.port ?? "")'")
             }
             place = known
         }
@@ -53,7 +53,7 @@ extension LiveProbeRunner {
             )
             switch error.code {
             case .refused: return ["answered": .bool(false), "problem": .string("connection refused")]
-            default: return ["problem": .string(error.message)]
+            default: return .failed(ProbeFailureKind(error), error.message)
             }
         }
     }

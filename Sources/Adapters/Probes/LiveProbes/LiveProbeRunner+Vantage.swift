@@ -43,7 +43,7 @@ extension LiveProbeRunner {
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard facts["answered"] == nil, facts["serving"] == nil, let vantage = inventory.vantage,
-            let port = question.port(of: node)
+            let port = question.port(of: node), ProbeFailureKind(in: facts) != .overloaded
         else {
             return facts
         }

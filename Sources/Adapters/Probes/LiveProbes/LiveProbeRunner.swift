@@ -85,7 +85,7 @@ package struct LiveProbeRunner: Sendable {
         let rounds = SharedQueries<KafkaRound>()
         return await self.each(order.targets, concurrency: width) { target in
             guard let node = inventory[target]?.becoming(order.become) else {
-                return ["problem": .string("\(target) is not in the inventory")]
+                return .failed(.unconfigured, "\(target) is not in the inventory")
             }
             // The mirror probe also asks a broker of the source cluster.
             let spansClusters =
@@ -168,13 +168,13 @@ package struct LiveProbeRunner: Sendable {
             await self.askHTTP(url: url, port: port, path: path, of: node, in: inventory, timeout)
         case (.generic(let call), let node): await self.send(call, to: node, in: inventory, timeout)
         case (.ssh(let words), let node?): await self.askSSH(words, of: node, timeout)
-        case (.kafka, _), (_, nil): ["problem": .string("the probe needs a target")]
+        case (.kafka, _), (_, nil): .failed(.unconfigured, "the probe needs a target")
         }
     }
 
     func askTCP(_ name: String, of node: Node, _ timeout: Milliseconds) async -> [String: Fact] {
         guard let port = node.port(named: name).flatMap({ UInt16(exactly: $0) }) else {
-            return ["problem": .string("\(node.name) has no port '\(name)'")]
+            return .failed(.unconfigured, "\(node.name) has no port '\(name)'")
         }
         let reply = await self.prober.exchange(
             SocketExchange(address: node.host, port: port, until: .connected, timeout: timeout.duration)
@@ -189,7 +189,9 @@ package struct LiveProbeRunner: Sendable {
             facts["open"] = .bool(false)
             facts["answered"] = .bool(false)
             facts["problem"] = .string("connection refused")
-        default: facts["problem"] = .string("\(reply.outcome)")
+        default:
+            facts["problem"] = .string("\(reply.outcome)")
+            facts.setFailure(ProbeFailureKind(reply.outcome))
         }
         return facts
     }
@@ -203,7 +205,7 @@ package struct LiveProbeRunner: Sendable {
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard let probe = ZooKeeperProbe(of: node, in: inventory, timeout: timeout) else {
-            return ["problem": .string("\(node.name) has no port 'client'")]
+            return .failed(.unconfigured, "\(node.name) has no port 'client'")
         }
         let asked = Set(questions.compactMap { ProbeZooKeeper.ZooKeeperProbeSpec(rawValue: $0.rawValue) })
         let start = ContinuousClock.now
@@ -232,6 +234,7 @@ extension ZooKeeperReport {
     /// Unknown values are omitted.
     var facts: [String: Fact] {
         var facts: [String: Fact] = ["problem": .string(self.problem ?? "")]
+        facts.setFailure(.first(among: self.failures.map(ProbeFailureKind.init)))
         facts["answered"] = self.answered.map { .bool($0) }
         facts["serving"] = self.serving.map { .bool($0) }
         facts["mode"] = self.mode.map { .string($0.name) } ?? (self.serving == false ? .string("") : nil)

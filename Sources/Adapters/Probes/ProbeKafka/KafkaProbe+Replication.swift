@@ -32,6 +32,7 @@ extension KafkaProbe {
         let topics = crossCheck.view.topics
         if let topic = topics.first(where: { $0.error != .none }) {
             report.problems.append("the topic '\(topic.name)' cannot be described: \(topic.error)")
+            report.failures.append(.refused(topic.error))
             return
         }
         let software = BrokerSoftware(connection.versions, clusterID: crossCheck.view.clusterID)

@@ -187,6 +187,7 @@ package struct KafkaProbe: Sendable {
         if let lag = await lag {
             (report.lagSeconds, report.lagMessages, report.lagGroup) = (lag.lagSeconds, lag.lagMessages, lag.lagGroup)
             report.problems += lag.problems.filter { !report.problems.contains($0) }
+            report.failures += lag.failures
         }
     }
 

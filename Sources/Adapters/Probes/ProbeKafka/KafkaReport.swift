@@ -94,6 +94,9 @@ package struct KafkaReport: Hashable, Sendable {
     /// Empty if there are none.
     package var problems: [String] = []
 
+    /// The reasons of those problems that are failed requests.
+    package var failures: [KafkaProblem.Reason] = []
+
     /// The problems in one sentence, or `nil`.
     package var problem: String? {
         self.problems.isEmpty ? nil : self.problems.joined(separator: "; ")
@@ -104,6 +107,7 @@ package struct KafkaReport: Hashable, Sendable {
     mutating func note(_ problem: KafkaProblem) {
         let text = "\(problem)"
         if !self.problems.contains(text) { self.problems.append(text) }
+        self.failures.append(problem.reason)
     }
 
     /// Returns the value, or notes the problem.

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Probes
+package import Probes
 
 /// The merged result of probing one member.
 ///
@@ -46,6 +46,9 @@ package struct ZooKeeperReport: Hashable, Sendable {
     ///
     /// Empty if there are none.
     package var problems: [String] = []
+
+    /// The outcomes of the connections to the client port that have failed without being refused.
+    package var failures: [SocketReply.Outcome] = []
 
     /// The problems in one sentence, or `nil`.
     package var problem: String? {
@@ -97,6 +100,7 @@ extension ZooKeeperReport {
             return Evidence()
         case .unknown(let outcome):
             self.problems.append("\(word): \(outcome)")
+            self.failures.append(outcome)
             return Evidence()
         }
     }
@@ -137,6 +141,7 @@ extension ZooKeeperReport {
             case .readOnlyServer: return Evidence(answered: true, serving: false)
             default:
                 self.problems.append("cluster_id: \(error)")
+                if case .connection(let outcome) = error.reason { self.failures.append(outcome) }
                 return Evidence()
             }
         }

@@ -129,7 +129,7 @@ final class SocketDriver {
                 self.finish(
                     job,
                     (job.outcomes.failure == .refused ? nil : job.outcomes.failure)
-                        ?? .notTried(
+                        ?? .overloaded(
                             "no socket became free in time; raise the socket limit of \(self.limits.sockets) or probe less"
                         )
                 )
@@ -151,7 +151,7 @@ final class SocketDriver {
             if isStarted {
                 self.lookupsInFlight += 1
             } else {
-                self.finish(job, .notTried("cannot start a probe thread"))
+                self.finish(job, .overloaded("cannot start a probe thread"))
             }
         }
     }
@@ -227,6 +227,9 @@ final class SocketDriver {
     private func failedToStart(_ job: SocketJob, _ code: Int32) {
         let lacksIPv6 =
             job.addresses[0].family == AF_INET6 && [ENETUNREACH, EADDRNOTAVAIL, EAFNOSUPPORT].contains(code)
+        guard code != EADDRNOTAVAIL || lacksIPv6 else {
+            return self.attemptFailed(job, .overloaded("this host has no free port to connect from; probe less often"))
+        }
         self.attemptFailed(job, Self.connectFailure(code), lacksIPv6: lacksIPv6)
     }
 
@@ -397,7 +400,7 @@ final class SocketDriver {
     private static func localFailure(_ code: Int32) -> SocketReply.Outcome {
         switch code {
         case EMFILE, ENFILE:
-            .notTried("no file descriptor left; raise the open-file limit of this process (LimitNOFILE, ulimit -n)")
+            .overloaded("no file descriptor left; raise the open-file limit of this process (LimitNOFILE, ulimit -n)")
         case EADDRNOTAVAIL, EAFNOSUPPORT:
             .notTried("this host has no address or free port to connect from: \(systemErrorText(code))")
         case EPERM, EACCES:

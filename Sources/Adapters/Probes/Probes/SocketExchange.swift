@@ -83,6 +83,8 @@ package struct SocketReply: Hashable, Sendable {
         ///
         /// The text gives the reason and the fix.
         case notTried(String)
+        /// Nothing was sent because this process had no socket or thread for it.
+        case overloaded(String)
     }
 
     /// The phase in which the timeout occurred.
@@ -123,7 +125,7 @@ extension SocketReply.Outcome: CustomStringConvertible {
         case .nameNotFound: "no such host name"
         case .lookupFailed(let reason): "unreachable: the name could not be looked up: \(reason)"
         case .cancelled: "cancelled"
-        case .notTried(let reason): "not tried: \(reason)"
+        case .notTried(let reason), .overloaded(let reason): "not tried: \(reason)"
         }
     }
 }

@@ -117,7 +117,7 @@ package final class SocketProber: Sendable {
                     continuation: continuation
                 )
                 if let refusal = self.inbox.submit(request) {
-                    let reply = SocketReply(outcome: .notTried(self.text(of: refusal)), totalDuration: .zero)
+                    let reply = SocketReply(outcome: self.outcome(of: refusal), totalDuration: .zero)
                     continuation.resume(returning: JobResult(reply: reply))
                 }
             }
@@ -146,10 +146,10 @@ package final class SocketProber: Sendable {
         return nil
     }
 
-    private func text(of refusal: DriverInbox.Refusal) -> String {
+    private func outcome(of refusal: DriverInbox.Refusal) -> SocketReply.Outcome {
         switch refusal {
-        case .full: "\(self.limits.outstanding) probes are already running or queued; probe less often"
-        case .shutDown: "the prober is shut down"
+        case .full: .overloaded("\(self.limits.outstanding) probes are already running or queued; probe less often")
+        case .shutDown: .notTried("the prober is shut down")
         }
     }
 

@@ -58,6 +58,12 @@ extension KeyTable {
         [
             Key("service", .nonEmptyString, "The service whose process makes a node a member of the role."),
             Key(
+                "stateless",
+                .bool,
+                default: false,
+                "Whether repair_service may start its service without an approval."
+            ),
+            Key(
                 "quorum",
                 .bool,
                 default: false,

@@ -26,7 +26,12 @@ extension ScenarioReader {
                 )
             )
         }
-        return RoleTraits(name: name, service: fields.text("service"), hasQuorum: fields.flag("quorum"))
+        return RoleTraits(
+            name: name,
+            service: fields.text("service"),
+            hasQuorum: fields.flag("quorum"),
+            isStateless: fields.flag("stateless")
+        )
     }
 
     /// Reports an observer that has no quorum to observe.

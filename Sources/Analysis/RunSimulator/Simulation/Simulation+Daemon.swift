@@ -136,7 +136,9 @@ extension Simulation {
         case .start(let launch): self.start(launch)
         // Simulations have no manual runs.
         case .execute, .decline: break
-        // They have no service manager to ask either.
+        case .inspect(let node, isForRepair: true):
+            let facts = self.clusterState.facts(of: node, asking: .generic(ProbeCall(.service, [:])))
+            self.reportToMonitor(.inspected(node, facts, at: self.now))
         case .inspect: break
         case .accept(let runRequests): self.accept(runRequests)
         case .answer(_, let text): self.note(.trigger, text)

@@ -11,6 +11,10 @@ import RunVocabulary
 /// Facts that a probe could not see are omitted.
 extension ClusterModel {
     static let silence: [String: Fact] = ["problem": .string("timed out")]
+    /// The model does not know whether a node that does not respond is hung, so the explorer tries each answer.
+    private static let silentMonitors = silence.merging(["hung": OpaqueSource(name: "a silent node").fact("hung")]) {
+        $1
+    }
     private static let foreign: [String: Fact] = ["problem": .string("it speaks another protocol")]
     /// The model has order but no durations, so answers are immediate.
     static let latency = Fact.span(Milliseconds(1))
@@ -72,7 +76,7 @@ extension ClusterModel {
     /// Returns a node's facts as its monitors would see them.
     func observedFacts(of index: Int, _ node: NodeState, _ clusterState: AbstractCluster) -> [String: Fact] {
         guard !node.isCut else {
-            return Self.silence
+            return Self.silentMonitors
         }
         switch self.kinds[index] {
         case .member:

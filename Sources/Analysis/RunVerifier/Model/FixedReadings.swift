@@ -23,7 +23,7 @@ struct FixedReadings {
         "addresses", "ready", "pods", "ready_pods", "not_ready", "phase", "reason", "restarts", "trigger_resolved",
         "finding", "evidence", "repair", "objection", "focus", "start_position", "restores_writes", "unattended",
         "unattended_repairs", "left_out", "data_risk", "finding_role", "member", "first_record_time",
-        "last_record_time",
+        "last_record_time", "start_approved",
     ]
     static let constants = ResultTypes.fieldNames.subtracting(Self.varied).subtracting(Self.partitionCounts)
         .subtracting(Self.flags).subtracting(OracleReadings.variedFields)

@@ -25,7 +25,9 @@ struct LackedData: Sendable {
         func read(_ fields: Set<String>) -> Set<String> {
             fields.filter { view.reads(anyOf: [$0], from: view.liveAnywhere) }
         }
+        // A node's `hung` is guessed while it does not respond, and a probe's always.
         let others = Self.outputFields.union(Self.runFields).union(ResultTypes.node.fields.map(\.name))
+            .subtracting(["hung"])
         self.probeFields = read(FixedReadings.constants.subtracting(others).subtracting(["output_cut"]))
         // A URL with a node's main port must still be recognized as served by that node.
         let readsOtherPorts = !read(["ports"]).isEmpty && read(["main"]).isEmpty

@@ -155,6 +155,7 @@ package enum SyntheticInventory {
                 (selection.role.map(node.roles.contains) ?? true) && (datacenter.map { $0 == node.datacenter } ?? true)
                     && (names?.contains(node.name) ?? true) && scope.contains(node)
                     && labels.allSatisfy { node.labels[$0] == $1 }
+                    && (selection.hasService == nil || configured.hasService(node))
             }
             chosen.formUnion(selected.prefix(names == nil ? counts[selection.name] ?? .max : .max).map(\.name))
             if let parameter = plan.parameters.first(where: { $0.name == selection.parameter }) {

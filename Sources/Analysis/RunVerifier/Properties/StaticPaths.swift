@@ -211,7 +211,7 @@ struct StaticPaths {
     private func nodes(of selection: Selection) -> [CELValue]? {
         guard let inventory = self.binding?.inventory, let role = selection.role, selection.nodes == nil,
             selection.datacenter == nil,
-            selection.cluster == nil, selection.labels == nil
+            selection.cluster == nil, selection.labels == nil, selection.hasService == nil
         else {
             return nil
         }

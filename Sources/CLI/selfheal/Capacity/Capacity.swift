@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import RunActions
+import RunCore
 import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
@@ -98,10 +100,12 @@ struct Capacity: ParsableCommand {
         let nodes = configuration.spanningInventory.nodes
         var workload = CapacityEstimate.Workload(nodes: nodes.count)
         workload.partitions = self.partitions ?? nodes.count { $0.has(.kafkaBroker) } * Self.partitionsPerBroker
-        for monitor in nodes.flatMap(\.scheduledMonitors) {
-            workload.probeRates[monitor.probe.method, default: 0] += Self.rate(
-                every: monitor.every ?? configuration.watch.every
-            )
+        let inventory = configuration.spanningInventory
+        for node in nodes {
+            for monitor in node.scheduledMonitors {
+                let kind = Self.isHTTPS(monitor, of: node, in: inventory) ? "https" : monitor.probe.method
+                workload.probeRates[kind, default: 0] += Self.rate(every: monitor.every ?? configuration.watch.every)
+            }
         }
         let (retention, log) = (configuration.watch.retention, configuration.logging)
         let days = retention.age.map { Double($0.count) / 86_400_000 } ?? Self.daysWithoutRetention
@@ -120,6 +124,14 @@ struct Capacity: ParsableCommand {
             retentionDays: Double(settings.retentionDays),
             hasConsole: hasServer && settings.logsAllAccess
         )
+    }
+
+    private static func isHTTPS(_ monitor: NodeMonitor, of node: Node, in inventory: Inventory) -> Bool {
+        guard case .http(url: let url, port: let port, path: let path)? = monitor.question(about: node) else {
+            return false
+        }
+        let number = port.flatMap(node.port(named:)).flatMap(UInt16.init(exactly:))
+        return (url ?? number.map { inventory.url(of: node, port: $0, path: path) })?.hasPrefix("https://") == true
     }
 
     /// An assessment has no monitoring settings, so the defaults apply.

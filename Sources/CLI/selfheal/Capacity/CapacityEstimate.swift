@@ -27,8 +27,8 @@ struct CapacityEstimate {
     private static let idleCores = 0.002
     /// The cost of waking up for probes, which stops growing once each wake-up serves several of them.
     private static let wakeUps = (cores: 0.013, halfAtRate: 12.0)
-    /// The CPU seconds of one probe, including a plug-in's own process.
-    private static let probeSeconds = ["socket": 0.000_113, "http": 0.000_22, "nagios": 0.003_5]
+    /// The CPU seconds of one probe, including a plug-in's own process, and a new TLS handshake for `https`.
+    private static let probeSeconds = ["socket": 0.000_113, "http": 0.000_22, "https": 0.002_5, "nagios": 0.003_5]
     /// This includes the pages of the program that the kernel keeps mapped, which vary by 20 MB.
     private static let baseMegabytes = 62.0
     private static let nodeMegabytes = 0.006_3
@@ -61,7 +61,7 @@ struct CapacityEstimate {
         let rate = workload.probeRates.values.reduce(0, +)
         let waking = Self.wakeUps.cores * rate / (rate + Self.wakeUps.halfAtRate)
         self.cores = workload.probeRates.reduce(Self.idleCores + waking + kafkaCores) { sum, probes in
-            let similar = ["plugin", "ssh"].contains(probes.key) ? "nagios" : "http"
+            let similar = ["plugin", "ssh"].contains(probes.key) ? "nagios" : probes.key == "tls" ? "https" : "http"
             return sum + probes.value * (Self.probeSeconds[probes.key] ?? Self.probeSeconds[similar] ?? 0)
         }
         self.memoryMegabytes = Self.baseMegabytes + nodes * Self.nodeMegabytes + kafkaMegabytes

@@ -153,7 +153,7 @@ package struct Admission: Sendable {
         }
         let nodes = act.changedNodes(in: self.inventory)
         for entry in Rules.entries(at: .command, for: self.applicant(for: act.effectClass)) {
-            entry.rule.addChecks(for: nodes, act, of: self.holdRules.binding, to: &checks)
+            entry.rule.addChecks(for: nodes, act, of: self, to: &checks)
         }
         checks.monitored = Set(checks.monitored).sorted()
         return checks

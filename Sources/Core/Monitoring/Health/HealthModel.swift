@@ -78,6 +78,12 @@ package struct HealthModel: Hashable, Sendable {
     private struct Opinion: Hashable, Sendable {
         let monitor: String
         var isOptional = false
+        /// Whether it only opens the port, which the kernel does for a hung process too.
+        var isPortCheck = false
+        /// The number of consecutive results in which the server accepted the connection or was known to run, and did not answer.
+        var stalls = 0
+        /// Whether the server has accepted a connection since it stopped answering.
+        var hasAccepted = false
         /// The result that has passed the hysteresis.
         var confirmed = State.unprobed
         var latest = State.unprobed
@@ -93,6 +99,8 @@ package struct HealthModel: Hashable, Sendable {
     private(set) var state = State.unprobed
     /// The state that the latest results would give without hysteresis.
     private(set) var latest = State.unprobed
+    /// Whether it has stalled `downAfter` times; its health is unknown then.
+    private(set) var isHung = false
 
     /// Creates the health of a node with one monitor.
     package init() {}
@@ -108,10 +116,11 @@ package struct HealthModel: Hashable, Sendable {
                 opinion = known
             }
             opinion.isOptional = monitor.isOptional
+            opinion.isPortCheck = if case .tcp = monitor.probe { true } else { false }
             return opinion
         }
         if monitors.isEmpty {
-            (self.state, self.latest) = (.unprobed, .unprobed)
+            (self.state, self.latest, self.isHung) = (.unprobed, .unprobed, false)
         }
     }
 
@@ -121,6 +130,12 @@ package struct HealthModel: Hashable, Sendable {
             || self.state == .unreadable && self.opinions.contains { $0.confirmed == .up }
                 && !self.opinions.contains(where: \.wasDown)
     }
+
+    /// Whether it does not answer although its port is open, which points to its service and not to the network.
+    var isStalled: Bool { self.state == .unreachable && self.opinions.contains { $0.stalls > 0 } }
+
+    /// Whether it has accepted a connection since it stopped answering, which a firewall would not let it do.
+    var hasAccepted: Bool { self.opinions.contains(where: \.hasAccepted) }
 
     private func index(of monitor: String) -> Int? {
         self.opinions.count == 1 ? 0 : self.opinions.firstIndex { $0.monitor == monitor }
@@ -136,10 +151,13 @@ package struct HealthModel: Hashable, Sendable {
 
     /// Records one monitor's result.
     ///
+    /// A hung server stops accepting connections once its queue is full, so silence is a stall too if `processRuns`.
+    ///
     /// - Returns: The health, and the same value again if this result changed it. A first result of up is not a change.
     package mutating func see(
         _ facts: [String: Fact],
         by monitor: String = "",
+        processRuns: Bool = false,
         at moment: Instant,
         _ thresholds: Thresholds
     ) -> (health: Health?, change: Health?) {
@@ -150,11 +168,13 @@ package struct HealthModel: Hashable, Sendable {
             switch Self.health(in: facts) {
             case .up: (.up, thresholds.upAfter)
             case .down: (.down, thresholds.downAfter)
-            case .unknown: (ProbeFailure(facts).isAnswer ? .unreadable : .unreachable, 1)
+            case .unknown: (ProbeFailureKind(in: facts).isAnswer ? .unreadable : .unreachable, 1)
             }
         var opinion = self.opinions[index]
         opinion.streak = seen == opinion.latest ? opinion.streak + 1 : 1
         opinion.latest = seen
+        opinion.stalls = seen == .unreachable && (facts.isStalled || processRuns) ? opinion.stalls + 1 : 0
+        opinion.hasAccepted = seen == .unreachable && (facts.isStalled || opinion.hasAccepted)
         if seen != .unreachable || opinion.streak == 1 {
             opinion.at = moment
         }
@@ -165,6 +185,9 @@ package struct HealthModel: Hashable, Sendable {
         self.opinions[index] = opinion
 
         let (before, round) = (self.state, thresholds.round)
+        self.isHung =
+            self.opinions.contains { !$0.isOptional && $0.stalls >= thresholds.downAfter }
+            && !self.opinions.contains { $0.confirmed == .down || $0.latest == .up && !$0.isPortCheck }
         self.latest = self.combined(within: round) { $0.latest }
         switch (self.combined(within: round) { $0.confirmed }, before) {
         case (.unprobed, .down): self.state = .unreadable
@@ -188,6 +211,8 @@ package struct HealthModel: Hashable, Sendable {
             return .unprobed
         } else if all.contains(where: { result($0) == .up }), all.allSatisfy({ $0.isOptional || result($0) == .up }) {
             return .up
+        } else if self.isHung {
+            return .unreachable
         }
         // The answer to a slow monitor may be from before the node went silent.
         let silences = all.filter { result($0) == .unreachable }

@@ -87,7 +87,7 @@ package enum MonitorEffect: Hashable, Sendable {
     /// Probe the node with the named monitor, and reply with ``MonitorEvent/looked(_:by:at:)``.
     case healthCheck(NodeName, by: String = "")
     /// Ask the service manager of a node that is down, and reply with ``MonitorEvent/inspected(_:_:at:)``, if at all.
-    case inspect(NodeName)
+    case inspect(NodeName, isForRepair: Bool)
     /// Start a run, and reply with ``MonitorEvent/runBegan(_:runbook:subject:at:)`` or
     /// ``MonitorEvent/startFailed(runbook:subject:reason:at:)``.
     indirect case start(Launch)
@@ -317,6 +317,8 @@ package struct KnownRun: Hashable, Sendable {
     ///
     /// It holds no locks until then.
     package var isAsked = false
+    /// The question about its start, if this daemon has asked it.
+    var question: OpenQuestion?
     /// Whether a condition started it, and not an alert or a schedule.
     package var isForCondition = false
     package var isScheduled = false

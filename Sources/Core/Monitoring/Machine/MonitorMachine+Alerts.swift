@@ -321,7 +321,7 @@ extension MonitorMachine {
         let runbook = self.runbooks[self.position(of: waiting.accepted.runbook)]
         let reason = self.reason(waiting)
         switch obstacle?.answer {
-        case nil, .pass, .ask: break
+        case nil, .pass, .named, .ask: break
         case .refuse where obstacle?.rule is Rules.Observation:
             self.answer(waiting, .observed, "\(reason); \(Decision.observationText)")
             let parameters = try? runbook.parameters(from: waiting.accepted.alert, waiting.trigger)

@@ -10,10 +10,12 @@ extension MonitorMachine {
     /// The number of runs for one firing or alert that the rules may block before its trigger is used up.
     private static let blockedRunLimit = 3
 
-    /// Lets the trigger of a repair fire again if the rules have kept its run from changing anything.
+    /// Lets the trigger of a repair fire again if the rules have kept its run from changing anything, or if the run was
+    /// an offer that got no answer.
     mutating func restoreTrigger(ofBlocked id: RunID, for attempts: [Problem.Key], lastSeen: Instant? = nil) {
-        guard let run = self.runs.last(where: { $0.run == id }), run.remarks.wasBlocked, run.origin == .repair,
-            run.outcome != .cancelled,
+        guard let run = self.runs.last(where: { $0.run == id }), run.origin == .repair,
+            run.outcome == .cancelled
+                ? run.wasOnlyOffered && !run.remarks.isDenied && !run.isCauseOver : run.remarks.wasBlocked,
             let index = self.runbooks.firstIndex(where: { $0.name == run.runbook }),
             let problem = attempts.first.flatMap({ self.problems.open[$0] }),
             problem.endedRuns.count < Self.blockedRunLimit

@@ -17,12 +17,14 @@ extension MonitorMachine {
         for key: Problem.Key,
         _ runbook: WatchedRunbook,
         _ parameters: [String: Fact],
-        _ reason: String
+        _ reason: String,
+        remedy: String = ""
     ) {
         var plan: String?
         if self.plannedAt[runbook.name].map({ $0 + Self.planningPause <= self.now }) ?? true {
             self.plannedAt[runbook.name] = self.now
-            plan = self.plan(runbook, parameters)
+            let actions = self.plan(runbook, parameters)
+            plan = remedy.isEmpty ? actions : String(actions.dropLast()) + remedy
         }
         self.problems.abandon(key, .observed, "the runbook has 'autonomy: observe'", lifetime: Self.alertLifetime)
         self.problems.record(.startObserved(self.facts(ofStartFor: key, runbook, reason), plan: plan), of: key)

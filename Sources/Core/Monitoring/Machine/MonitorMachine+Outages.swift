@@ -8,9 +8,8 @@ import WatchSettings
 
 /// Passes what the records of the nodes show to the problem machine, which decides when it pages.
 extension MonitorMachine {
-    /// The number of nodes whose service managers are asked, and the shortest time between two questions to one.
+    /// The number of nodes whose service managers are asked at a time.
     private static let inspectionLimit = 8
-    private static let inspectionPause = Milliseconds.seconds(10)
 
     var survey: OutageSurvey {
         OutageSurvey(
@@ -69,7 +68,9 @@ extension MonitorMachine {
             }
         }
         for (key, monitors) in blind.sorted(by: { $0.key.subject < $1.key.subject }) {
-            guard let words = monitors.lazy.compactMap(\.words).first else { continue }
+            // The words of a node that has failed since then are about that failure.
+            let serving = monitors.filter { !self.nodes[$0.node].stored.hasOutage }
+            guard let words = (serving + monitors).lazy.compactMap(\.words).first else { continue }
             self.problems.observeBlindness(
                 key,
                 of: monitors.nodes,
@@ -158,12 +159,26 @@ extension MonitorMachine {
             }
             return self.inventory[NodeName(key.subject)].flatMap { $0.ssh == nil ? nil : $0 }
         }
-        let pause = max(self.settings.every, Self.inspectionPause)
-        for node in nodes.sorted(by: { $0.name < $1.name }).prefix(Self.inspectionLimit)
-        where !self.inventory.ownServices(of: node).isEmpty
-            && self.nodes.beginInspection(of: node.name, every: pause, at: self.now)
-        {
-            self.effects.append(.inspect(node.name))
+        // The built-in repair decides on these answers, so each of its nodes gets a turn. An unreachable one may be hung.
+        let scope = self.runbooks.first(where: \.isServiceRepair)?.scope ?? []
+        var room = Self.inspectionLimit
+        let turns = scope.filter { self.nodes[$0].state.isOutage && !self.nodes[$0].isOutOnPurpose(at: self.now) }
+            .map { (self.nodes[$0].needsRepair ? 0 : 1, self.nodes[$0].inspectedAt?.milliseconds ?? .min, $0) }
+        for (_, _, node) in turns.sorted(by: <) where room > 0 && self.inspect(node, isForRepair: true) {
+            room -= 1
         }
+        for node in nodes.sorted(by: { $0.name < $1.name }).prefix(Self.inspectionLimit)
+        where !self.inventory.ownServices(of: node).isEmpty {
+            _ = self.inspect(node.name, isForRepair: false)
+        }
+    }
+
+    /// Asks a node's service manager unless it was just asked, and returns whether it does.
+    private mutating func inspect(_ node: NodeName, isForRepair: Bool) -> Bool {
+        guard self.nodes.beginInspection(of: node, every: self.settings.inspectionPause, at: self.now) else {
+            return false
+        }
+        self.effects.append(.inspect(node, isForRepair: isForRepair))
+        return true
     }
 }

@@ -15,7 +15,12 @@ extension MonitorMachine {
             guard let node = report.target else { continue }
             // A node that was removed in the meantime has no place.
             let place = self.schedule.answered(node, by: monitor)
-            if let symptomMonitor = self.book.symptomMonitor(monitor, of: node) {
+            if report.facts[ProbeFailureKind.factName] != nil, report.facts["serving"] == nil,
+                ProbeFailureKind(in: report.facts) == .overloaded
+            {
+                if let place { self.rounds.answered(place, at: self.now) }
+                self.observeOverload(ProbeFailure(report.facts))
+            } else if let symptomMonitor = self.book.symptomMonitor(monitor, of: node) {
                 self.takeSymptoms(report.facts, of: node, by: symptomMonitor)
             } else if let place {
                 self.rounds.answered(place, at: self.now)
@@ -26,6 +31,7 @@ extension MonitorMachine {
             self.excuseHeldNodes()
         }
         self.observeConnectivity()
+        self.reviewOverload()
         for index in self.runbooks.indices where self.runbooks[index].isBehind {
             self.runbooks[index].clockReached(at: self.now)
         }
@@ -38,13 +44,16 @@ extension MonitorMachine {
         guard monitors.isEmpty ? result[Symptom.marker] == nil : monitors.contains(where: { $0.name == monitor }) else {
             return
         }
-        let facts = self.book.take(result, about: node, by: monitor, at: self.now)
+        var facts = self.book.take(result, about: node, by: monitor, at: self.now)
         let transition = self.nodes.see(health: result, merged: facts, of: node, by: monitor, at: self.now)
         if self.reconnection.pending.contains(node) {
             self.reconnection.see(self.nodes[node].health, of: node, at: self.now)
         }
         if transition.isSignificant, !self.isPassive {
             self.follow(transition, of: node, facts)
+        }
+        if self.nodes.state(of: node) != .up {
+            facts["hung"] = .bool(self.nodes.all(.hung).contains(node))
         }
         // Healing a flapping node is unsafe, because its facts would change during the run.
         let seen =

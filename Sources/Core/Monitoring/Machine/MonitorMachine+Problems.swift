@@ -68,12 +68,15 @@ extension MonitorMachine {
                 self.problems.runSettled(run.run)
             }
         }
+        if self.problems.open[Problem.Key(.daemon, self.ownName(Self.overloadProblem))] != nil {
+            self.overload = Overload(since: self.now, latest: self.now)
+        }
         self.restoreBlockedTriggers(of: stored?.problems ?? [])
         self.observeFreeze(liftedBy: nil)
         self.followConfiguration()
         self.problems.clear(Self.clockProblem, "The daemon has restarted.")
         for key in self.problems.keys(of: .daemon)
-        where [Self.connectivity, Self.unmatched].contains(where: {
+        where [Self.connectivity, Self.unmatched, Self.overloadProblem].contains(where: {
             key.subject.hasPrefix($0) && key.subject != self.ownName($0)
         }) {
             self.problems.clear(key.subject, "Its cluster has been renamed or removed.")
@@ -139,10 +142,15 @@ extension MonitorMachine {
         let name = self.ownName(Self.connectivity)
         let isOpen = self.problems.open[Problem.Key(.daemon, name)] != nil
         if let since = self.suspectSince, since + self.settings.reportAfter <= self.now, !isOpen {
+            let hung = self.nodes.all(.hung).sorted()
+            let situation =
+                hung.count >= unseen
+                ? "hung (\(hung.abbreviatedList)). A service that they share"
+                : "unreachable. Selfheal's own network connection"
             self.problems.raise(
                 name,
                 .critical,
-                "\(unseen) of \(all) nodes are unreachable. Selfheal's own network connection may be the cause, so "
+                "\(unseen) of \(all) nodes are \(situation) may be the cause, so "
                     + (self.label == nil
                         ? "no run starts until more nodes respond."
                         : "no run of this cluster alone starts until more nodes respond. A watched failover can still start.")

@@ -24,6 +24,7 @@ extension MonitorMachine {
         triggered.alert = beginning?.alert?.alert
         triggered.locks = beginning?.locks ?? []
         triggered.isAsked = beginning?.isAsked ?? false
+        triggered.question = beginning?.question
         triggered.parameters = triggered.isAsked ? beginning?.parameters ?? [:] : [:]
         if let condition = beginning?.condition,
             let index = self.runbooks.firstIndex(where: { $0.name == start.runbook })
@@ -114,7 +115,10 @@ extension MonitorMachine {
             return obstacle.reason
         }
         let end = self.now + Self.slotReservation
-        self.update(run) { ($0.slotReservedUntil, $0.slotOfferedUntil, $0.needsSlot) = (end, nil, false) }
+        self.update(run) { known in
+            (known.slotReservedUntil, known.slotOfferedUntil, known.needsSlot) = (end, nil, false)
+            known.question?.isApproved = true
+        }
         return nil
     }
 
@@ -123,14 +127,14 @@ extension MonitorMachine {
 
     /// The reason that our own connectivity is suspect, or `nil`.
     package var connectivityProblem: String? {
-        Rules.Connectivity.problem(self.nodes.reachability)
+        self.nodes.connectivityProblem
     }
 
     /// Returns the run that was already started for this failure, possibly by a previous daemon.
     func runAlreadyHealing(_ runbook: String, _ firing: WatchedRunbook.Firing) -> RunID? {
         firing.run
             ?? self.runs.first { run in
-                guard run.runbook == runbook, run.isForCondition, !run.isCauseOver, !run.remarks.wasBlocked,
+                guard run.runbook == runbook, run.isForCondition, !run.isCauseOver, run.isCounted,
                     run.subject == firing.subject
                 else {
                     return false

@@ -8,6 +8,9 @@ import WatchSettings
 
 /// Applies the rules' answers to conditions that have fired.
 extension MonitorMachine {
+    /// The most firings of a runbook for which the rules are asked one by one.
+    private static let singlyJudgedFirings = 100
+
     /// Acts on the first firing that is not deferred, so that one subject's cooldown does not block the others.
     mutating func evaluateFirings(_ index: Int) {
         guard self.runbooks[index].mayReviewFirings() else {
@@ -47,31 +50,38 @@ extension MonitorMachine {
 
     /// Returns the first firing that need not wait or already has a run, or else the oldest one, and records the waits before it.
     ///
-    /// A mass failure causes thousands of firings, so a wait of a whole trigger is computed only once.
+    /// A mass failure causes thousands of firings, and then a wait of a whole trigger is computed only once.
     private mutating func nextFiring(of runbook: WatchedRunbook) -> Judged? {
         var waiting: [Judged] = []
         var triggerWaits: [Int: Rules.Wait] = [:]
-        for firing in runbook.firings {
+        let firings = runbook.firings
+        for firing in firings {
             if firing.run == nil, let wait = triggerWaits[firing.index] {
                 self.observe(wait, of: firing, of: runbook)
                 continue
             }
-            var start = self.start(of: runbook, TriggeredStart.Cause(firing))
-            start.cause.evidence = start.evidence(for: firing)
+            let start = self.start(of: runbook, for: firing)
             let obstacle = start.obstacle()
             guard let wait = obstacle?.wait, self.runAlreadyHealing(runbook.name, firing) == nil else {
                 return (firing, obstacle, start.onEvidence)
             }
             waiting.append((firing, obstacle, nil))
             self.observe(wait, of: firing, of: runbook)
-            triggerWaits[firing.index] = wait.isForSubject ? nil : wait
+            triggerWaits[firing.index] = wait.isForSubject || firings.count <= Self.singlyJudgedFirings ? nil : wait
         }
         return waiting.first
     }
 
+    /// Gathers what the rules need to know about a firing, with its evidence.
+    func start(of runbook: WatchedRunbook, for firing: WatchedRunbook.Firing) -> TriggeredStart {
+        var start = self.start(of: runbook, TriggeredStart.Cause(firing))
+        start.cause.evidence = start.evidence(for: firing)
+        return start
+    }
+
     private mutating func observe(_ wait: Rules.Wait, of firing: WatchedRunbook.Firing, of runbook: WatchedRunbook) {
         let key = self.problem(of: firing, of: runbook)
-        guard !self.isSilenced(key), !self.isExcused(key, of: runbook) else {
+        guard !wait.isForAnswer, !self.isSilenced(key), !self.isExcused(key, of: runbook) else {
             return self.problems.obstruct(key, .delayed, wait.reason)
         }
         guard self.problems.wait(key, because: wait.reason, isForRun: wait.end == .soon, hasKnownEnd: wait.time != nil),
@@ -105,7 +115,7 @@ extension MonitorMachine {
         let parameters = runbook.parameters.merging(firing.parameters) { $1 }
         let summary = self.summary(of: firing, of: runbook) ?? reason
         switch obstacle?.answer {
-        case nil, .pass:
+        case nil, .pass, .named:
             _ = self.launch(runbook, parameters, for: .condition(firing), asking: nil, onEvidence: onEvidence, reason)
         case .ask: _ = self.launch(runbook, parameters, for: .condition(firing), asking: obstacle, reason)
         case .refuse where obstacle?.rule is Rules.Observation:
@@ -116,7 +126,14 @@ extension MonitorMachine {
                     "\(reason); \(Decision.observationText)"
                 )
             )
-            self.reportPlannedRun(for: self.problem(of: firing, of: runbook), runbook, parameters, summary)
+            let remedy = self.start(of: runbook, TriggeredStart.Cause(firing)).manualRepair
+            self.reportPlannedRun(
+                for: self.problem(of: firing, of: runbook),
+                runbook,
+                parameters,
+                summary,
+                remedy: remedy
+            )
         case .refuse(let why):
             self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(why)"), by: obstacle)
             self.refuse(self.problem(of: firing, of: runbook), of: runbook, summary, why)
@@ -141,6 +158,12 @@ extension MonitorMachine {
         _ reason: String
     ) -> Bool {
         let why = question?.reason
+        let start =
+            switch asker {
+            case .condition(let firing): question.map { _ in self.start(of: runbook, for: firing) }
+            case .alert(let waiting): question.map { _ in self.start(of: runbook, TriggeredStart.Cause(waiting)) }
+            }
+        let asked = start.flatMap { start in question.map { OpenQuestion($0, about: start) } }
         let (subject, waiting, condition): (String?, AlertQueue.Waiting?, String?) =
             switch asker {
             case .condition(let firing): (firing.subject, nil, firing.name)
@@ -161,7 +184,7 @@ extension MonitorMachine {
             guard !self.settings.entryApprovers.isEmpty else {
                 let obstacle =
                     "the start needs approval (\(why)), but no approver is configured; add 'watch: { ask: { "
-                    + "from: [role:on_call] } }'"
+                    + "from: [role:on_call] } }'\(start?.manualRepair ?? "")"
                 self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(obstacle)"))
                 self.refuse(key, of: runbook, summary, obstacle)
                 return false
@@ -176,7 +199,7 @@ extension MonitorMachine {
                 situation: waiting == nil && !failing.isEmpty && !troubles.isEmpty
                     ? troubles : "\(troubles)Trigger: \(summary)",
                 cause: self.nodes.cause(among: suspects),
-                objection: why == Rules.Approval.reason ? nil : why
+                objection: asked?.reasons
             )
             // The number of nodes that will be down at approval time is not known yet.
             plan = (plan.isForMassFailure ? plan.oneAtATime : plan).asking(
@@ -193,11 +216,11 @@ extension MonitorMachine {
             condition: condition,
             parameters: parameters,
             locks: runbook.locks(given: parameters, in: self.inventory).map(\.name),
-            isAsked: why != nil,
+            question: asked,
             alert: waiting?.accepted
         )
-        let asked = why.map { "; approval is needed first because \($0)" } ?? ""
-        self.decide(runbook.decision(.started, at: self.now, reason + asked), by: question)
+        let need = why.map { "; approval is needed first because \($0)" } ?? ""
+        self.decide(runbook.decision(.started, at: self.now, reason + need), by: question)
         var launch = Launch(
             plan: plan,
             parameters: parameters,

@@ -52,11 +52,13 @@ extension MonitorMachine {
                 TriggeredStart.Coming(
                     runbook: start.runbook,
                     locks: beginning.isAsked ? [] : beginning.locks,
-                    origin: beginning.isScheduled ? .schedule : .repair
+                    origin: beginning.isScheduled ? .schedule : .repair,
+                    question: beginning.question
                 )
             },
             lockConflict: self.lockConflicts[runbook.name],
-            lastChanges: self.lastChanges
+            lastChanges: self.lastChanges,
+            drains: self.planning.drains
         )
     }
 

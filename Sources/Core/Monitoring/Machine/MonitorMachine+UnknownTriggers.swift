@@ -78,7 +78,8 @@ extension MonitorMachine {
     private func isExplained(_ runbook: WatchedRunbook) -> Bool {
         let unknown = runbook.scope.filter { self.health(of: $0) == .unknown || self.nodes[$0].hasBlindMonitor }
             .subtracting(runbook.excused)
-        return self.suspectSince != nil || !self.nodes.all(.flapping).isDisjoint(with: runbook.scope)
+        return self.suspectSince != nil || self.overload != nil
+            || !self.nodes.all(.flapping).isDisjoint(with: runbook.scope)
             || !unknown.isEmpty && unknown.isSubset(of: self.nodes.all(.underWork))
             || self.survey.explainsUnknownTriggers(of: runbook)
     }

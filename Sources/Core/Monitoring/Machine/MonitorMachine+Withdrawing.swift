@@ -7,7 +7,7 @@ import RunPlan
 import RunVocabulary
 import WatchSettings
 
-/// Keeps runs from starting after their cause is gone.
+/// Keeps runs from starting after their cause is gone, and questions from outlasting their reasons.
 extension MonitorMachine {
     /// Drops the waiting alerts that their sender no longer repeats.
     ///
@@ -69,6 +69,62 @@ extension MonitorMachine {
                 self.record(.causeOver(run, runbook: known.runbook, observation: observation), of: known)
             }
         }
+    }
+
+    /// Withdraws the questions about starts that the rules would now decide differently, whose triggers then fire again.
+    mutating func reviewQuestions() {
+        guard self.questionReviewAt <= self.now else {
+            return
+        }
+        self.questionReviewAt = self.now + self.settings.every
+        for index in self.runs.indices where self.runs[index].isAsked && self.runs[index].ended == nil {
+            let run = self.runs[index]
+            // A run can be cancelled only once its gate is open, and one with a reserved slot has its approval.
+            guard var question = run.question ?? self.inheritedQuestion(of: run), !question.isReplaced, run.isWaiting,
+                !run.isCauseOver,
+                run.slotReservedUntil.map({ $0 <= self.now }) ?? true,
+                let reason = self.reasonToReplace(question, at: index)
+            else {
+                continue
+            }
+            question.isReplaced = true
+            self.runs[index].question = question
+            self.effects.append(.note(.withdrawn(run.run, reason)))
+            self.record(.withdrawn(run.run, runbook: run.runbook, reason: reason), of: run)
+        }
+    }
+
+    /// Returns what can be known of a question about the built-in repair that a previous daemon has asked.
+    private func inheritedQuestion(of run: KnownRun) -> OpenQuestion? {
+        let runbook = self.runbooks.first { $0.name == run.runbook && $0.isServiceRepair }
+        let firing = runbook?.holding.first { $0.parameters["node"] == run.parameters["node"] }
+        return firing.map { OpenQuestion(about: TriggeredStart.Cause($0)) }
+    }
+
+    private mutating func reasonToReplace(_ question: OpenQuestion, at index: Int) -> String? {
+        guard let runbook = self.runbooks.first(where: { $0.name == self.runs[index].runbook }),
+            question.isForLimit || runbook.isServiceRepair
+        else {
+            return nil
+        }
+        let firing = runbook.holding.first { $0.subject == question.cause.subject }
+        guard firing != nil || !question.cause.isCondition else {
+            return nil
+        }
+        var start = firing.map { self.start(of: runbook, for: $0) } ?? self.start(of: runbook, question.cause)
+        start.runs.remove(at: index)
+        if ServiceRepair(start)?.isStop == true, start.objection != question.objection {
+            return "its service has been stopped since the question was asked"
+        }
+        guard question.isForLimit, start.obstacle(among: { $0 is any RepetitionLimit }) == nil else {
+            return nil
+        }
+        guard let obstacle = start.obstacle() else {
+            return "the limit has ended, so the repair needs no approval"
+        }
+        // Another rule asks too, so this is now the question that the start would get anyway.
+        self.runs[index].question?.isForLimit = !obstacle.isQuestion
+        return nil
     }
 
     mutating func record(_ event: IncidentEvent, of run: KnownRun) {

@@ -76,6 +76,9 @@ package struct MonitorMachine: Hashable, Sendable {
     /// The time since which our own connectivity has been suspect.
     var suspectSince: Instant?
     var reconnection = Reconnection()
+    var overload: Overload?
+    /// The earliest time at which the open questions about starts are compared with the rules again.
+    var questionReviewAt = Instant(milliseconds: 0)
     /// Whether other monitors probe its nodes and report on their health, and it only evaluates triggers.
     package var isPassive = false
     /// The reason that a runbook's locks are unavailable, by runbook, which covers the runs of other monitors.
@@ -101,9 +104,10 @@ package struct MonitorMachine: Hashable, Sendable {
         let condition: String?
         let parameters: [String: Fact]
         let locks: [String]
-        let isAsked: Bool
+        let question: OpenQuestion?
         let alert: AcceptedAlert?
 
+        var isAsked: Bool { self.question != nil }
         var isScheduled: Bool { self.problems.first?.source == .schedule }
     }
 
@@ -435,6 +439,7 @@ package struct MonitorMachine: Hashable, Sendable {
             }
         }
         self.giveUpStrays()
+        self.reviewQuestions()
         self.reviewTriggerProblems()
         self.sendHeartbeat()
     }

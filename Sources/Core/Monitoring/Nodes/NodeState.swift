@@ -87,7 +87,22 @@ struct NodeState: Hashable, Sendable {
     private var earlierCause: String?
     /// The latest answer of the `service` probe during this failure, and the time of the latest question.
     private var service: [String: Fact] = [:]
-    private var inspectedAt: Instant?
+    private(set) var inspectedAt: Instant?
+    /// The service's state in that answer.
+    private(set) var serviceReading: ServiceReading?
+    /// The time of that answer, if it found the service running while the node was unreachable.
+    private var ranSilentlyAt: Instant?
+    /// The time of the latest result of this daemon that found the node up.
+    private(set) var servedAt: Instant?
+    /// The symptoms that are unknown because the server lacks a feature.
+    private(set) var unofferedSymptoms: Set<String> = []
+
+    struct ServiceReading: Hashable, Sendable {
+        /// `nil` if a stop cannot be distinguished from a crash.
+        let state: ServiceState?
+        /// The start of the running process, if its manager knows that.
+        let startedAt: Instant?
+    }
 
     init(_ stored: Stored = Stored()) {
         self.stored = stored
@@ -97,11 +112,21 @@ struct NodeState: Hashable, Sendable {
 
     var state: HealthModel.State { self.health.state }
 
-    /// Whether it does not answer although its port is open, which points to its service and not to the network.
-    var isStalled: Bool { self.state == .unreachable && ProbeFailure.followsConnection(self.reason) }
-
     /// The words that follow the node's name.
-    var text: String { self.isStalled ? "is unresponsive" : self.state.text }
+    var text: String {
+        if self.health.isHung { "is hung" } else if self.health.isStalled { "is unresponsive" } else { self.state.text }
+    }
+
+    /// Whether it is down or hung, so that a start or a restart could repair it.
+    var needsRepair: Bool { self.state == .down || self.health.isHung }
+
+    /// Whether its service manager has said that the service was stopped, and did not crash.
+    var isStopped: Bool { [.stopped, .stopping].contains(self.serviceReading?.state) }
+
+    /// Whether it is held, or a run has stopped it on purpose.
+    func isOutOnPurpose(at moment: Instant) -> Bool {
+        self.hold != nil || self.leftDownBy?.explains(failureSince: self.failureStart(at: moment)) == true
+    }
 
     /// The first hold on the node, which may be in its grace period.
     var hold: PlannedWork? { self.stored.work.first { $0.kind == .hold } }
@@ -163,11 +188,15 @@ struct NodeState: Hashable, Sendable {
             upAfter: settings.upAfter,
             round: settings.every + settings.timeout
         )
-        let (health, change) = self.health.see(facts, by: monitor, at: moment, thresholds)
+        let processRuns = self.ranSilentlyAt.map { moment < $0 + settings.inspectionPause * 3 } ?? false
+        let (health, change) = self.health.see(facts, by: monitor, processRuns: processRuns, at: moment, thresholds)
+        self.ranSilentlyAt = self.state == .unreachable ? self.ranSilentlyAt : nil
         let isUp = self.state == .up && self.health.latest == .up
         // Planned restarts are neither exits nor flapping.
         let isPlanned = !self.stored.work.isEmpty
-        if self.health.latest != .up {
+        if self.health.latest == .up {
+            self.servedAt = moment
+        } else {
             self.reason = HealthModel.reason(in: merged)
             if wasServing, !isPlanned, facts["serving"] == .bool(false), facts["answered"] == .bool(false) {
                 self.stored.exits.addOfPort(at: moment)
@@ -212,7 +241,7 @@ struct NodeState: Hashable, Sendable {
             self.stored.failingSince = self.failureStart(at: moment)
         } else if self.stored.failingSince != nil {
             self.earlierCause = self.service["cause"]?.text ?? self.earlierCause
-            (self.stored.failingSince, self.service, self.inspectedAt) = (nil, [:], nil)
+            (self.stored.failingSince, self.service, self.serviceReading, self.inspectedAt) = (nil, [:], nil, nil)
         }
     }
 
@@ -253,6 +282,8 @@ struct NodeState: Hashable, Sendable {
                 self.finding = if case .string(let text)? = value, !text.isEmpty { text } else { nil }
             }
         }
+        self.unofferedSymptoms.subtract(known + unknown)
+        self.unofferedSymptoms.formUnion(ProbeFailureKind(in: facts) == .notOffered ? unknown : [])
         let missesService =
             unknown.contains(where: settings.lostService.contains)
             && !known.contains(where: settings.lostService.contains)
@@ -304,12 +335,18 @@ struct NodeState: Hashable, Sendable {
 
     /// Records the answer of the `service` probe.
     mutating func see(service facts: [String: Fact], at moment: Instant) {
+        self.ranSilentlyAt = self.state == .unreachable && facts["running"] == .bool(true) ? moment : nil
         guard self.stored.failingSince != nil, facts["running"] != nil else {
             return
         }
         self.stored.exits.addOfProcess(Exits.count(from: self.service, to: facts), at: moment)
         let earlier = self.service["cause"]
         self.service = facts
+        let uptime = if case .span(let span)? = facts["uptime"] { span } else { Milliseconds?.none }
+        self.serviceReading = ServiceReading(
+            state: facts["state"].flatMap { ServiceState(rawValue: $0.text) },
+            startedAt: uptime.map { Instant(milliseconds: moment.milliseconds - $0.count) }
+        )
         // A process that is starting again has no cause.
         if self.serviceCause == nil {
             self.service["cause"] = earlier
@@ -359,4 +396,9 @@ struct NodeState: Hashable, Sendable {
     mutating func endFlapping() {
         (self.stored.isFlapping, self.stored.changes) = (false, [])
     }
+}
+
+extension MonitorSettings {
+    /// The shortest time between two questions to a node's service manager.
+    var inspectionPause: Milliseconds { max(self.every, .seconds(10)) }
 }

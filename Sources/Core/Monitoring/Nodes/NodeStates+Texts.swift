@@ -10,12 +10,14 @@ extension NodeStates {
 
     /// Describes the nodes that are not up, in one sentence for each state; empty if all are serving.
     func troubles(among group: some Collection<NodeName>) -> String {
-        func sentence(_ words: String, _ state: HealthModel.State, isStalled: Bool = false) -> String {
-            let nodes = group.filter { self.state(of: $0) == state && self[$0].isStalled == isStalled }.sorted()
+        func sentence(_ words: String, where matches: (HealthModel) -> Bool) -> String {
+            let nodes = group.filter { self.state(of: $0) != .up && matches(self[$0].health) }.sorted()
             return nodes.isEmpty ? "" : "\(words): \(nodes.abbreviatedList). "
         }
-        return sentence("Not serving", .down) + sentence("Unreachable", .unreachable)
-            + sentence("Unresponsive", .unreachable, isStalled: true) + sentence("Unreadable", .unreadable)
+        return sentence("Not serving") { $0.state == .down } + sentence("Hung", where: \.isHung)
+            + sentence("Unreachable") { $0.state == .unreachable && !$0.isStalled }
+            + sentence("Unresponsive") { $0.isStalled && !$0.isHung }
+            + sentence("Unreadable") { $0.state == .unreadable }
     }
 
     /// Describes a node's lapsed hold and its effect.

@@ -17,6 +17,7 @@ struct NodeStates: Hashable, Sendable {
         case blind
         case withFinding
         case unreachableUnderWork
+        case hung
         /// The nodes whose record is not plain.
         case stored
 
@@ -29,6 +30,7 @@ struct NodeStates: Hashable, Sendable {
             case .blind: !record.stored.blindness.isEmpty
             case .withFinding: record.finding != nil
             case .unreachableUnderWork: record.state == .unreachable && !record.stored.work.isEmpty
+            case .hung: record.health.isHung
             case .stored: !record.stored.isPlain
             }
         }
@@ -99,6 +101,17 @@ struct NodeStates: Hashable, Sendable {
         return (self.count(.unreachable) - explained, self.counts.reduce(0, +) - explained)
     }
 
+    /// Describes why our own connectivity is suspect, or returns `nil` if it is not.
+    var connectivityProblem: String? {
+        let (unseen, all) = self.reachability
+        guard Rules.Connectivity.isSuspect((unseen, all)) else {
+            return nil
+        }
+        return self.all(.hung).count >= unseen
+            ? "\(unseen) of \(all) nodes are hung; a service that they share may be the cause"
+            : "\(unseen) of \(all) nodes are unreachable; Selfheal's own network connection may be the cause"
+    }
+
     /// Describes a node's flapping.
     func flappingText(of node: NodeName) -> String {
         "\(node) is flapping: its health changed more than \(self.settings.flapChanges.counted("time")) within \(self.settings.flapWindow)"
@@ -158,7 +171,7 @@ struct NodeStates: Hashable, Sendable {
         let isSignificant = self.update(node) { failure = $0.see(symptoms: facts, by: monitor, $1) }
         let isGuessed =
             !self.hasBrokerLogin && monitor.name == Self.diskMonitor && self.inventory[node]?.has(.kafkaBroker) == true
-        if isGuessed, failure?.kind != .unconfigured, failure?.kind != .silent {
+        if isGuessed, failure.map({ $0.kind.isAnswer && $0.kind != .unconfigured }) != false {
             (self.hasBrokerLogin, self.hasUnstoredChanges) = (true, true)
         }
         guard let failure else {
@@ -204,9 +217,10 @@ struct NodeStates: Hashable, Sendable {
         // A copy of the whole record would make each result allocate.
         let (state, stored) = (self.records[place].state, self.records[place].stored)
         let texts = (self.records[place].finding, self.records[place].leftDownBy)
+        let wasHung = self.records[place].health.isHung
         change(&self.records[place], self.settings)
         let record = self.records[place]
-        let isSignificant = record.state != state || record.stored != stored
+        let isSignificant = record.state != state || record.stored != stored || record.health.isHung != wasHung
         if isSignificant || (record.finding, record.leftDownBy) != texts {
             self.counts[state.rawValue] -= 1
             self.counts[record.state.rawValue] += 1

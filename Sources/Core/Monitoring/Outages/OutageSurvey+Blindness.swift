@@ -134,11 +134,13 @@ extension OutageSurvey {
 
     /// Whether a monitor that a runbook's triggers read has an outage of its own, or asks for what the cluster does not offer.
     func explainsUnknownTriggers(of runbook: WatchedRunbook) -> Bool {
-        if let reason = runbook.silence?.reason, ProbeFailure(["problem": .string(reason)]).kind == .notOffered {
-            return true
-        }
-        return runbook.scope.lazy.compactMap { self.inventory[$0] }.contains { node in
+        runbook.scope.lazy.compactMap { self.inventory[$0] }.contains { node in
             let record = self.nodes[node.name]
+            if record.unofferedSymptoms.contains(where: { name in
+                runbook.plan.triggers.contains { $0.reads(symptom: name) }
+            }) {
+                return true
+            }
             return node.scheduledMonitors.contains { monitor in
                 guard record.stored.blindness[monitor.name] != nil || record.sight(of: monitor.name) == .notOffered
                 else { return false }

@@ -71,7 +71,7 @@ struct OutageSurvey {
         // The page about our own connectivity is for the nodes that do not answer.
         let connectivity =
             record.state == .unreachable
-            ? Rules.Connectivity.problem(self.nodes.reachability) ?? self.reconnection.explanation(for: node) : nil
+            ? self.nodes.connectivityProblem ?? self.reconnection.explanation(for: node) : nil
         let loss = record.stored.hasOutage && connectivity == nil ? self.loss(of: node, losses) : nil
         if let loss {
             (sighting.harm, sighting.since, sighting.severity) = (.lostService, loss.since, .critical)

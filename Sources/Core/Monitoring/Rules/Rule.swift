@@ -8,6 +8,8 @@ package import RunVocabulary
 /// One reason for which a start or a change may not happen.
 protocol Rule: Sendable {
     var name: String { get }
+    /// The names under which its other forms answer.
+    var otherNames: [String] { get }
     /// Its sentence in the manual.
     var text: String { get }
     /// The cause with which its question about a command pauses the run.
@@ -17,16 +19,17 @@ protocol Rule: Sendable {
     func answer(to start: RunStart) -> Rules.Answer
     func answer(to command: PendingCommand) -> Rules.Answer
     /// Adds the probes that its answer to a command needs.
-    func addChecks(for nodes: [Node], _ act: Action, of binding: RunBinding, to checks: inout Admission.Checks)
+    func addChecks(for nodes: [Node], _ act: Action, of run: Admission, to checks: inout Admission.Checks)
 }
 
 extension Rule {
+    var otherNames: [String] { [] }
     var pauseCause: PauseCause { .changed }
 
     func answer(to start: TriggeredStart) -> Rules.Answer { .pass }
     func answer(to start: RunStart) -> Rules.Answer { .pass }
     func answer(to command: PendingCommand) -> Rules.Answer { .pass }
-    func addChecks(for nodes: [Node], _ act: Action, of binding: RunBinding, to checks: inout Admission.Checks) {}
+    func addChecks(for nodes: [Node], _ act: Action, of run: Admission, to checks: inout Admission.Checks) {}
 }
 
 extension Rules {
@@ -35,6 +38,28 @@ extension Rules {
         case wait(Wait)
         case ask(String)
         case refuse(String)
+        /// The answer of the rule's form with this name, which an ``Obstacle`` takes apart.
+        indirect case named(String, Answer)
+
+        /// Gives the answer to the rule's form with this name.
+        func named(_ name: String) -> Self {
+            self == .pass ? self : .named(name, self)
+        }
+
+        /// Returns this answer, or the next form's if this one passes or only asks while the other does more.
+        func or(_ next: @autoclosure () -> Self) -> Self {
+            guard self == .pass || self.isQuestion else { return self }
+            let next = next()
+            return self == .pass || next != .pass && !next.isQuestion ? next : self
+        }
+
+        private var isQuestion: Bool {
+            switch self {
+            case .ask: true
+            case .named(_, let answer): answer.isQuestion
+            case .pass, .wait, .refuse: false
+            }
+        }
 
         static func wait(_ reason: String, until end: Wait.End, isForSubject: Bool = false) -> Self {
             .wait(Wait(reason: reason, end: end, isForSubject: isForSubject))
@@ -60,6 +85,8 @@ extension Rules {
         let isForSubject: Bool
         /// The run whose hold it waits for.
         var holder: RunID?
+        /// Whether it waits for the answer to a question, which has notified the approvers already.
+        var isForAnswer = false
 
         var time: Instant? { if case .at(let time) = self.end { time } else { nil } }
     }
@@ -67,13 +94,20 @@ extension Rules {
     /// The answer that decides, which is never `pass`, with its rule.
     package struct Obstacle: Sendable {
         let rule: any Rule
+        package let name: String
         let answer: Answer
+        /// The questions of the later rules, if this is the first question.
+        var laterQuestions: [Obstacle] = []
 
-        package var name: String { self.rule.name }
+        init(rule: any Rule, answer: Answer) {
+            self.rule = rule
+            (self.name, self.answer) =
+                if case .named(let name, let own) = answer { (name, own) } else { (rule.name, answer) }
+        }
 
         package var reason: String {
             switch self.answer {
-            case .pass: ""
+            case .pass, .named: ""
             case .wait(let wait): wait.reason
             case .ask(let reason), .refuse(let reason): reason
             }

@@ -35,7 +35,6 @@ extension Rules {
         /// The same as `alone`, for a command with any other effect.
         case exceptChangesAndStarts
         case ifWritten(MonitorSettings.Limit)
-        case unlessWritten(MonitorSettings.Limit)
     }
 
     /// The facts about a run by which the entries are chosen.
@@ -58,6 +57,7 @@ extension Rules {
         }
 
         package var name: String { self.rule.name }
+        package var otherNames: [String] { self.rule.otherNames }
         package var text: String { self.rule.text }
 
         package func scope(for origin: Origin) -> Scope {
@@ -77,7 +77,6 @@ extension Rules {
             case .exceptChangesAndStarts:
                 !applicant.isApprovedForMassFailure && ![.changes, .starts].contains(applicant.effect)
             case .ifWritten(let limit): applicant.written.contains(limit)
-            case .unlessWritten(let limit): !applicant.written.contains(limit)
             }
         }
 
@@ -97,11 +96,13 @@ extension Rules {
         for entry in entries {
             let obstacle = Obstacle(rule: entry.rule, answer: answer(entry))
             switch obstacle.answer {
-            case .pass: continue
+            case .pass, .named: continue
             case .ask: questions.append(obstacle)
             case .wait, .refuse: return obstacle
             }
         }
-        return questions.first
+        var first = questions.first
+        first?.laterQuestions = Array(questions.dropFirst())
+        return first
     }
 }

@@ -47,7 +47,9 @@ struct Episodes: Hashable, Sendable {
 
     /// Records an observation, and returns whether it shows the node serving while an episode is open.
     mutating func see(_ seen: NodeObservation) -> Bool {
-        if seen.health == HealthModel.Health.down.fact || seen.facts["serving"] == .bool(false) {
+        if seen.health == HealthModel.Health.down.fact || seen.facts["serving"] == .bool(false)
+            || seen.facts["hung"] == .bool(true)
+        {
             self.down.insert(seen.node)
         } else if seen.health == HealthModel.Health.up.fact, seen.facts["serving"] == .bool(true) {
             self.down.remove(seen.node)

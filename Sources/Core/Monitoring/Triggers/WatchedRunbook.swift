@@ -49,6 +49,8 @@ package struct WatchedRunbook: Hashable, Sendable {
     private(set) var excused: Set<NodeName> = []
     private let company: PeerGroup
     let nodeParameters: NodeParameters
+    /// Whether a step changes anything, so that a run could repair an outage.
+    let changesAnything: Bool
 
     // The following are read after every probe result, so ``summarize()`` derives them once for each change.
 
@@ -94,6 +96,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.scope = Set(plan.selectedNodes(parameters: parameters, in: inventory))
         self.company = PeerGroup(of: plan, parameters: parameters, in: inventory)
         self.nodeParameters = NodeParameters(of: plan, in: inventory)
+        self.changesAnything = plan.states.contains { $0.state.action.acting?.effect.isMutating == true }
         self.pause = Self.pause(forNodes: self.scope.count)
         let readsSymptoms = plan.triggers.contains(where: \.readsSymptoms)
         self.minUnknownDuration =

@@ -65,7 +65,8 @@ package enum ActionRendering {
         let extra: NamedValues = target.map { ["target": NodeValue.value(of: $0, in: context)] } ?? [:]
         switch action.command {
         case .service(let name, let verb) where context.isDryRun && target?.isPlaceholder == true:
-            return .command(.arguments(context.commandOnAnyNode(of: name, verb)), summary: "\(verb.rawValue) \(name)")
+            let summary = "\(verb.rawValue) \(context.inventory.title(ofService: name, on: nil))"
+            return .command(.arguments(context.commandOnAnyNode(of: name, verb)), summary: summary)
         case .service(let name, let verb):
             guard let target, let node = context.binding.inventory[target] else {
                 return .refused("'service' needs a target of the inventory")
@@ -75,7 +76,8 @@ package enum ActionRendering {
                     "the inventory \(ProblemPhrase.noServiceCommand) \(verb.rawValue) '\(name)' on \(target)"
                 )
             }
-            return .command(.arguments(command), summary: "\(verb.rawValue) \(name)")
+            let summary = "\(verb.rawValue) \(context.inventory.title(ofService: name, on: node))"
+            return .command(.arguments(command), summary: summary)
         case .command(let templates):
             do {
                 let words = try context.arguments(templates, with: extra)

@@ -68,8 +68,12 @@ extension NodeMonitor {
             facts["serving"] = own
             return self.adding(symptoms, to: facts, about: node)
         }
+        if facts.isStalled, !question.asks(node) {
+            facts.setFailure(.silent)
+        }
         if facts["answered"] == .bool(false), !question.asks(node) {
             facts["answered"] = nil
+            facts.setFailure(.refused)
         } else if facts["answered"] == .bool(false) || own == .bool(false) {
             facts["serving"] = .bool(false)
         } else if self.healthy != nil {

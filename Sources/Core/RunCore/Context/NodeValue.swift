@@ -186,6 +186,10 @@ private final class NodeFields: SealableFields {
         {
             return fact.value
         }
+        // The daemon supplies this fact after several probes, and a run has only the latest.
+        if let seen = self.seen, field.isSame(as: "hung") {
+            return .bool(seen.facts.isStalled)
+        }
         return self.observedFact(field) ?? self.unseen(field)
     }
 

@@ -36,7 +36,10 @@ extension RunContext {
         case "settings":
             return .record(CELRecord("settings", fields: self.settings.map { .init($0.name, $0.value.value) }))
         case "run":
-            let later = ["trigger_resolved", "now", "requested_by", "unattended", "unattended_repairs", "left_out"]
+            let later = [
+                "trigger_resolved", "now", "requested_by", "unattended", "unattended_repairs", "left_out",
+                "start_approved",
+            ]
             let added = self.binding.follows(.exposesAllRunFields) ? later : []
             let fields = (["id", "elapsed", "step", "reason"] + added).compactMap { name in
                 self.value(ofRun: name).map { CELRecord.Field(name, $0) }
@@ -99,6 +102,9 @@ extension RunContext {
         case "trigger_resolved": .bool(self.isTriggerResolved)
         case "unattended": .bool(self.binding.onEvidence != nil)
         case "unattended_repairs": .bool(self.binding.onEvidence == .unattendedRepairs)
+        case "start_approved" where self.frame != nil: .bool(false)
+        case "start_approved" where self.guesser?.lacksRunData == true: .opaque(OpaqueSource(name: field).term)
+        case "start_approved": .bool(self.binding.plan.hasEntryGate)
         case "left_out": Fact.strings((self.binding.leftOut ?? []).map(\.text)).value
         case "id": .string(self.idInExpressions.text)
         case "now" where self.dryRun?.value.hasChanged == true: .undecided

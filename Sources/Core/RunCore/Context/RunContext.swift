@@ -484,6 +484,7 @@ struct RunContext: Hashable, Sendable {
                     && (datacenter.map { nodes[place].datacenter == $0 } ?? true)
                     && (named?.contains(nodes[place].name) ?? true) && scope.contains(nodes[place])
                     && labels.allSatisfy { $0.value != nil && nodes[place].labels[$0.name] == $0.value }
+                    && (selection.hasService == nil || self.inventory.hasService(nodes[place]))
             }
             return ResolvedSelection(
                 name: selection.name,

@@ -25,7 +25,7 @@ struct ForecastWork: Sendable {
         if case .run(let action) = state.action {
             hasTargets = action.targets != nil
             if case .service(let name, let verb) = action.command {
-                self.verb = "\(verb.rawValue) \(name)"
+                self.verb = "\(verb.rawValue) \(name == Service.ownName ? "the service" : name)"
                 return
             }
         }

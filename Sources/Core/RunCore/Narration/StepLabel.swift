@@ -193,7 +193,7 @@ extension PlanAction {
         switch self {
         case .run(let action):
             if case .service(let name, let verb) = action.command {
-                "\(verb.rawValue.capitalizingFirstLetter) \(name)"
+                "\(verb.rawValue.capitalizingFirstLetter) \(name == Service.ownName ? "the service" : name)"
             } else {
                 action.file == nil ? "Run a command" : "Change a file"
             }

@@ -60,7 +60,8 @@ extension NodeRecord {
     private mutating func updateBaseline(at now: Instant) {
         switch (self.before, self.health) {
         case (_, .serving): self.before = .serving
-        case (.notProbed, .down): self.before = self.isKnownToFail ? .down : .failedOnce(at: now)
+        case (.notProbed, .down):
+            self.before = self.isKnownToFail || self.hasFailedStepProbe ? .down : .failedOnce(at: now)
         case (.failedOnce(let first), _): self.before = now < first + Self.secondProbeDelay ? self.before : .down
         case (.notProbed, .unknown): self.before = .unknown
         case (.serving, _), (.down, _), (.unknown, _): break

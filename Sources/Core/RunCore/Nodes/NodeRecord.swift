@@ -95,6 +95,8 @@ struct NodeRecord: Hashable, Sendable {
     private(set) var hasKafkaMonitor = false
     /// Whether one failed probe shows it down, because the run's trigger has seen that too or the rules are older.
     private(set) var isKnownToFail = false
+    /// Whether a step's probe has found it down and no later one up, which is the first of two probes.
+    var hasFailedStepProbe = false
     /// The words before a problem that its monitors report.
     private(set) var problemLead = ""
 

@@ -41,6 +41,23 @@ extension Obligations {
         )
     }
 
+    /// Whether a change must wait for the second probe of a node that has failed its first.
+    ///
+    /// Only a change that may take a node out waits for the delay between the two probes. Before any other, such as the
+    /// start of a crashed service, the node is probed again at once.
+    mutating func awaitsSecondProbe(before change: Change, in check: inout Check, _ context: RunContext) -> Bool {
+        let doubted = (check.own + self.survey(before: change)).filter { context.ledger[$0].hasFailedOnce }
+        guard !doubted.isEmpty, change.removed.isEmpty, change.suspectedEffect == nil else {
+            return !doubted.isEmpty
+        }
+        guard !check.hasProbedAgain else {
+            return false
+        }
+        self.rounds.want(doubted)
+        (check.round, check.hasProbedAgain) = (self.rounds.next, true)
+        return true
+    }
+
     mutating func probe(toEndAs outcome: RunOutcome, _ context: inout RunContext) -> Check {
         let watched = context.ledger.watched
         guard outcome.isEarly else {
@@ -94,6 +111,14 @@ extension Obligations {
                 self.judge(replicas: reports, &context)
             }
             self.continueRound(&context)
+        case .probed(_, let reports, _):
+            for report in reports {
+                if let node = report.target, report.health != .unknown,
+                    context.ledger[node].hasFailedStepProbe != (report.health == .down)
+                {
+                    context.ledger.change(node) { $0.hasFailedStepProbe = report.health == .down }
+                }
+            }
         case .continued(let continuation, _) where continuation.kind == .accept:
             let nodes = self.awaitedNodes(context)
             self.letStayDown(nodes, context)

@@ -25,6 +25,8 @@ struct Obligations: ObligationRules {
         /// Whether that round has left out the earlier nodes, because a wait was likely.
         var isPartial = false
         var isRepeated = false
+        /// Whether the nodes that failed one probe were probed again at once.
+        var hasProbedAgain = false
         /// The nodes that it last waited for, which an operator may accept.
         var awaited: [NodeName] = []
         /// The nodes of the change's machines, whose health beforehand it needs.
@@ -76,8 +78,7 @@ struct Obligations: ObligationRules {
         var check = (isNew ? nil : self.checks[change.lane]) ?? self.probe(for: change, isRepeated: false, &context)
         defer { self.checks[change.lane] = check }
         while self.rounds.answered >= check.round {
-            guard !(check.own + self.survey(before: change)).contains(where: { context.ledger[$0].hasFailedOnce })
-            else {
+            if self.awaitsSecondProbe(before: change, in: &check, context) {
                 return .wait
             }
             self.reportSurvey(before: change, keeping: check.own + self.checks.values.flatMap(\.own), &context)
@@ -119,6 +120,10 @@ struct Obligations: ObligationRules {
 
     func question(before act: inout Action, of step: StepMachine, _ context: inout RunContext) -> Pause? {
         act.consent = [.starts, .restarts].contains(act.effectClass) ? self.premises.consent(context) : nil
+        // A Kafka server that does not serve yet may be recovering its logs.
+        if let node = act.target.flatMap({ context.inventory[$0] }), !node.isKafkaServer, context.plan.yieldsLocks {
+            act.consent?.isNodeDown = context.ledger[node.name].before == .down
+        }
         return Change(on: act.target, by: step, context).flatMap { self.premises.question(before: $0, context) }
     }
 
@@ -206,11 +211,15 @@ struct Obligations: ObligationRules {
             var reason = "\(names.abbreviatedList) must be back first (\(problem))"
             if context.binding.follows(.acceptsAwaitedNodes) {
                 check.awaited = pending.map(\.name)
-                reason +=
-                    first.hasPassedCheck ? ", although the runbook's own check passed. A corrected monitor counts" : ""
-                reason += ". To go on without waiting: selfheal resume \(context.binding.run) --skip"
-                if !check.hasNamedMonitor, first.problem.hasPrefix(first.problemLead) {
-                    (check.hasWaited, check.hasNamedMonitor) = (false, true)
+                // A replica that is catching up needs time, and no advice to go on without it.
+                if first.problem.hasPrefix(first.problemLead) {
+                    reason +=
+                        first.hasPassedCheck
+                        ? ", although the runbook's own check passed. A corrected monitor counts" : ""
+                    reason += ". To go on without waiting: selfheal resume \(context.binding.run) --skip"
+                    if !check.hasNamedMonitor {
+                        (check.hasWaited, check.hasNamedMonitor) = (false, true)
+                    }
                 }
             }
             return self.wait(reason, in: &check, at: lane, &context)

@@ -19,7 +19,7 @@ package enum ResultTypes {
     /// The node fields that monitors supply.
     private static let observedFields: [(name: String, type: CELType)] = [
         ("answered", .bool), ("serving", .bool), ("health", .string), ("mode", .string), ("zxid", .int),
-        ("node_count", .int), ("problem", .string),
+        ("node_count", .int), ("problem", .string), ("hung", .bool),
     ]
 
     package static let observedFieldNames: [String] = observedFields.map(\.name)
@@ -83,7 +83,7 @@ package enum ResultTypes {
         [
             ("id", .string), ("elapsed", .duration), ("step", .string), ("reason", .string),
             ("trigger_resolved", .bool), ("now", .timestamp), ("requested_by", .string), ("unattended", .bool),
-            ("unattended_repairs", .bool), ("left_out", .list(.string)),
+            ("unattended_repairs", .bool), ("left_out", .list(.string)), ("start_approved", .bool),
         ]
     )
 

@@ -10,6 +10,10 @@ extension Inventory {
         {
             return found
         }
+        if name == Service.ownName {
+            let own = Set(self.ownServices(of: node)).subtracting([name]).compactMap { self.service($0, on: node) }
+            return Set(own).count == 1 ? own.first : nil
+        }
         // The controller of a combined node is part of the broker's process.
         guard node.has(.kafkaBroker), node.has(.kraftController), name == RoleTraits.kraftController.service else {
             return nil
@@ -49,5 +53,26 @@ extension Inventory {
     package func possibleServices(of node: Node) -> [Service] {
         let own = self.ownServices(of: node).compactMap { self.service($0, on: node) }
         return own.isEmpty ? node.services + self.services : own
+    }
+}
+
+extension Service {
+    /// The name that stands for the one service of a node's roles, unless a service has that name.
+    package static let ownName = "own"
+}
+
+extension Inventory {
+    /// Whether a node has a monitor and one service of its own.
+    package func hasService(_ node: Node) -> Bool {
+        let cluster = self.members?.first { $0.home == node.cluster } ?? self
+        return !node.allMonitors.isEmpty && cluster.service(Service.ownName, on: node) != nil
+    }
+
+    /// Returns a service's name for messages, in which the word for a node's own one would mean nothing.
+    package func title(ofService name: String, on node: Node?) -> String {
+        guard name == Service.ownName else {
+            return name
+        }
+        return node.flatMap { self.service(name, on: $0)?.name }.flatMap { $0 == name ? nil : $0 } ?? "the service"
     }
 }

@@ -12,8 +12,17 @@ package struct RoleTraits: Hashable, Sendable, Codable {
     package let monitor: NodeMonitor?
     /// Whether the role needs a majority of its voters, which the quorum guard rail then protects.
     package let hasQuorum: Bool
+    /// `true` if starting or restarting a member cannot harm data, and otherwise `nil`.
+    package let isStateless: Bool?
 
-    package init(name: String, service: String?, monitor: NodeMonitor? = nil, hasQuorum: Bool) {
+    package init(
+        name: String,
+        service: String?,
+        monitor: NodeMonitor? = nil,
+        hasQuorum: Bool,
+        isStateless: Bool = false
+    ) {
+        self.isStateless = isStateless ? true : nil
         self.name = name
         self.service = service
         self.monitor = monitor
@@ -25,6 +34,7 @@ package struct RoleTraits: Hashable, Sendable, Codable {
         case service = "service"
         case monitor = "monitor"
         case hasQuorum = "hasQuorum"
+        case isStateless = "isStateless"
     }
 }
 

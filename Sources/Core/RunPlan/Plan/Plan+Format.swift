@@ -6,6 +6,9 @@ import CELExpressions
 extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
+        if self.allSelections.contains(where: { $0.hasService != nil }) {
+            return 5
+        }
         if self.regions.contains(where: { $0.states.contains(where: \.action.needsFourthFormat) })
             || self.locks.contains(where: { $0.sharing != nil }) || self.assumptions?.rollback != nil
         {

@@ -15,7 +15,7 @@ package struct Plan: Hashable, Sendable, Codable {
     /// The newest plan format, which is incremented when older engines could not read a plan or would misread it.
     ///
     /// ``oldestFormat`` defines what each format adds.
-    package static let formatVersion = 4
+    package static let formatVersion = 5
 
     /// The oldest format that can express the plan, so that a new format changes no existing digest.
     package var format = 1

@@ -78,6 +78,8 @@ package struct Selection: Hashable, Sendable, Codable {
     package var computedNodes: [Template]?
     /// The labels that a node must have, or `nil` if there are none.
     package var labels: [NamedTemplate]?
+    /// `true` if a node must have a monitor and one service of its own, and otherwise `nil`.
+    package var hasService: Bool?
 
     package init(
         name: String,
@@ -103,6 +105,7 @@ package struct Selection: Hashable, Sendable, Codable {
         case nodes = "nodes"
         case computedNodes = "computedNodes"
         case labels = "labels"
+        case hasService = "hasService"
     }
 }
 

@@ -296,7 +296,7 @@ package struct RunbookCompiler {
 
     private mutating func selection(_ syntax: SelectionSyntax) -> Selection {
         let isEmpty = syntax.role == nil && syntax.nodes?.isEmpty ?? true && syntax.datacenter == nil
-        if isEmpty, syntax.cluster == nil, syntax.labels.isEmpty, !syntax.isIncomplete {
+        if isEmpty, syntax.cluster == nil, syntax.labels.isEmpty, !syntax.hasService, !syntax.isIncomplete {
             self.report(.emptySelection(syntax.name.value, at: syntax.name.span))
         }
         let datacenter = syntax.datacenter.flatMap { template in
@@ -322,6 +322,7 @@ package struct RunbookCompiler {
             computedNodes: computed.isEmpty ? nil : computed
         )
         selection.labels = labels.isEmpty ? nil : labels
+        selection.hasService = syntax.hasService ? true : nil
         return selection
     }
 

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import RunPlan
 import RunVocabulary
 import RunbookLanguage
@@ -149,10 +150,28 @@ enum TimeRules {
         ]
     }
 
+    /// Warns about `health != 'up'`, which reads as if it covered a node that does not answer.
+    private static func missedHang(in condition: ExpressionSyntax, _ rules: LintRules) -> [Diagnostic] {
+        guard let cel = condition.cel, let node = cel.root.nodeThatIsNotUp,
+            !rules.syntax.triggers.contains(where: { $0.condition.cel?.text.holds(".hung") == true })
+        else {
+            return []
+        }
+        let name = String(decoding: Array(cel.text.utf8)[node.range], as: UTF8.self)
+        return [
+            .advice(
+                Code(479),
+                "the trigger cannot fire for a hung node, because the health of a node that does not answer is unknown",
+                at: condition.span,
+                help: "write \(name).health == 'down' || \(name).hung, or only its first half to leave hung nodes alone"
+            )
+        ]
+    }
+
     private static func triggers(_ rules: LintRules) -> [Diagnostic] {
         let isAutomatic = rules.plan.autonomy == .automatic
         return rules.syntax.triggers.flatMap { trigger -> [Diagnostic] in
-            var found: [Diagnostic] = []
+            var found = self.missedHang(in: trigger.condition, rules)
             if trigger.holdsFor == nil, trigger.computedHoldsFor == nil {
                 found.append(
                     .advice(
@@ -195,5 +214,26 @@ enum TimeRules {
                 help: "add locks: [cluster] at the top level"
             )
         ]
+    }
+}
+
+extension CELNode {
+    /// The `n` of the first `n.health != 'up'` or `!(n.health == 'up')` in the expression.
+    fileprivate var nodeThatIsNotUp: CELNode? {
+        func node(in comparison: CELNode, _ wanted: CELOperator) -> CELNode? {
+            guard case .binary(wanted, let left, let right) = comparison.kind else { return nil }
+            for (field, value) in [(left, right), (right, left)] {
+                if case .select(let selection) = field.kind, selection.field == "health",
+                    case .literal(.string("up")) = value.kind
+                {
+                    return selection.operand
+                }
+            }
+            return nil
+        }
+        if case .not(let operand) = self.kind, let found = node(in: operand, .equal) {
+            return found
+        }
+        return node(in: self, .notEqual) ?? self.children.lazy.compactMap(\.nodeThatIsNotUp).first
     }
 }

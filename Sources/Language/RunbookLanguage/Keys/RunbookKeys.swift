@@ -145,8 +145,9 @@ extension KeyTable {
                 .map(.text),
                 "Selects the nodes with all these labels. Values can use ${{ parameters.NAME }}."
             ),
+            Key("has_service", .bool, "If true, selects the nodes that have a monitor and one service of their own."),
         ],
-        rules: [.atLeastOne(["role", "datacenter", "cluster", "nodes", "labels"])]
+        rules: [.atLeastOne(["role", "datacenter", "cluster", "nodes", "labels", "has_service"])]
     )
 
     static let lock = KeyTable(

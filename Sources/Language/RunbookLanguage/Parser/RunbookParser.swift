@@ -206,6 +206,7 @@ package struct RunbookParser {
         selection.labels = (reader.named("labels", "a mapping of labels to values") ?? []).compactMap { name, value in
             reader.template(value, name.value).map { EnvironmentSyntax(name: name, value: $0) }
         }
+        selection.hasService = reader.bool("has_service")?.value == true
         selection.isIncomplete = !reader.unknownKeys.isEmpty || self.sink.diagnostics.count > before
         reader.finish()
         return selection

@@ -81,6 +81,7 @@ package struct SelectionSyntax: Sendable {
     package var cluster: TemplateSyntax?
     package var nodes: [TemplateSyntax]?
     package var labels: [EnvironmentSyntax] = []
+    package var hasService = false
     /// Whether it had an error, which has been reported.
     package var isIncomplete = false
 }

@@ -50,13 +50,18 @@ extension ConfigurationReader {
         defer { reader.finish() }
         let service = reader.text("service")
         let hasQuorum = reader.flag("quorum")
+        let isStateless = reader.flag("stateless")
+        if hasQuorum, isStateless {
+            self.sink.report(.statelessQuorum(name))
+        }
         let monitor = reader.take("monitor").flatMap { self.monitor($0, ofRole: name, settings) }
         return DeclaredRole(
             traits: RoleTraits(
                 name: name.value,
                 service: service?.value,
                 monitor: monitor?.monitor,
-                hasQuorum: hasQuorum
+                hasQuorum: hasQuorum,
+                isStateless: isStateless
             ),
             name: name,
             service: service,
@@ -90,12 +95,28 @@ extension KeyTable {
         [
             Key("service", .text, "The service whose process makes a node a member of the role."),
             Key("quorum", .flag, default: false, "Whether the quorum guard rail protects a majority of its voters."),
+            Key(
+                "stateless",
+                .flag,
+                default: false,
+                "Whether a start or restart of its service cannot harm data, so that repair_service may act alone."
+            ),
             Key("monitor", .table(.roleMonitor), "A monitor of its nodes, unless they have their own 'monitors'."),
         ]
     )
 }
 
 extension Diagnostic {
+    static func statelessQuorum(_ name: Spanned<String>) -> Self {
+        Self(
+            code: Code(583),
+            severity: .error,
+            message: "the role '\(name.value)' cannot be stateless, because the members of a quorum keep data",
+            span: name.span,
+            help: "delete 'stateless: true'; an approver is then asked before a member is started"
+        )
+    }
+
     static func builtInRoleDeclared(_ name: Spanned<String>) -> Self {
         Self(
             code: Code(583),

@@ -15,8 +15,9 @@ import SelfhealEngine
 extension ClusterMonitor {
     private static let inspectionTime = Milliseconds.seconds(8)
 
-    func inspect(_ node: NodeName, _ sources: ProbeSources) async {
-        guard self.dependencies.diagnose != nil, self.engine.configuration.diagnosis.isAutomatic else {
+    /// Asks a node's service manager; a repair may need the answer even if diagnoses are off.
+    func inspect(_ node: NodeName, isForRepair: Bool, _ sources: ProbeSources) async {
+        guard isForRepair || self.dependencies.diagnose != nil && self.engine.configuration.diagnosis.isAutomatic else {
             return
         }
         let question = ProbeRequest.Question.generic(ProbeCall(.service, [:]))

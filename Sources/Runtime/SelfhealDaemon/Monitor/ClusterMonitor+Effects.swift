@@ -19,7 +19,8 @@ extension ClusterMonitor {
             work.addTask(executorPreference: probeSources.executor) {
                 await self.healthCheck(at: node, by: monitor, probeSources)
             }
-        case .inspect(let node): work.addTask(priority: .utility) { await self.inspect(node, probeSources) }
+        case .inspect(let node, let isForRepair):
+            work.addTask(priority: .utility) { await self.inspect(node, isForRepair: isForRepair, probeSources) }
         // Start immediately, so that the run is persisted without waiting for another thread.
         case .start(let launch): work.addImmediateTask { await self.start(launch) }
         case .execute(let run):

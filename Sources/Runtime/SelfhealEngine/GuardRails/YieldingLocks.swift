@@ -54,7 +54,9 @@ final class YieldingLocks: ActionStage {
     ///
     /// `willRecheck` says that the run checks its guards before it sends them.
     func takeBack(for acts: [Action], willRecheck: Bool) async -> String? {
-        let isTakedown = acts.contains { $0.effectClass.takesDown || !$0.traffic.drained.isEmpty }
+        let isTakedown = acts.contains {
+            $0.effectClass.takesDown && $0.consent?.isNodeDown != true || !$0.traffic.drained.isEmpty
+        }
         do {
             let obstacle = try await self.manager.takeBack(
                 self.locks,

@@ -27,7 +27,10 @@ extension LiveProbeRunner {
                 if rmi.replacesJolokia { facts = rmi.facts }
             }
         }
-        if call["if_refused"] == "unknown", facts["answered"] == .bool(false) { facts["answered"] = nil }
+        if call["if_refused"] == "unknown", facts["answered"] == .bool(false) {
+            facts["answered"] = nil
+            facts.setFailure(.refused)
+        }
         return facts
     }
 
@@ -38,22 +41,24 @@ extension LiveProbeRunner {
         by deadline: ContinuousClock.Instant
     ) async -> (facts: [String: Fact], replacesJolokia: Bool) {
         guard call.address == nil else {
-            return (["problem": .string("'url' is for Jolokia; with 'protocol: rmi', use 'targets' and 'port'")], false)
+            return (
+                .failed(.unconfigured, "'url' is for Jolokia; with 'protocol: rmi', use 'targets' and 'port'"), false
+            )
         }
         guard let node, let port = node.port(named: call.port ?? "").flatMap({ UInt16(exactly: $0) }) else {
-            return (["problem": .string("the node has no port '\(call.port ?? "")'")], false)
+            return (.failed(.unconfigured, "the node has no port '\(call.port ?? "")'"), false)
         }
         let access = inventory.jmx
         let user = call["user"] ?? access?.user
         let source = call["password"].flatMap(SecretSource.init(reference:)) ?? access?.password
         guard (user == nil) == (source == nil) else {
-            return (["problem": .string("a JMX login needs both 'user' and 'password'")], true)
+            return (.failed(.unconfigured, "a JMX login needs both 'user' and 'password'"), true)
         }
         var login: (user: String, password: Secret<String>)?
         do throws(SecretReading.Problem) {
             if let user, let source { login = (user, try await SecretReading.fetch(source)) }
         } catch {
-            return (["problem": .string("cannot read the JMX password: \(error.message)")], true)
+            return (.failed(.unconfigured, "cannot read the JMX password: \(error.message)"), true)
         }
         let encryption = access?.encryption
         let dialer = RMIDialer(

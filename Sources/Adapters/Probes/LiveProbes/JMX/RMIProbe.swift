@@ -40,7 +40,8 @@ struct RMIProbe {
             switch error {
             case .socket(.refused) where !isRecognized: facts["answered"] = .bool(false)
             case .rejected, .wire, .notRMI: facts["answered"] = .bool(true)
-            default: break
+            case .socket(let outcome): facts.setFailure(ProbeFailureKind(outcome))
+            case .encryption, .needsTLS: facts.setFailure(.refused)
             }
             return (facts, isRecognized)
         }

@@ -14,11 +14,11 @@ extension LiveProbeRunner {
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard let node else {
-            return ["problem": .string("the probe needs a target")]
+            return .failed(.unconfigured, "the probe needs a target")
         }
         // With an empty path, the script would read the home directory and find no log.
         guard let path = call["directory"] ?? node.metadataDirectory, !path.isEmpty else {
-            return ["problem": .string("its metadata directory is not configured (set the label 'metadata_dir')")]
+            return .failed(.unconfigured, "its metadata directory is not configured (set the label 'metadata_dir')")
         }
         let reply = await self.keeping(MetadataLogListing.outputLimit)
             .readFiles(with: [MetadataLogListing.script, "kraft-log", path], on: node, in: inventory, timeout)

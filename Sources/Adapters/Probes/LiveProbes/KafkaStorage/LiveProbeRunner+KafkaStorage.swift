@@ -18,14 +18,14 @@ extension LiveProbeRunner {
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard let node else {
-            return ["problem": .string("the probe needs a target")]
+            return .failed(.unconfigured, "the probe needs a target")
         }
         // Kafka allows spaces around the commas of log.dirs.
         let paths = (call["directories"] ?? node.labels["log_dirs"] ?? "").split(separator: ",")
             .map { String($0.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed()) }
             .filter { !$0.isEmpty }
         guard !paths.isEmpty else {
-            return ["problem": .string("its log directories are not configured (set the label 'log_dirs')")]
+            return .failed(.unconfigured, "its log directories are not configured (set the label 'log_dirs')")
         }
         let expected = self.expectedRecords(of: node, in: inventory, paths)
         let script = [
@@ -42,7 +42,7 @@ extension LiveProbeRunner {
         }
         let lines = output.split(separator: "\n")
         guard reply["exit_status"] == .int(0), reply[OutputLimit.cutFact] == nil, lines.count == paths.count else {
-            return ["problem": .string("the check of the log directories is incomplete: \(Self.failure(reply))")]
+            return .failed(.incomplete, "the check of the log directories is incomplete: \(Self.failure(reply))")
         }
         let directories = zip(paths, lines).map { LogDirectory($0, line: $1) }
         // Without configured ids, the directories must agree with each other.

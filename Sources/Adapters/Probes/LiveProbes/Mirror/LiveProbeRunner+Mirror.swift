@@ -26,7 +26,7 @@ extension LiveProbeRunner {
             facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
             return facts
         } catch {
-            return ["problem": .string(error.message)]
+            return .failed(.unconfigured, error.message)
         }
     }
 
@@ -114,6 +114,7 @@ extension MirrorReport {
     /// Unknown values are omitted.
     fileprivate var facts: [String: Fact] {
         var facts: [String: Fact] = ["problem": .string(self.problems.joined(separator: "; "))]
+        facts.setFailure(.first(among: self.failures.map(ProbeFailureKind.init)))
         facts["answered"] = self.answered.map { .bool($0) }
         facts["state"] = self.state.map { .string($0.rawValue) }
         facts["lag_seconds"] = self.lagSeconds.map { .int($0) }

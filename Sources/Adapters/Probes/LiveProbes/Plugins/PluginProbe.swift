@@ -12,6 +12,7 @@ import SecretSources
 struct PluginProbe {
     private struct Unusable: Error {
         let reason: String
+        var kind = ProbeFailureKind.incomplete
     }
 
     private static let protocolVersion: JSON = 1
@@ -22,11 +23,7 @@ struct PluginProbe {
 
     func facts() async -> [String: Fact] {
         guard let words = CommandWords.split(self.call[required: "command"]) else {
-            return [
-                "problem": .string(
-                    "the command has a relative path or an unclosed quote"
-                )
-            ]
+            return .failed(.unconfigured, "the command has a relative path or an unclosed quote")
         }
         let start = ContinuousClock.now
         do {
@@ -36,7 +33,7 @@ struct PluginProbe {
             facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
             return facts
         } catch {
-            return ["problem": .string("\(ProblemPhrase.failedPlugin)\(words[0])' \(error.reason)")]
+            return .failed(error.kind, "\(ProblemPhrase.failedPlugin)\(words[0])' \(error.reason)")
         }
     }
 
@@ -48,7 +45,7 @@ struct PluginProbe {
                 try SecretReading.read(source)
             }
         } catch {
-            throw Unusable(reason: "has no secret: \(error.message)")
+            throw Unusable(reason: "has no secret: \(error.message)", kind: .unconfigured)
         }
         let request: JSON = [
             "version": Self.protocolVersion, "target": self.node.map(Self.json) ?? .null,
@@ -104,7 +101,8 @@ struct PluginProbe {
         do {
             return try await LocalProgram(plugin: words).run(input: input, within: self.timeout.duration)
         } catch {
-            throw Unusable(reason: error.message)
+            let kind: ProbeFailureKind = error.isTimeout ? .silent : error.hasStarted ? .incomplete : .unconfigured
+            throw Unusable(reason: error.message, kind: kind)
         }
     }
 

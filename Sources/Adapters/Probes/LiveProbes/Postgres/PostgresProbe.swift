@@ -68,8 +68,13 @@ enum PostgresProbe {
         } catch {
             facts = ["problem": .string(MetricText.cut(error.message))]
             guard let code = error.sqlState else {
-                return await self.isRefusing(server, by: deadline)
-                    ? ["answered": .bool(false), "problem": .string("connection refused")] : facts
+                let outcome = await self.connect(to: server, by: deadline)
+                guard outcome != .refused else {
+                    return ["answered": .bool(false), "problem": .string("connection refused")]
+                }
+                let ofOpenPort: ProbeFailureKind = error == .timedOut ? .stalled : .incomplete
+                facts.setFailure(outcome == .completed ? ofOpenPort : ProbeFailureKind(outcome))
+                return facts
             }
             // Other errors, such as a wrong password, say nothing about the server's health.
             facts["accepting"] = code == self.cannotConnectNow ? .bool(false) : nil
@@ -113,10 +118,16 @@ enum PostgresProbe {
         return facts
     }
 
-    /// Whether the host refuses connections, which libpq reports only as text.
-    private static func isRefusing(_ server: ProbedServer, by deadline: ContinuousClock.Instant) async -> Bool {
-        let time = deadline - .now
+    /// The least time for a plain connection after a failure, which may have used up the probe's own.
+    private static let connectTime = Duration.milliseconds(300)
+
+    /// Connects to the port, because libpq reports a refusal only as text, and not how far it got before a timeout.
+    private static func connect(
+        to server: ProbedServer,
+        by deadline: ContinuousClock.Instant
+    ) async -> SocketReply.Outcome {
+        let time = max(deadline - .now, self.connectTime)
         let exchange = SocketExchange(address: server.host, port: server.port, until: .connected, timeout: time)
-        return time > .zero ? await server.prober.exchange(exchange).outcome == .refused : false
+        return await server.prober.exchange(exchange).outcome
     }
 }

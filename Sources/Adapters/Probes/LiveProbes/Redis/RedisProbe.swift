@@ -34,7 +34,7 @@ enum RedisProbe {
         }
         guard var facts = self.facts(in: reply.bytes[...], afterAuthentication: authenticates) else {
             let outcome = reply.outcome == .completed ? .endedEarly : reply.outcome
-            return ["problem": .string("\(outcome)")]
+            return .failed(ProbeFailureKind(outcome), "\(outcome)")
         }
         facts["answered"] = .bool(true)
         facts["latency"] = .span(Milliseconds(reply.totalDuration))

@@ -13,13 +13,13 @@ extension LiveProbeRunner {
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard let node else {
-            return ["problem": .string("the probe needs a target")]
+            return .failed(.unconfigured, "the probe needs a target")
         }
         guard let name = call["name"] ?? inventory.ownServices(of: node).first else {
-            return ["problem": .string("no role of \(node.name) has a service; give the probe a 'name'")]
+            return .failed(.unconfigured, "no role of \(node.name) has a service; give the probe a 'name'")
         }
         guard inventory.pod(running: name, on: node) == nil else {
-            return ["problem": .string("the service '\(name)' is a pod; use the probe 'kubernetes'")]
+            return .failed(.unconfigured, "the service '\(name)' is a pod; use the probe 'kubernetes'")
         }
         var service = inventory.service(name, on: node)
         // A runbook passes NAME.service as its default, which must not hide a container or a status command.
@@ -29,7 +29,7 @@ extension LiveProbeRunner {
             service = Service(name: name, driver: .systemd(unit: unit))
         }
         guard let service else {
-            return ["problem": .string("\(node.name) has no service '\(name)'; define it under 'services'")]
+            return .failed(.unconfigured, "\(node.name) has no service '\(name)'; define it under 'services'")
         }
         let start = ContinuousClock.now
         let reader = ServiceReader(service, on: node, in: inventory, runner: self, deadline: start + timeout.duration)
@@ -52,7 +52,7 @@ extension LiveProbeRunner {
 
     private static func facts(of reading: ServiceReading, text: String) -> [String: Fact] {
         let facts: [String: Fact?] = [
-            "answered": reading.isAnswered ? .bool(true) : nil,
+            "answered": reading.failure == nil ? .bool(true) : nil,
             "state": reading.state.map { .string($0.rawValue) },
             "running": reading.isRunning.map { .bool($0) },
             "uptime": reading.uptime.map { .span($0) },
@@ -60,7 +60,9 @@ extension LiveProbeRunner {
             "cause": reading.isRunning.map { .string($0 ? "" : text) },
             "problem": .string(reading.state == nil || reading.state == .missing ? text : ""),
         ]
-        return facts.compactMapValues { $0 }
+        var known = facts.compactMapValues { $0 }
+        known.setFailure(reading.failure)
+        return known
     }
 
     /// Distinguishes a Kafka server that has exited from one that has not opened its port yet.

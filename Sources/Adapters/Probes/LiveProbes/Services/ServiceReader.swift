@@ -21,6 +21,7 @@ package struct ServiceReader: Sendable {
 
     struct NoReply: Error {
         let problem: String
+        var kind = ProbeFailureKind.silent
     }
 
     /// The bytes that are read of a command's output, and from the end of a log.
@@ -62,7 +63,7 @@ package struct ServiceReader: Sendable {
             return if let known { await self.consideringShutdown(known) } else { try await self.status() }
         } catch {
             var reading = ServiceReading(isRunning: nil, "cannot be read: \(error.problem)")
-            reading.isAnswered = false
+            reading.failure = error.kind
             return reading
         }
     }
@@ -225,7 +226,7 @@ package struct ServiceReader: Sendable {
         guard case .int(let status) = facts["exit_status"], case .string(let output) = facts["stdout"],
             case .string(let errors) = facts["stderr"]
         else {
-            throw NoReply(problem: LiveProbeRunner.failure(facts))
+            throw NoReply(problem: LiveProbeRunner.failure(facts), kind: ProbeFailureKind(in: facts))
         }
         return Reply(status: status, output: output, errors: errors)
     }

@@ -26,8 +26,8 @@ package struct ServiceReading: Sendable {
     package var restarts: Int64?
     /// Set if systemd has described it.
     package var unit: SystemdUnit?
-    /// Whether the host ran a command.
-    var isAnswered = true
+    /// The reason that the host ran no command, or `nil` if it did.
+    var failure: ProbeFailureKind?
     /// Whether its manager reports a crash by SIGKILL, which also ends a requested shutdown that hangs.
     private(set) var isCrashByKill = false
 

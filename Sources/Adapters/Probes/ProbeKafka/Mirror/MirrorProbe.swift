@@ -34,9 +34,12 @@ package struct MirrorReport: Hashable, Sendable {
     package var checkpointAgeSeconds: Int64?
     package var consumerLagSeconds: Int64?
     package var problems: [String] = []
+    /// The reasons of those problems that are failed requests.
+    package var failures: [KafkaProblem.Reason] = []
 
     mutating func note(_ problem: KafkaProblem) {
         if !self.problems.contains("\(problem)") { self.problems.append("\(problem)") }
+        self.failures.append(problem.reason)
     }
 }
 

@@ -62,7 +62,8 @@ extension KafkaProbe {
 extension KafkaProblem {
     fileprivate func affectsClients(whileWriting isWriting: Bool) -> Bool {
         switch self.reason {
-        case .connection(.cancelled), .connection(.notTried), .connection(.lookupFailed): false
+        case .connection(.cancelled), .connection(.notTried), .connection(.overloaded), .connection(.lookupFailed):
+            false
         case .connection: true
         // A listener that needs a login answers ApiVersions, and disconnects on the next request.
         case .connectionClosed: isWriting || self.action == KafkaAPI.apiVersions.name

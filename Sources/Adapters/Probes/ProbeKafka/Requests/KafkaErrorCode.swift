@@ -25,6 +25,14 @@ package struct KafkaErrorCode: RawRepresentable, Hashable, Sendable, CustomStrin
     package static let invalidReplicationFactor = Self(rawValue: 38)
     package static let invalidRequest = Self(rawValue: 42)
     package static let transactionalIDAuthorizationFailed = Self(rawValue: 53)
+
+    /// Whether the user lacks a right.
+    package var isDenial: Bool {
+        [
+            .topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed,
+            .transactionalIDAuthorizationFailed,
+        ].contains(self)
+    }
     package static let securityDisabled = Self(rawValue: 54)
     package static let unsupportedCompressionType = Self(rawValue: 76)
     package static let transactionalIDNotFound = Self(rawValue: 105)

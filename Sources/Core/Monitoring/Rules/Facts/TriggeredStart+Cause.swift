@@ -7,7 +7,7 @@ import RunVocabulary
 
 extension TriggeredStart {
     /// The trigger firing that requests a start.
-    struct Cause: Hashable {
+    struct Cause: Hashable, Sendable {
         /// The subject, if the trigger passes parameters.
         ///
         /// Different subjects do not block each other. A cause without parameters concerns the whole runbook.
@@ -25,6 +25,8 @@ extension TriggeredStart {
         private(set) var origin = Rules.Origin.repair
         /// `nil` if its trigger has no `objection`.
         var evidence: Evidence?
+        /// The condition that has fired, or `nil` for any other cause.
+        private(set) var firing: WatchedRunbook.Firing?
 
         /// Creates the cause of a run that exists, or of a forecast.
         init(_ origin: Rules.Origin, given: [String: Fact]) {
@@ -38,7 +40,7 @@ extension TriggeredStart {
             let constants = (trigger.parameters ?? []).filter(\.value.cel.freeNames.isEmpty).map(\.name)
             self.identity = firing.parameters.filter { !constants.contains($0.key) }.mapValues(\.text)
             self.isForEachNode = trigger.forEach != nil
-            self.isCondition = true
+            (self.isCondition, self.firing) = (true, firing)
             self.cooldown = trigger.cooldown
             self.limit = trigger.limit
             self.limitWindow = trigger.limitWindow

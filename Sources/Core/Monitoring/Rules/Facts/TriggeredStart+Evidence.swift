@@ -7,7 +7,7 @@ import WatchSettings
 
 /// Applies a trigger's `objection`, and `watch.unattended_repairs`.
 extension TriggeredStart {
-    enum Evidence: Hashable {
+    enum Evidence: Hashable, Sendable {
         case complete
         case objection(String)
     }
@@ -16,7 +16,7 @@ extension TriggeredStart {
     ///
     /// A node that fails again needs an operator, whichever runbook or service manager started it the last time.
     func evidence(for firing: WatchedRunbook.Firing) -> Evidence? {
-        guard let objection = self.runbook.objection(to: firing) else {
+        guard let objection = ServiceRepair(self)?.objection ?? self.runbook.objection(to: firing) else {
             return nil
         }
         guard objection.isEmpty else {
@@ -52,7 +52,19 @@ extension TriggeredStart {
         if self.isTrusted {
             return .unattendedRepairs
         }
-        return self.cause.evidence == .complete && self.inventory.isAssessed ? .automatic : nil
+        return self.cause.evidence == .complete
+            && (self.inventory.isAssessed || self.runbook.isServiceRepair)
+            ? .automatic : nil
+    }
+
+    var objection: String? {
+        if case .objection(let reason) = self.cause.evidence { reason } else { nil }
+    }
+
+    /// Whether it is the built-in start of a crashed service in a stateless role, and the site lets that run alone.
+    var startsCrashedServiceAlone: Bool {
+        self.cause.evidence == .complete && (self.isTrusted || self.runbook.plan.autonomy == .automatic)
+            && ServiceRepair(self)?.isCrash == true
     }
 
     /// Whether the evidence is complete and the site lets the runbook start on it; an explicit choice of approvals takes precedence.

@@ -14,6 +14,7 @@ struct TriggeredStart {
         /// The locks that it takes; empty while it needs an approval first.
         let locks: [String]
         let origin: Rules.Origin
+        let question: OpenQuestion?
     }
 
     let runbook: WatchedRunbook
@@ -32,6 +33,8 @@ struct TriggeredStart {
     /// The reason that the run of another monitor makes its locks unavailable.
     var lockConflict: String?
     var lastChanges: [NodeName: LastChange] = [:]
+    /// The nodes that ended runs have left drained.
+    var drains: [Hold] = []
     /// Whether a person is approving it.
     var isApproved = false
     /// Whether the run would leave the held nodes out.
@@ -74,8 +77,23 @@ struct TriggeredStart {
     /// Returns the counted runs that match; the predicate gets an index, because copying a thousand runs for each alert is slow.
     func runs(where matches: (Int) -> Bool) -> [KnownRun] {
         self.runs.indices.filter {
-            matches($0) && self.counted.contains(self.runs[$0].origin) && !self.runs[$0].remarks.wasBlocked
+            matches($0) && self.counted.contains(self.runs[$0].origin) && self.runs[$0].isCounted
         }.map { self.runs[$0] }
+    }
+
+    /// Returns the start for a rule that counts only some triggered runs.
+    func counting(_ origins: [Rules.Origin]) -> Self {
+        var start = self
+        start.counted = [.manual] + origins
+        return start
+    }
+
+    /// Returns the start for a limit that jobs share only if it is written, or `nil` if the limit does not apply to it.
+    func under(_ limit: MonitorSettings.Limit) -> Self? {
+        if self.settings.limitsOnJobs.contains(limit) {
+            return self
+        }
+        return self.cause.origin == .schedule ? nil : self.counting([.repair])
     }
 
     /// Returns a node of a group that an alert passes to its runbook.
@@ -140,16 +158,6 @@ struct TriggeredStart {
             return nil
         }
         return obstacle.isQuestion && exchange(&start.skipsHeld, with: false) ? ask() : obstacle
-    }
-
-    /// Returns the part of a peer group, by cluster, with the largest share of nodes down.
-    func worstCluster(among group: Set<NodeName>) -> (down: Int, size: Int) {
-        let parts =
-            self.inventory.members == nil
-            ? [Array(group)] : Array(Dictionary(grouping: group) { self.inventory[$0]?.cluster }.values)
-        let counts = parts.map { part in (down: part.count { self.nodes.state(of: $0) == .down }, size: part.count) }
-        return counts.filter { $0.down > 1 }.max { ($0.down * $1.size, $0.down) < ($1.down * $0.size, $1.down) }
-            ?? (0, group.count)
     }
 }
 

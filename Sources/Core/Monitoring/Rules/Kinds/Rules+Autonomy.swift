@@ -11,7 +11,7 @@ extension Rules {
         let text = "A condition needs an approval if its `objection` is not empty, or its node has failed before."
 
         func answer(to start: TriggeredStart) -> Answer {
-            if case .objection(let reason) = start.cause.evidence { .ask(reason) } else { .pass }
+            if let reason = start.objection, !start.isCovered { .ask(reason) } else { .pass }
         }
     }
 
@@ -22,7 +22,7 @@ extension Rules {
         let text = "With `autonomy: approve`, a trigger needs an approval, unless it starts on evidence."
 
         func answer(to start: TriggeredStart) -> Answer {
-            start.runbook.plan.autonomy == .approve && !start.isTrusted
+            start.runbook.plan.autonomy == .approve && !start.isTrusted && !start.isCovered
                 ? .ask(Self.reason) : .pass
         }
     }

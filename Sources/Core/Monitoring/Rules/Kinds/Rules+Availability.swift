@@ -18,7 +18,8 @@ extension Rules {
                 ? nil : LostQuorumRule(for: act, on: node, in: binding.inventory.cluster(of: node))
         }
 
-        func addChecks(for nodes: [Node], _ act: Action, of binding: RunBinding, to checks: inout Admission.Checks) {
+        func addChecks(for nodes: [Node], _ act: Action, of run: Admission, to checks: inout Admission.Checks) {
+            let binding = run.holdRules.binding
             for node in nodes {
                 for margin in QuorumMargin.all(taking: node, in: binding.inventory.cluster(of: node)) {
                     checks.add(margin.voters, as: margin.role)
@@ -55,7 +56,8 @@ extension Rules {
         let name = "peer group"
         let text = "A command is refused if it would take more than `panic_threshold` percent of a role down."
 
-        func addChecks(for nodes: [Node], _ act: Action, of binding: RunBinding, to checks: inout Admission.Checks) {
+        func addChecks(for nodes: [Node], _ act: Action, of run: Admission, to checks: inout Admission.Checks) {
+            let binding = run.holdRules.binding
             for node in nodes {
                 checks.monitored +=
                     PeerGroupMargin(taking: node, in: binding.inventory.cluster(of: node), threshold: 0)?.company ?? []
@@ -103,38 +105,33 @@ extension Rules {
         }
     }
 
-    enum Partitions: Rule {
-        case monitored
-        case unmonitored
+    struct Partitions: Rule {
+        private static let unmonitoredName = "partitions without a monitor"
 
-        var name: String {
-            switch self {
-            case .monitored: "partitions"
-            case .unmonitored: "partitions without a monitor"
-            }
+        let name = "partitions"
+        let otherNames = [Self.unmonitoredName]
+        let text =
+            "A command is refused if it would take down a broker that partitions need to accept writes. A broker without a "
+            + "`kafka` monitor is protected only from triggered runs.¹"
+
+        private func covers(_ node: Node, in run: Admission) -> Bool {
+            let applicant = run.applicant(for: nil)
+            return node.isBroker
+                && (node.hasPartitionMonitor || applicant.origin != .manual && !applicant.isApprovedForMassFailure)
         }
 
-        var text: String {
-            switch self {
-            case .monitored:
-                "A command is refused if it would take down a broker with a `kafka` monitor that partitions need "
-                    + "to accept writes."
-            case .unmonitored: "The same applies to a broker without such a monitor."
-            }
-        }
-
-        private func covers(_ node: Node) -> Bool {
-            node.isBroker && node.hasPartitionMonitor == (self == .monitored)
-        }
-
-        func addChecks(for nodes: [Node], _ act: Action, of binding: RunBinding, to checks: inout Admission.Checks) {
-            checks.brokers += nodes.filter(self.covers).map(\.name)
+        func addChecks(for nodes: [Node], _ act: Action, of run: Admission, to checks: inout Admission.Checks) {
+            checks.brokers += nodes.filter { self.covers($0, in: run) }.map(\.name)
         }
 
         func answer(to command: PendingCommand) -> Answer {
-            command.refusingTakedown { node, seen in
-                self.covers(node) ? self.refusal(node, kept: seen.partitionsKept[node.name], command) : nil
+            func answer(isMonitored: Bool) -> Answer {
+                command.refusingTakedown { node, seen in
+                    self.covers(node, in: command.run) && node.hasPartitionMonitor == isMonitored
+                        ? self.refusal(node, kept: seen.partitionsKept[node.name], command) : nil
+                }
             }
+            return answer(isMonitored: true).or(answer(isMonitored: false).named(Self.unmonitoredName))
         }
 
         /// An unknown count refuses nothing: without a controller it is always unknown, and brokers may have to be stopped then.

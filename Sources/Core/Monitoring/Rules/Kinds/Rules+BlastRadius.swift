@@ -10,27 +10,27 @@ import WatchSettings
 extension Rules {
     enum BlastRadius: Rule {
         case written
-        case ofRepairs
-        case ofJobs
+        case byDefault
 
-        var name: String {
-            switch self {
-            case .written: "blast radius"
-            case .ofRepairs: "default blast radius"
-            case .ofJobs: "default blast radius for jobs"
-            }
-        }
+        private static let jobName = "default blast radius for jobs"
+
+        var name: String { self == .written ? "blast radius" : "default blast radius" }
+        var otherNames: [String] { self == .written ? [] : [Self.jobName] }
 
         var text: String {
             switch self {
             case .written:
                 "A command beyond the limits under `watch.touch` is refused. A triggered run waits for the limit "
                     + "of all runs `together`."
-            case .ofRepairs:
+            case .byDefault:
                 "Where `watch.touch` sets no limit, a run may change 10 targets, 5 in one failure domain, and "
-                    + "none once runs have changed 20 within ten minutes."
-            case .ofJobs: "The same defaults apply, and are counted apart from those of repairs."
+                    + "none once runs have changed 20 within ten minutes. Jobs and repairs are counted apart."
             }
+        }
+
+        /// Returns the origins of the changes that count for a run.
+        private func counted(for origin: Origin) -> [Origin] {
+            self == .written ? Origin.allCases : [.manual, origin == .schedule ? .schedule : .repair]
         }
 
         private func limits(_ configured: BlastRadiusLimits) -> BlastRadiusLimits {
@@ -42,11 +42,14 @@ extension Rules {
 
         /// Waits if the run could change none of its nodes now.
         func answer(to start: TriggeredStart) -> Answer {
-            guard !start.lastChanges.isEmpty, let shared = self.limits(start.settings.touch).together else {
+            guard !start.lastChanges.isEmpty, self == .written || start.cause.origin == .repair,
+                let shared = self.limits(start.settings.touch).together
+            else {
                 return .pass
             }
             let recent = start.lastChanges.filter {
-                start.counted.contains($0.value.origin) && start.now < $0.value.at + shared.window
+                self.counted(for: start.cause.origin).contains($0.value.origin)
+                    && start.now < $0.value.at + shared.window
             }.mapValues(\.at)
             guard [shared.targets, shared.perDomain].contains(where: { $0.map { $0 <= recent.count } == true }) else {
                 return .pass
@@ -62,10 +65,19 @@ extension Rules {
             guard let first = waits.min(by: { $0.end < $1.end }),
                 self == .written || !start.runbook.plan.isForMassFailure
             else { return .pass }
-            return .wait(first.reason, until: .at(first.end), isForSubject: true)
+            return .wait(
+                first.reason + (self == .written ? "" : start.manualRepair),
+                until: .at(first.end),
+                isForSubject: true
+            )
         }
 
         func answer(to command: PendingCommand) -> Answer {
+            let isJob = self == .byDefault && command.run.holdRules.origin == .schedule
+            return self.limit(of: command).named(isJob ? Self.jobName : self.name)
+        }
+
+        private func limit(of command: PendingCommand) -> Answer {
             let (run, limits) = (command.run, self.limits(command.evidence.limits))
             guard limits != BlastRadiusLimits(), let target = command.act.changedTarget(in: run.inventory) else {
                 return .pass
@@ -74,7 +86,7 @@ extension Rules {
             if !changed.contains(target), let reason = limits.refusal(of: target, after: changed, in: run.inventory) {
                 return .refuse(reason)
             }
-            let counted = command.entry.counted(under: [])
+            let counted = self.counted(for: run.holdRules.origin)
             let recent = command.records.lastChanges.filter {
                 $0.key == target || counted.contains($0.value.origin) && run.isInOneCluster($0.key, target)
             }

@@ -20,21 +20,14 @@ extension Rules {
             nodes.all > 1 && nodes.unseen * 2 > nodes.all
         }
 
-        /// Describes the suspected connectivity problem, or returns `nil` if there is none.
-        static func problem(_ nodes: (unseen: Int, all: Int)) -> String? {
-            self.isSuspect(nodes)
-                ? "\(nodes.unseen) of \(nodes.all) nodes are unreachable; Selfheal's own network connection may be the cause"
-                : nil
-        }
-
         /// A run may still start what it has stopped, and clean up.
         static func concerns(_ effect: EffectClass, hasActed: Bool) -> Bool {
             !(hasActed && (effect == .starts || effect == .changes))
         }
 
         func answer(to start: TriggeredStart) -> Answer {
-            guard let problem = Self.problem(start.nodes.reachability) else { return .pass }
-            return .wait(problem, until: .unknown)
+            guard let problem = start.nodes.connectivityProblem else { return .pass }
+            return .wait(problem + start.manualRepair, until: .unknown)
         }
 
         func answer(to command: PendingCommand) -> Answer {
@@ -56,42 +49,44 @@ extension Rules {
     }
 
     struct PanicThreshold: Rule {
+        private static let severalName = "several down"
+
         let name = "panic threshold"
+        let otherNames = [Self.severalName]
         let text =
-            "A trigger waits while several nodes, and more than `panic_threshold` percent of those with the "
-            + "roles that it may change, are down. With `mass_failure: true` it needs an approval instead, "
-            + "unless it starts on evidence."
+            "While several nodes, and more than `panic_threshold` percent of those with the roles that it may change, have "
+            + "failed, a repair [asks once for all](starts.md#several-failures-at-once), and a job waits. Below that, "
+            + "`ask_if_several_down` makes a condition with `for_each` ask for each node."
 
         func answer(to start: TriggeredStart) -> Answer {
-            let (down, size) = start.worstCluster(among: start.runbook.company(given: start.cause.given))
-            let threshold = start.settings.panicThreshold
+            let (failed, size) = start.unexplainedFailures
             // A single failure is never a mass failure, however small the group.
-            guard down > 1, down * 100 > size * threshold else { return .pass }
-            let share = "\(down) of its \(size.counted("node")) are down, above the panic threshold of \(threshold) %"
-            guard start.runbook.plan.isForMassFailure else {
-                let remedy =
-                    start.cause.isCondition
-                    ? ". If they have no common cause, repair each manually, beginning with: \(start.command)"
-                    : ", and the runbook does not set 'mass_failure: true'"
+            guard failed.count > 1, !start.isCovered else { return .pass }
+            let (threshold, plan) = (start.settings.panicThreshold, start.runbook.plan)
+            let state = failed.allSatisfy { start.nodes.state(of: $0) == .down } ? "down" : "down or hung"
+            let count = "\(failed.count) of its \(size.counted("node")) are \(state)"
+            guard failed.count * 100 > size * threshold else {
+                let asks = start.cause.isForEachNode && start.settings.asksIfSeveralDown && !start.isTrusted
+                return asks && !start.startsCrashedServiceAlone
+                    ? Answer.ask("\(count), which may have a common cause").named(Self.severalName) : .pass
+            }
+            let share = "\(count), above the panic threshold of \(threshold) %"
+            guard !plan.isForMassFailure else {
+                return start.isTrusted ? .pass : .ask(share)
+            }
+            guard !start.startsCrashedServiceAlone else { return .pass }
+            guard start.cause.origin == .repair else {
+                return .wait(share + ", and the runbook does not set 'mass_failure: true'", until: .unknown)
+            }
+            guard !start.settings.entryApprovers.isEmpty else {
+                let remedy = ". If they have no common cause, repair each manually, beginning with: \(start.command)"
                 return .wait(share + remedy, until: .unknown)
             }
-            return start.isTrusted ? .pass : .ask(share)
-        }
-    }
-
-    struct SeveralDown: Rule {
-        let name = "several down"
-        let text =
-            "With `ask_if_several_down`, a condition with `for_each` needs an approval while several of its "
-            + "nodes are down, unless it starts on evidence."
-
-        func answer(to start: TriggeredStart) -> Answer {
-            guard start.cause.isForEachNode, start.settings.asksIfSeveralDown, !start.isTrusted else { return .pass }
-            let company = start.runbook.company(given: start.cause.given)
-            // The cause of a held node's failure is known.
-            guard start.worstCluster(among: company.subtracting(start.nodes.all(.held))).down > 1 else { return .pass }
-            let (down, size) = start.worstCluster(among: company)
-            return .ask("\(down) of its \(size.counted("node")) are down, which may have a common cause")
+            guard start.isApproved || !start.openQuestions.contains(where: { !$0.covered.isEmpty }) else {
+                let reason = share + ", and an approver has been asked"
+                return .wait(Wait(reason: reason, end: .soon, isForSubject: false, isForAnswer: true))
+            }
+            return .ask(share)
         }
     }
 
@@ -104,7 +99,7 @@ extension Rules {
         func answer(to start: TriggeredStart) -> Answer {
             switch start.settings.load?.judge(start.load, staleAfter: start.settings.staleAfter, at: start.now) {
             case .calm, nil: .pass
-            case .busy(let text): .wait(text, until: .unknown)
+            case .busy(let text): .wait(text + start.manualRepair, until: .unknown)
             case .unknown(let text): .ask(text)
             }
         }

@@ -88,36 +88,35 @@ extension Rules {
         }
     }
 
-    enum Concurrency: Rule {
-        case runs
-        case jobs
+    struct Concurrency: Rule {
+        private static let jobName = "concurrent jobs"
 
-        var name: String {
-            switch self {
-            case .runs: "concurrent runs"
-            case .jobs: "concurrent jobs"
-            }
-        }
-
-        var text: String {
-            switch self {
-            case .runs:
-                "A trigger waits while `watch.concurrent_runs` are active. Runs that wait for an operator or a "
-                    + "lock are not active, and neither is a run that has yielded its lock to this runbook."
-            case .jobs: "A due time waits while `watch.concurrent_jobs` are active."
-            }
-        }
+        let name = "concurrent runs"
+        let otherNames = [Self.jobName]
+        let text =
+            "A trigger waits while `watch.concurrent_runs` are active. Runs that wait for an operator or a lock are not "
+            + "active, and neither is a run that has yielded its lock to this runbook. Jobs have `watch.concurrent_jobs` "
+            + "instead, unless `concurrent_runs` is written.²"
 
         func answer(to start: TriggeredStart) -> Answer {
+            guard let shared = start.under(.concurrency) else {
+                return self.answer(
+                    to: start.counting([.schedule]),
+                    limit: start.settings.concurrentJobs,
+                    of: "scheduled"
+                )
+                .named(Self.jobName)
+            }
+            return self.answer(to: shared, limit: start.settings.concurrentRuns, of: "triggered")
+        }
+
+        private func answer(to start: TriggeredStart, limit: Int, of kind: String) -> Answer {
             let busy = start.runs { start.runs[$0].ended == nil && start.runs[$0].person == nil }.filter { run in
                 // An approved run may take a slot that was offered to it.
                 let kept = run.slotReservedUntil ?? (start.isApproved ? nil : run.slotOfferedUntil)
                 return !run.isWaiting && !start.borrows(from: run) || kept.map { start.now < $0 } == true
             }
             let count = busy.count + start.starting.count
-            let (limit, kind) =
-                self == .jobs
-                ? (start.settings.concurrentJobs, "scheduled") : (start.settings.concurrentRuns, "triggered")
             guard count >= limit else { return .pass }
             let names = busy.isEmpty ? "" : " (\(busy.ids))"
             return .wait(

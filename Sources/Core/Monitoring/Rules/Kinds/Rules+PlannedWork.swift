@@ -13,7 +13,8 @@ extension Rules {
 
         func answer(to start: TriggeredStart) -> Answer {
             guard let freeze = start.freeze else { return .pass }
-            return .wait(freeze.text, until: .unknown)
+            let remedy = start.outageStart == nil ? "" : ". To lift the freeze: \(freeze.remedy)"
+            return .wait(freeze.text + remedy, until: .unknown)
         }
 
         func answer(to command: PendingCommand) -> Answer {
@@ -27,7 +28,7 @@ extension Rules {
 
         func answer(to start: TriggeredStart) -> Answer {
             if let silence = start.holds.silence(of: start.runbook.name, in: start.inventory, at: start.now) {
-                return .wait(silence.text(at: start.now), until: .unknown)
+                return .wait(silence.text(at: start.now) + start.manualRepair, until: .unknown)
             }
             guard let window = start.maintenance.opening(for: start.runbook.name, at: start.now) else { return .pass }
             return .wait(window.text(at: start.now), until: .at(window.until))
@@ -100,11 +101,14 @@ extension Rules {
         let name = "fresh health"
         let text =
             "A condition waits until its nodes have been probed again: after a hold or a window, and if those that "
-            + "are down have passed their latest probe."
+            + "are down have passed their latest probe. `repair_service` also waits for a process that is still starting."
 
         func answer(to start: TriggeredStart) -> Answer {
             if start.cause.isCondition, let node = start.recoveringNode {
                 return .wait("\(node) has passed its latest probe", until: .soon, isForSubject: true)
+            }
+            if case .waiting(let reason)? = ServiceRepair(start)?.verdict {
+                return .wait(reason, until: .soon, isForSubject: true)
             }
             let (planned, plan) = (start.nodes.all(.underWork), start.runbook.plan)
             guard start.cause.isCondition, !planned.isEmpty else { return .pass }

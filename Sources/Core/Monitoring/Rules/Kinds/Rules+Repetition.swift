@@ -12,74 +12,42 @@ extension Rules {
         case refusing
         case asking
 
-        var name: String {
-            switch self {
-            case .refusing: "circuit breaker"
-            case .asking: "second start"
-            }
-        }
+        var name: String { self == .refusing ? "circuit breaker" : "second start" }
+        var otherNames: [String] { [self.jobName] }
+        private var jobName: String { self == .refusing ? "circuit breaker for jobs" : "start after a failed job" }
 
         var text: String {
             switch self {
             case .refusing:
                 "A trigger is refused after `brake.refuse_after` runs for the same subject within `brake.within`."
-                    + " Cancelled, denied and unneeded runs that changed nothing do not count."
-            case .asking: "A trigger needs an approval after `brake.ask_after` runs for the same subject."
+                    + " Cancelled, denied and unneeded runs that changed nothing do not count, nor does a job's success."
+            case .asking: "A trigger needs an approval after `brake.ask_after` such runs."
             }
         }
 
         func answer(to start: TriggeredStart) -> Answer {
-            self.answer(after: Self.recentRuns(of: start), start.settings)
-        }
-
-        fileprivate static func recentRuns(of start: TriggeredStart) -> [KnownRun] {
-            let (name, window) = (start.runbook.name, start.settings.breakerWindow)
-            return start.runs {
-                start.now < start.runs[$0].began + window && start.runs[$0].runbook == name
-                    && start.cause.concerns(start.runs[$0])
+            let (settings, isJob) = (start.settings, start.cause.origin == .schedule)
+            let runs = start.runs {
+                start.now < start.runs[$0].began + settings.breakerWindow
+                    && start.runs[$0].runbook == start.runbook.name
+                    && start.runs[$0].origin == start.cause.origin && start.cause.concerns(start.runs[$0])
             }
-            .filter {
-                $0.person == nil
-                    && ($0.hasActed || ![.notNeeded, .cancelled].contains($0.outcome) && !$0.remarks.isDenied)
-            }
-        }
-
-        fileprivate func answer(after runs: [KnownRun], _ settings: MonitorSettings) -> Answer {
-            switch self {
-            case .refusing where runs.count >= settings.startsBeforeRefusing:
-                .refuse(
-                    "the circuit breaker is open: the runbook started \(runs.count.counted("time")) within "
-                        + "\(settings.breakerWindow) (\(runs.ids)); an operator must find out why the problem keeps returning"
-                )
-            case .asking where runs.count >= settings.startsBeforeAsking:
-                .ask("it has already started within the last \(settings.breakerWindow) (\(runs.ids))")
-            case .refusing, .asking: .pass
-            }
-        }
-    }
-
-    /// The brake for runs that are meant to repeat, so that only their failures count.
-    enum JobBrake: Rule {
-        case refusing
-        case asking
-
-        var name: String {
-            switch self {
-            case .refusing: "circuit breaker for jobs"
-            case .asking: "start after a failed job"
-            }
-        }
-
-        var text: String {
-            switch self {
-            case .refusing: "A due time is refused after `brake.refuse_after` failed runs within `brake.within`."
-            case .asking: "A due time needs an approval after `brake.ask_after` failed runs."
-            }
-        }
-
-        func answer(to start: TriggeredStart) -> Answer {
-            let failed = Brake.recentRuns(of: start).filter { ![.succeeded, .notNeeded].contains($0.outcome) }
-            return (self == .refusing ? Brake.refusing : .asking).answer(after: failed, start.settings)
+            .filter { $0.hasActed || ![.notNeeded, .cancelled].contains($0.outcome) && !$0.remarks.isDenied }
+            // Jobs are meant to repeat.
+            .filter { !isJob || ![.succeeded, .notNeeded].contains($0.outcome) }
+            let answer: Answer =
+                switch self {
+                case .refusing where runs.count >= settings.startsBeforeRefusing:
+                    .refuse(
+                        "the circuit breaker is open: the runbook started \(runs.count.counted("time")) within "
+                            + "\(settings.breakerWindow) (\(runs.ids)); an operator must find out why the problem keeps "
+                            + "returning\(start.manualRepair)"
+                    )
+                case .asking where runs.count >= settings.startsBeforeAsking:
+                    .ask("it has already started within the last \(settings.breakerWindow) (\(runs.ids))")
+                case .refusing, .asking: .pass
+                }
+            return answer.named(isJob ? self.jobName : self.name)
         }
     }
 
@@ -105,7 +73,8 @@ extension Rules {
             }
             return .wait(
                 "its last \(most.counted("run")) did not fix the problem (\(failed.ids)); "
-                    + "it resumes after a successful manual run, or in \(end.elapsed(since: start.now).rounded)",
+                    + "it resumes after a successful manual run, or in \(end.elapsed(since: start.now).rounded)"
+                    + start.manualRepair,
                 until: .at(end)
             )
         }
@@ -136,72 +105,62 @@ extension Rules {
         }
     }
 
-    enum Cooldown: Rule {
-        case own
-        case general
+    struct Cooldown: RepetitionLimit {
+        private static let ownName = "own cooldown"
 
-        var name: String {
-            switch self {
-            case .own: "own cooldown"
-            case .general: "cooldown"
-            }
-        }
-
-        var text: String {
-            switch self {
-            case .own:
-                "A trigger waits for its own `cooldown`, and for the site's minimum, after the last run for the "
-                    + "same subject."
-            case .general: "A trigger without its own `cooldown` waits for `watch.cooldown`."
-            }
-        }
+        let name = "cooldown"
+        let otherNames = [Self.ownName]
+        let text =
+            "A trigger waits after the last run for the same subject: for its own `cooldown` and the site's minimum, or "
+            + "else for `watch.cooldown`.² During an outage it [asks instead](starts.md#limits-during-an-outage)."
 
         func answer(to start: TriggeredStart) -> Answer {
-            let cooldown: Milliseconds =
-                switch (self, start.cause.cooldown) {
-                case (.own, let own?): max(own, start.settings.minCooldown)
-                case (.own, nil): start.settings.minCooldown
-                case (.general, nil): start.settings.cooldown
-                case (.general, _?): .zero
-                }
+            if let run = start.denialOfOutage {
+                let reason = "run \(run) was denied for this outage\(start.manualRepair)"
+                return .wait(reason, until: .unknown, isForSubject: true)
+            }
+            let own = max(start.cause.cooldown ?? .zero, start.settings.minCooldown)
+            let shared = start.cause.cooldown == nil ? start.under(.cooldown) : nil
+            return self.answer(to: start, own).named(Self.ownName)
+                .or(shared.map { self.answer(to: $0, start.settings.cooldown) } ?? .pass)
+        }
+
+        private func answer(to start: TriggeredStart, _ cooldown: Milliseconds) -> Answer {
             let name = start.runbook.name
             let recent = start.runs {
                 start.now < start.runs[$0].last + cooldown && start.runs[$0].runbook == name
                     && start.cause.concerns(start.runs[$0])
             }
             guard let run = recent.max(by: { $0.last < $1.last }) else { return .pass }
-            let last = run.last
             let hasReturned = start.cause.isCondition && run.outcome == .succeeded && run.hasActed
-            return .wait(
-                (hasReturned ? "the problem is back after a repair: " : "")
-                    + "its last run ended \(start.now.elapsed(since: last).rounded) ago, and its cooldown of "
-                    + "\(cooldown) ends in \((last + cooldown).elapsed(since: start.now).rounded)",
-                until: .at(last + cooldown),
+            let end = run.last + cooldown
+            return self.answer(
+                to: start,
+                because: (hasReturned ? "the problem is back after a repair: " : "")
+                    + "its last run ended \(start.now.elapsed(since: run.last).rounded) ago, and its cooldown of "
+                    + "\(cooldown) ends in \(end.elapsed(since: start.now).rounded)",
+                until: .at(end),
                 isForSubject: true
             )
         }
     }
 
-    enum RateLimit: Rule {
-        case own
-        case general
+    struct RateLimit: RepetitionLimit {
+        private static let ownName = "own rate limit"
 
-        var name: String {
-            switch self {
-            case .own: "own rate limit"
-            case .general: "rate limit"
-            }
-        }
-
-        var text: String {
-            switch self {
-            case .own: "A trigger waits while the runbook has reached its `limit`."
-            case .general: "A trigger waits while all runbooks together have reached `watch.limit`."
-            }
-        }
+        let name = "rate limit"
+        let otherNames = [Self.ownName]
+        let text =
+            "A trigger waits while the runbook has reached its `limit`, or all runbooks together `watch.limit`.² During an "
+            + "outage it [asks instead](starts.md#limits-during-an-outage)."
 
         func answer(to start: TriggeredStart) -> Answer {
-            let (name, isOwn) = (start.runbook.name, self == .own)
+            self.answer(to: start, isOwn: true).named(Self.ownName)
+                .or(start.under(.rate).map { self.answer(to: $0, isOwn: false) } ?? .pass)
+        }
+
+        private func answer(to start: TriggeredStart, isOwn: Bool) -> Answer {
+            let name = start.runbook.name
             guard let limit = isOwn ? start.cause.limit : start.settings.limit,
                 let window = isOwn ? start.cause.limitWindow : start.settings.limitWindow
             else { return .pass }
@@ -216,10 +175,28 @@ extension Rules {
             // A pending start has no time yet, and the limit is checked again once it has one.
             let end: Wait.End =
                 if let first = times.sorted().dropLast(limit - 1).last { .at(first + window) } else { .soon }
-            return .wait(
-                "\(subject) started \(count.counted("time")) within \(window), and \(rule) is \(limit)",
-                until: end
+            return self.answer(
+                to: start,
+                because: "\(subject) started \(count.counted("time")) within \(window), and \(rule) is \(limit)",
+                until: end,
+                // Another subject's outage may still be asked about.
+                isForSubject: start.outageStart != nil && !start.hasOpenLimitQuestion
             )
         }
+    }
+}
+
+/// A limit that takes away a repair's autonomy during an outage, but not the offer to repair.
+protocol RepetitionLimit: Rule {}
+
+extension RepetitionLimit {
+    fileprivate func answer(
+        to start: TriggeredStart,
+        because reason: String,
+        until end: Rules.Wait.End,
+        isForSubject: Bool
+    ) -> Rules.Answer {
+        start.mayAskBeyondLimit
+            ? .ask(reason) : .wait(reason + start.manualRepair, until: end, isForSubject: isForSubject)
     }
 }

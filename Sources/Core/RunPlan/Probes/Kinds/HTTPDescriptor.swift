@@ -25,6 +25,7 @@ extension ProbeDescriptor {
                     "the server refused the probe with status \(status), so its health is unknown; "
                         + "check 'endpoints' in the configuration, or decide with 'healthy'"
                 )
+                facts.setFailure(.refused)
                 return nil
             }
             if !(200...399).contains(status) {
