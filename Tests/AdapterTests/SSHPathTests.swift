@@ -109,7 +109,7 @@ import Testing
     @Test func `a login that runs nothing gives no exit status`() async throws {
         let host = try await Host(login: "echo Use another account.")
         let facts = try await host.probe(["false"])
-        #expect(facts.keys.sorted() == ["problem"])
+        #expect(facts.keys.sorted() == ["failure", "problem"])
         #expect("\(facts)".contains("Use another account."))
         for mode in Self.modes {
             guard case .notSent = try await host.run(host.act("true", mode)).ending else {

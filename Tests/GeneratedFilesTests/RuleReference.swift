@@ -29,9 +29,9 @@ enum RuleReference {
             These rules can keep a run from starting, or a command from being sent. They are checked in this order. \
             The first wait or refusal decides, and otherwise the first that needs an approval. `selfheal why` names the rule, or one of its forms.
 
-            A *repair* is a run that a condition, an alert or a webhook starts. A limit counts only the triggered runs that it applies to.
+            A *job* is a run that a schedule or a webhook with `job: true` starts, and a *repair* any other triggered run. A limit counts only the triggered runs that it applies to.
 
-            | Rule | Effect | Manual run | Schedule | Repair |
+            | Rule | Effect | Manual run | Job | Repair |
             |---|---|---|---|---|
             \(rows.joined(separator: "\n"))
 

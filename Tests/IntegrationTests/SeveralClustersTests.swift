@@ -246,9 +246,12 @@ extension IntegrationTests {
             }
             try await first.writes("[*] switch: delayed")
             #expect(try await site.project.run("unfreeze").status == 0)
-            try await first.writes("Approve the start: waiting")
-            let run = try #require(try await site.runs().first)
-            #expect(run.text == "switch site east west")
+            // Above the panic threshold, 'heal' asks too.
+            try await first.writes("Approve the start: waiting", times: 2)
+            let asked = try await site.runs()
+            let run = try #require(asked.first { $0.text == "switch site east west" })
+            let heal = try #require(asked.first { $0.text == "heal east" })
+            #expect(try await site.project.run("deny", heal.id, "may_it_start", "--as", "ada").status == 0)
             #expect(try await site.project.run("approve", run.id, "may_it_start", "--as", "ada").status == 0)
             try await first.writes("agree: waiting")
             #expect(
@@ -264,7 +267,7 @@ extension IntegrationTests {
             try await second.writes("run \(run.id) holds the lock 'west/cluster'")
             #expect(try await site.project.run("approve", run.id, "agree", "--as", "ada").status == 0)
             try await second.writes("ended as succeeded", times: 2)
-            #expect(try await site.runs().map(\.text) == ["switch site east west", "heal west"])
+            #expect(try await site.runs().map(\.text).sorted() == ["heal east", "heal west", "switch site east west"])
         }
 
         @Test func `commands select a cluster, and name the available ones if it is wrong`() async throws {

@@ -35,16 +35,13 @@ import Testing
         "nc -X 5 -x proxy:1080 %h %p", "sshpass -p hunter2 ssh -W %h:%p gate", "ssh -W other:22 gate", "ssh -W %h:%p",
         "ssh gate nc -x proxy:1080 %h %p", "ssh -W %h:%p $GATE", "ssh -p hunter2 -W %h:%p gate",
     ])
-    func `a host behind any other proxy is listed and left out`(command: String) throws {
-        let sources = [
-            "Host app\nProxyCommand \(command)\nHost direct\nProxyCommand none",
-            "app ansible_ssh_common_args='-o ProxyCommand=\"\(command)\"'\ndirect",
-        ]
-        for source in sources {
-            let imported = try Imported(source)
-            #expect(imported.names == ["direct"] && imported.omissions.count == 2)
-            #expect(!"\(imported.omissions)".contains("hunter2"))
-        }
+    func `a host behind any other proxy is listed, and cannot be reached by mistake`(command: String) throws {
+        let file = try Imported("Host app\nProxyCommand \(command)\nHost direct\nProxyCommand none")
+        #expect(file.names == ["direct"] && file.omissions.count == 2)
+        let inventory = try Imported("app ansible_ssh_common_args='-o ProxyCommand=\"\(command)\"'\ndirect")
+        #expect(inventory.names == ["app", "direct"] && inventory.omissions.count == 1)
+        #expect(try self.route(to: "app", inventory) == "me@unknown-route.invalid:22 me@app:22")
+        #expect(!"\(file.omissions + inventory.omissions)".contains("hunter2"))
     }
 
     @Test func `the SSH arguments of Ansible give the route and the login`() throws {
@@ -61,7 +58,7 @@ import Testing
         #expect(try self.route(to: "a", imported) == "ops@gate.example:22 deploy@a:2222")
         #expect(try imported.node("a").ssh?.jumps?.first?.access.identityFile == "/keys/gate")
         #expect(try self.route(to: "b", imported) == "first@b:22")
-        #expect(imported.names == ["a", "b"])
+        #expect(try self.route(to: "c", imported) == "me@unknown-route.invalid:22 me@c:22")
         #expect(imported.omissions.first?.subject == "SSH option 'Compression'")
     }
 

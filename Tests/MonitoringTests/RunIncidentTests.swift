@@ -21,10 +21,16 @@ import WatchSettings
         var routes: NoticeRoutes
         var changes = OutboxChanges()
 
-        init(channels: String = "chat, sms", before: String = "pause: 1ms", sources: [NoticeSource]? = nil) throws {
+        init(
+            channels: String = "chat, sms",
+            before: String = "pause: 1ms",
+            severity: String = "critical",
+            sources: [NoticeSource]? = nil
+        ) throws {
             let plan = try PlanFixture.plan(
                 """
                 runbook: drill
+                severity: \(severity)
                 steps:
                   - { id: first, \(before) }
                   - id: allow
@@ -76,6 +82,12 @@ import WatchSettings
         #expect(try Drill().pages == ["sms 60", "pager 60"])
         #expect(try Drill(channels: "sms").pages == ["sms 0", "pager 0"])
         #expect(try Drill(sources: [.manual]).pages == ["sms 60", "pager 0"])
+    }
+
+    @Test func `an unanswered question that is not urgent pages only by the site's policy`() throws {
+        #expect(try Drill(severity: "warning").pages == ["pager 60"])
+        let change = "run: { local: true, command: [migrate], effect: changes }, if_failed: allow"
+        #expect(try Drill(before: change, severity: "warning").pages == ["sms 60", "pager 60"])
     }
 
     @Test func `a denial withdraws the pages and ends the incident`() throws {

@@ -64,7 +64,7 @@ import Testing
                 report
                     == {
                         var none = KafkaReport()
-                        (none.problems, none.isSilent) = (report.problems, true)
+                        (none.problems, none.failures, none.isSilent) = (report.problems, report.failures, true)
                         return none
                     }()
             )

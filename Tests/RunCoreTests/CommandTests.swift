@@ -166,7 +166,10 @@ import Testing
 
     @Test(
         arguments: [
-            (CommandReport.Ending.timedOut, "act timed_out: zk1: not done within 1m; it was stopped"),
+            (
+                CommandReport.Ending.timedOut,
+                "act timed_out: zk1: not done within 1m; it was stopped (a longer 'timeout' gives it more time)"
+            ),
             (.notSent(reason: "no key"), "act failed: zk1: not sent: no key"),
             (.stopped, "act failed: zk1: stopped"), (.signalled(name: "TERM"), "act failed: zk1: ended by signal TERM"),
         ]

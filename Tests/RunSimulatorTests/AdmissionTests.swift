@@ -102,8 +102,8 @@ import Testing
 
     @Test func `blast-radius limits and a freeze refuse commands`() throws {
         let limited = try Self.simulate("start", on: "brokers", "cluster: { brokers: 3 }\nguard_rails: { per_run: 2 }")
-        #expect(limited.commands == ["kafka1: start kafka", "kafka2: start kafka"])
-        _ = try limited.entry(.note, "this run has already changed 2 targets")
+        #expect(limited.commands.isEmpty)
+        _ = try limited.entry(.note, "this run would change 3 targets")
         let frozen = try Self.simulate("start", "cluster: { brokers: 3 }\nguard_rails: { freeze_at: 10s }")
         #expect(frozen.commands.isEmpty)
         _ = try frozen.entry(.note, "run 'selfheal unfreeze' to lift the freeze")

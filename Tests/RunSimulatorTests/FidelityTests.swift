@@ -44,7 +44,11 @@ import Testing
 
     @Test(arguments: [
         ("probe: { targets: brokers, tcp: { port: broker } }, timeout: 5s", "probe: 1m", 5),
-        ("run: { targets: '[brokers[0]]', command: [work], effect: changes }, deadline: 10s", "command: 50s", 25),
+        ("run: { targets: '[brokers[0]]', command: [work], effect: changes }, deadline: 10s", "command: 50s", 10),
+        (
+            "run: { targets: '[brokers[0]]', command: [work], effect: changes }, timeout: 1m, deadline: 10s",
+            "command: 50s", 25
+        ),
     ])
     func `no simulated duration exceeds the worst-case bound`(step: String, length: String, seconds: Int) throws {
         #expect(try Self.simulateRun(step, "durations: { \(length) }").duration == .seconds(Int64(seconds)))

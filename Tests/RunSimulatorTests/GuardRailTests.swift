@@ -156,7 +156,7 @@ import Testing
         #expect(result.outcome == .succeeded)
     }
 
-    @Test func `a second failure waits for the cooldown to end`() throws {
+    @Test func `a second failure within the cooldown asks at once`() throws {
         let result = try Self.simulateRun(
             "autonomy: automatic",
             """
@@ -165,28 +165,24 @@ import Testing
             watch: { ask: { from: [role:sre] }, cooldown: 30m, afterwards: 1h }
             """
         )
-        let waiting = try result.entry(.trigger, "delayed: ")
-        #expect(waiting.text.contains("its cooldown of 30m"), "\(waiting.text)")
-        let second = try result.entry(.trigger, "if approved")
-        let end = try result.entry(.end, "succeeded")
-        #expect(second.at.elapsed(since: end.at) >= .minutes(30))
+        let question = try result.entry(.gate, "its cooldown of 30m")
+        #expect(question.at.elapsed(since: try result.entry(.fault, "kafka2").at) < .seconds(30))
     }
 
-    @Test func `the shipped watch scenario recovers twice, with a cooldown in between`() throws {
+    @Test func `the shipped watch scenario recovers twice, and names the cooldown in its second question`() throws {
         let result = try SimulationFixture.run(
             SimulationFixture.plan("zookeeper_quorum_loss"),
             in: SimulationFixture.scenario("quorum_down_watched")
         )
         #expect(result.outcome == .succeeded && result.isSuccessful, "\(result.text)")
         #expect(result.path.filter { $0 == "may_it_start" || $0 == "succeeded" }.count == 4, "\(result.path)")
-        #expect(result.text.contains("3 of 3 kafka_broker nodes, 0 of 3 zookeeper nodes serving"), "\(result.text)")
-        let rests = try result.entry(.trigger, "delayed: ")
-        #expect(rests.text.contains("its cooldown of 30m"), "\(rests.text)")
+        _ = try result.entry(.gate, "Not serving: zk1, zk2, zk3")
+        _ = try result.entry(.gate, "its cooldown of 30m")
         let ends = result.timeline.filter { $0.kind == .end }.map(\.at)
         let starts = result.timeline.filter { $0.text == "fired: zookeeper_quorum_loss starts if approved" }
             .map(\.at)
         #expect(starts.count == 2 && ends.count == 2)
-        #expect(try #require(starts.last).elapsed(since: #require(ends.first)) >= .minutes(30))
+        #expect(try #require(starts.last).elapsed(since: #require(ends.first)) < .minutes(10))
         #expect(result.endedAt == ends.last)
     }
 

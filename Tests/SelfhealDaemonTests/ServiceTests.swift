@@ -127,7 +127,7 @@ import WatchSettings
             return try await RawClient.post(port: service.port, "/webhooks/told", body, headers: headers).text
         }
         for (event, state, answer) in messages {
-            #expect(try await post(event, state, to: first) == answer + "\n")
+            #expect(try await post(event, state, to: first).hasPrefix(answer + "\n"))
         }
         try await first.stop()
         let second = try await Service(directory)
@@ -185,7 +185,7 @@ import WatchSettings
         }
         #expect(try await post(now, signing: "{}").status == 401)
         #expect(try await post(now - 3_600, signing: body).text.contains("check both clocks"))
-        #expect(try await post(now, signing: body).text == "accepted 1, duplicate 0, resolved 0\n")
+        #expect(try await post(now, signing: body).text.hasPrefix("accepted 1, duplicate 0, resolved 0\n"))
         #expect(try await post(now, signing: body).text == "accepted 0, duplicate 1, resolved 0\n")
         #expect(try await RawClient.post(port: service.port, "/webhooks/signed", body).status == 401)
         try await Self.wait(for: ["s"], in: directory)

@@ -16,14 +16,16 @@ import WatchSettings
 
 /// Tests the blast-radius limits, which no runbook can disable.
 @Suite struct BlastRadiusTests {
-    private static func binding(_ effect: String = "restarts") throws -> RunBinding {
+    /// Unless it `isCertain`, its targets are computed, so that the limits count them only as they are changed.
+    private static func binding(_ effect: String = "restarts", isCertain: Bool = false) throws -> RunBinding {
+        let targets = isCertain ? "nodes" : "\"nodes.filter(n, run.elapsed >= duration('0s'))\""
         let plan = try PlanFixture.plan(
             """
             runbook: all
             targets: { nodes: { role: node } }
             steps:
               - id: act
-                run: { targets: nodes, expect_targets: 1..9, command: ["true"], effect: \(effect) }
+                run: { targets: \(targets), expect_targets: 1..9, command: ["true"], effect: \(effect) }
                 timeout: 20s
             """
         )
@@ -140,6 +142,22 @@ import WatchSettings
         let driven = try await self.drive(try Self.binding(), BlastRadiusLimits(perRun: 2))
         #expect(driven.sent == ["n1", "n2"])
         #expect(driven.refused == ["this run has already changed 2 targets, and the blast-radius limit per run is 2"])
+    }
+
+    @Test(arguments: [
+        (BlastRadiusLimits(perRun: 3), "this run would change 4 targets, and the blast-radius limit per run is 3"),
+        (
+            BlastRadiusLimits(perDomain: 1),
+            "this run would change 2 targets in north/a, and the blast-radius limit per failure domain is 1"
+        ),
+        (BlastRadiusLimits(perRun: 4), nil),
+    ])
+    func `a run that is certain to exceed a limit changes nothing`(
+        limits: BlastRadiusLimits,
+        reason: String?
+    ) async throws {
+        let driven = try await self.drive(try Self.binding(isCertain: true), limits)
+        #expect(driven.sent.count == (reason == nil ? 4 : 0) && driven.refused.first == reason)
     }
 
     @Test func `a run has a lower limit per failure domain`() async throws {

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
 # Simulates the daemon: it monitors the ensemble, a trigger fires, an operator approves, and the quorum is restored. The
-# quorum is lost again ten minutes later. The daemon reports that the runbook is in its cooldown, and asks again when
-# the cooldown ends.
+# quorum is lost again ten minutes later. The runbook is still in its cooldown, so the daemon asks again at once, and says
+# that the problem is back.
 scenario: quorum_down_watched
 title: A quorum is lost, restored, and lost again within the cooldown
 

@@ -25,7 +25,8 @@ package enum MessageSignature {
         SHA256.hash(data: Array(expected.utf8)) == SHA256.hash(data: Array(given.utf8))
     }
 
-    private static func code(of message: [UInt8], key: Secret<String>) -> String {
+    /// Returns the hexadecimal HMAC of a message.
+    package static func code(of message: [UInt8], key: Secret<String>) -> String {
         HMAC<SHA256>.authenticationCode(for: message, using: SymmetricKey(data: Array(key.reveal().utf8)))
             .map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }

@@ -141,7 +141,7 @@ extension Decision {
 extension Action {
     fileprivate var essence: Action {
         var same = self
-        same.timeout = .zero
+        (same.timeout, same.checkTime) = (.zero, .zero)
         return same
     }
 

@@ -236,6 +236,8 @@ package struct Timeline: Sendable {
             (self.toleratedFailure, self.isRolledBack) = (summary.toleratedFailure, summary.isRolledBack)
             return summary.lines.map { Line(at: at, weight: summary.isRemarkable ? .alarm : .detail, text: $0) }
         case .paused(let report):
+            // Such a run has sent no change, and there is nothing to retry.
+            self.hasChanged = self.hasChanged && !report.pauses.contains { $0.cause == .obsolete }
             let head = report.occasion == .began ? "paused" : "still paused"
             return [Line(at: at, weight: .alarm, text: "\(head): \(report.text). \(report.remedy(for: self.run))")]
         case .reused(let block, nil, let reason) where block.turn != nil:

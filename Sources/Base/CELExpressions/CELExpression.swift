@@ -99,6 +99,13 @@ package struct CELExpression: Sendable {
         return checker.check(self.root, expecting: expected)
     }
 
+    /// Returns the ranges of the comparisons that order two strings.
+    package func textOrderings(in environment: CELEnvironment) -> [Range<Int>] {
+        var checker = CELChecker(environment: environment, text: self.text, slotCount: self.slotCount)
+        _ = checker.check(self.root, expecting: nil)
+        return checker.textOrderings
+    }
+
     /// Evaluates the expression to a value, which may be unknown.
     ///
     /// A prior check is not required: an ill-typed expression throws. Each node visited, and each element or 16 bytes

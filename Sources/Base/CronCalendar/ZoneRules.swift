@@ -82,6 +82,12 @@ package struct ZoneRules: Hashable, Sendable {
         }
     }
 
+    /// Returns each offset within a span, with the time from which it holds.
+    package func periods(in span: ClosedRange<Int64>) -> [(start: Int64, offset: Int64)] {
+        [(span.lowerBound, self.offset(at: span.lowerBound))]
+            + self.changes(from: span.lowerBound + 1, through: span.upperBound).map { ($0.at, $0.after) }
+    }
+
     /// Returns the offsets and clock changes around a span of civil time.
     func stretch(from begin: Int64, through end: Int64) -> Stretch {
         Stretch(

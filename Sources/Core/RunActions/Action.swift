@@ -67,6 +67,8 @@ package struct Action: Hashable, Sendable {
     package var effectClass: EffectClass
     package var repeating: RepeatPolicy
     package var timeout: Milliseconds
+    /// The time for `verify`, and for the target's return to service.
+    package var checkTime: Milliseconds
     package var setting: Setting
     /// The number of bytes kept of each stream.
     package var outputLimit: Int
@@ -124,7 +126,7 @@ package struct Action: Hashable, Sendable {
         self.summary = summary
         self.effectClass = effectClass
         self.repeating = repeating
-        self.timeout = timeout
+        (self.timeout, self.checkTime) = (timeout, timeout)
     }
 }
 

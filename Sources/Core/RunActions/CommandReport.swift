@@ -39,6 +39,8 @@ package struct CommandReport: Hashable, Sendable {
     package var hasHostRebooted = false
     /// The cause of the pause that kept it from being sent, after which it is decided again; `nil` if there is none.
     package var deferredBy: PauseCause?
+    /// Whether a job waits for the hold of another run, which it does only for a limited time.
+    package var isHeldByRun = false
     /// Whether a guard rail kept the command from being sent.
     package var isRefusedByGuardRail = false
     /// The nodes that it takes down and the run must see back, because they served until an earlier run left them down.

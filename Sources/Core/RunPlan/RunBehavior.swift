@@ -19,6 +19,10 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
     case exposesAllRunFields
     /// A value is not sent if it has an unknown element or masking has changed it.
     case refusesDamagedValues
+    /// A `key=value` line of output loses its enclosing quotes, and the comment after them.
+    case unquotesOutputs
+    /// In an argument or an environment variable, `stdout` loses its last newline.
+    case trimsOutputInArguments
     /// An output or a response body that was cut is unknown to expressions.
     case treatsCutOutputAsUnknown
 
@@ -64,6 +68,10 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
     case countsDependentUnits
     /// An approval gets a journaled forecast of what follows it.
     case forecastsGates
+    /// A job waits for another run's hold for a limited time, and fails at a step whose targets are all left stopped.
+    case letsJobsMeetPlannedWork
+    /// A manual run with an approval before its first change waits beside others, and then takes its turn.
+    case queuesRequests
     /// A triggered run waits for the blast-radius limit on nodes changed together, instead of failing.
     case waitsForBlastRadius
     /// A manual run, or one that has sent a change, waits for an active hold instead of failing.
@@ -131,6 +139,8 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
     case limitsListOfStepsNotUndone
     /// Texts name steps by their titles or in words, instead of by their ids and keys.
     case namesStepsInWords
+    /// The reason of a command that has timed out names the key that sets the time.
+    case namesTimeoutKey
     /// A failure quotes the last line of output that states a cause, instead of the very last line.
     case quotesCauseOfFailure
     /// A failure also quotes the first marked error near its cause.
@@ -199,9 +209,14 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
         case .keepsDrains: (.fifth, .newest)
         case .keepsGuards: (.fifth, .newest)
         case .keepsStopsAfterIrreversibleSteps: (.fifth, .newest)
+        case .letsJobsMeetPlannedWork: (.fifth, .newest)
         case .namesDownTargets: (.fifth, .newest)
+        case .namesTimeoutKey: (.fifth, .newest)
+        case .queuesRequests: (.fifth, .newest)
         case .rechecksEveryStop: (.fifth, .newest)
         case .showsLaterStepsToUndos: (.fifth, .newest)
+        case .trimsOutputInArguments: (.fifth, .newest)
+        case .unquotesOutputs: (.fifth, .newest)
         case .usesCorrectedMonitors: (.fifth, .newest)
         }
     }

@@ -81,6 +81,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var triggerFacts: [String: [String: Fact]]?
     /// The needs of its gates that the people configured at its start cannot meet, or `nil` if there are none.
     package var approverShortages: [ApproverShortage]?
+    /// The reason that a request has started again as this run, which its approvers are told; `nil` for any other run.
+    package var restartReason: String?
 
     package init(
         run: RunID,
@@ -132,7 +134,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
             revision: self.revision,
             monitorInterval: self.monitorInterval,
             triggerFacts: self.triggerFacts,
-            approverShortages: self.approverShortages
+            approverShortages: self.approverShortages,
+            restartReason: self.restartReason
         )
         let values = try JSONEncoding.encode(rest).members ?? []
         var members = values.map { (name: $0.name, bytes: $0.value.canonicalBytes) }
@@ -171,6 +174,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let monitorInterval: Milliseconds?
         let triggerFacts: [String: [String: Fact]]?
         let approverShortages: [ApproverShortage]?
+        let restartReason: String?
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -193,6 +197,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case monitorInterval = "monitorInterval"
             case triggerFacts = "triggerFacts"
             case approverShortages = "approverShortages"
+            case restartReason = "restartReason"
         }
     }
 
@@ -227,6 +232,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case monitorInterval = "monitorInterval"
         case triggerFacts = "triggerFacts"
         case approverShortages = "approverShortages"
+        case restartReason = "restartReason"
     }
 }
 

@@ -15,6 +15,8 @@ package struct ImportedInventory: Hashable, Sendable {
     /// The parts of the source that the configuration does not contain, in the order found.
     package private(set) var omissions: [Omission] = []
     private var reported: Set<Omission> = []
+    /// The first value for which a host was left out or has no route, with that consequence.
+    package private(set) var firstLoss: String?
 
     /// Lists a part that was not converted, once even if it applies to many hosts.
     mutating func omit(_ subject: String, at place: SourceLine, because reason: String) {
@@ -22,6 +24,12 @@ package struct ImportedInventory: Hashable, Sendable {
         if self.reported.insert(omission).inserted {
             self.omissions.append(omission)
         }
+    }
+
+    /// Lists a variable without which a host cannot be reached.
+    mutating func omit(_ subject: String, at place: SourceLine, because reason: String, so consequence: String) {
+        self.omit(subject, at: place, because: reason)
+        self.firstLoss = self.firstLoss ?? "\(place): \(subject) cannot be imported, so \(consequence)"
     }
 
     /// Lists options of an `ssh` command by their names.
@@ -88,6 +96,9 @@ package struct SSHLogin: Hashable, Sendable {
 package struct JumpHost: Hashable, Sendable {
     /// The maximum number of jump hosts that the configuration allows for one node.
     static let limit = 3
+
+    /// Stands in for a route that cannot be converted; no name under `.invalid` resolves, so no command takes it.
+    static let unknown = JumpHost(address: "unknown-route.invalid")
 
     package var address: String
     package var login = SSHLogin()

@@ -2,13 +2,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunPlan
-import RunVocabulary
+package import RunVocabulary
 
-/// The facts about a site's roles that `check` and `verify` use.
+/// The facts about a site's roles and its brake that `check` and `verify` use.
 package struct ConfiguredRoles: Sendable {
     /// The number of nodes that `check` and `verify` give a role without a configuration.
     package static let assumedSize = 3
 
+    /// The number of repairs within a time after which the circuit breaker refuses more.
+    package typealias Brake = (runs: Int, window: Milliseconds)
+
+    package var brake: Brake = (2, .minutes(60))
     var traits: [RoleTraits] = []
     /// The size of each role in the smallest cluster in which it can be rolled.
     package private(set) var sizes: [String: Int] = [:]
@@ -27,6 +31,7 @@ package struct ConfiguredRoles: Sendable {
     /// Whether they can change the warnings about a plan.
     package func affects(_ plan: Plan) -> Bool {
         self.traits.contains(where: \.hasQuorum) || plan.states.contains(where: \.state.action.mayTakeDownSeveral)
+            || self.brake != Self().brake && plan.alerts?.contains { $0.kind == .webhook } == true
     }
 }
 

@@ -147,6 +147,7 @@ extension Diagnostic {
             case "times": "the schedule already defines how often it fires"
             case "same": "'same' lists the labels that must be equal in two alerts or webhooks"
             case "identified_by", "resolved_when": "it describes the payload of a webhook; remove it from this trigger"
+            case "job": "a schedule is always a job, and a condition or an alert is always a repair; remove it"
             case "timezone", "catch_up": "it applies only to a schedule, such as 'cron: \"30 3 * * sun\"'"
             default: "a \(trigger == "cron" ? "schedule" : "condition") has no labels; only alerts and webhooks do"
             }

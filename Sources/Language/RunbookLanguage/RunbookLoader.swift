@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import CronCalendar
+package import RunPlan
 package import RunbookSource
 package import RunbookYAML
 
@@ -20,12 +22,19 @@ package struct RunbookLoader: Sendable {
     /// It returns `true` if that cannot be checked.
     package let knowsZone: @Sendable (String) -> Bool
 
+    /// Returns the rules of a time zone, or `nil` where no plan is run.
+    package var zoneRules: @Sendable (String) -> ZoneRules? = { _ in nil }
+
     package init(
         knowsZone: @escaping @Sendable (String) -> Bool = { _ in true },
         _ file: @escaping @Sendable (String) -> SourceFile?
     ) {
         self.file = file
         self.knowsZone = knowsZone
+    }
+
+    package func zone(named name: String) -> PlanZone? {
+        self.zoneRules(name).map { PlanZone(name: name, periods: $0.periods(in: PlanZone.span)) }
     }
 
     /// Finds nothing.

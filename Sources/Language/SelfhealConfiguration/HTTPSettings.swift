@@ -13,10 +13,21 @@ package struct HTTPSettings: Hashable, Settings {
         case token(Secret<String>)
         /// An HMAC-SHA256 of the timestamp and the body, as in our outgoing webhooks.
         case signature(Secret<String>)
+        /// The signature or the token of a Git server, in that server's own header.
+        case forge(Forge, Secret<String>)
         /// No authentication.
         ///
         /// It must be requested explicitly, and is allowed only on loopback.
         case open
+    }
+
+    package enum Forge: String, Hashable, Sendable, CaseIterable {
+        case github
+        case gitea
+        case gitlab
+
+        /// The key of the configuration that has its secret.
+        var secretKey: String { self == .gitlab ? "token" : "signing_key" }
     }
 
     package struct Webhook: Hashable, Sendable {
@@ -99,6 +110,11 @@ extension KeyTable {
                 "signing_key",
                 .text,
                 "A key for signed requests. X-Selfheal-Signature must be 'v1=' and the hexadecimal HMAC-SHA256 of 'TIMESTAMP.BODY'."
+            ),
+            Key(
+                "sender",
+                .word(of: HTTPSettings.Forge.self),
+                "The Git server whose own header is checked instead: the signature of 'github' or 'gitea' with 'signing_key', or the token of 'gitlab' with 'token'."
             ),
             Key(
                 "open",

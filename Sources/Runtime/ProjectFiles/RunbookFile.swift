@@ -13,6 +13,7 @@ import RunbookYAML
 package import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
+import WatchSettings
 
 /// A runbook file with its diagnostics and, if it has no errors, its plan.
 package struct RunbookFile {
@@ -143,7 +144,8 @@ package struct RunbookFile {
         guard let plan = compared.plan, let configuration = loaded.configuration else {
             return self
         }
-        let roles = ConfiguredRoles(configuration.inventory, isComplete: loaded.assumedNodes == 0)
+        var roles = ConfiguredRoles(configuration.inventory, isComplete: loaded.assumedNodes == 0)
+        roles.brake = (configuration.watch.startsBeforeRefusing, configuration.watch.breakerWindow)
         if roles.affects(plan) {
             let again = Self.compile(YAMLDocument.parse(self.file), roles: roles, reading: self.readKnownFile)
             compared.diagnostics = again.variant(for: configuration).diagnostics
@@ -216,6 +218,7 @@ package struct RunbookFile {
     ) -> RunbookFile {
         let called = CalledFiles(read ?? { TextFile.readStored($0) })
         var loader = RunbookLoader(knowsZone: SystemZones.knows) { called.read($0) }
+        loader.zoneRules = { try? SystemZones.rules(of: $0) }
         loader.refusal = ProjectDirectory.refusal
         loader.isOwnEnvironment = ProjectDirectory.isOwnEnvironment
         let checked = CheckedRunbook(document, loader: loader, roles: roles)

@@ -44,7 +44,10 @@ extension Engine {
                 run.person = summary.requestedBy == Self.daemonName.text ? nil : PersonName(summary.requestedBy)
                 run.subject = alerts[summary.id]?.concern
                 run.alert = alerts[summary.id]?.alert
-                run.isScheduled = run.alert?.kind == .cron
+                if let alert = run.alert {
+                    let plan = plans.first { $0.runbook == summary.runbook }
+                    run.isScheduled = alert.kind == .cron || plan?.isJob(for: alert) == true
+                }
                 run.isForCondition = run.person == nil && alerts[summary.id] == nil
                 let given = (try? JSON(parsing: summary.parameters)) ?? .null
                 if run.isForCondition {
@@ -65,6 +68,9 @@ extension Engine {
             // An unreadable run is reported when it is driven.
             let machine = try? await StoredRun(id: runs[index].run, store: self.store).machine()
             runs[index].isAsked = machine?.awaitsStartApproval ?? false
+        }
+        for index in runs.indices where runs[index].person != nil && runs[index].ended == nil {
+            runs[index].isRequest = (try? await self.store.binding(of: runs[index].run))?.isRequest ?? false
         }
         let window = self.configuration.watch.breakerWindow
         for index in runs.indices

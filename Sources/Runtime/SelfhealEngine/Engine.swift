@@ -68,6 +68,8 @@ package final class Engine: Sendable {
     let heldRuns = Mutex<Set<RunID>>([])
     /// The time at which each run that a limit pauses may continue.
     let limitEnds = Mutex<[RunID: Instant]>([:])
+    /// The reason that a request was cancelled before its first change, until the daemon has started it again.
+    let outdatedRequests = Mutex<[RunID: String]>([:])
     /// The resolved triggers of the runs that wait for a lock, and so have no journal yet.
     let earlyResolutions = Mutex<[RunID: String]>([:])
     let encodingCache = EncodingCache()
@@ -394,15 +396,17 @@ package final class Engine: Sendable {
         let clusters = RunClusters(of: binding)
         let probes = self.probeRunner(for: binding)
         let yielding = YieldingLocks(of: binding, manager: self.locks, observer: observer as? any YieldObserver)
+        let incident = RunIncident(binding, remarks: isFresh ? RunRemarks() : await self.remarks(of: run))
+        let locks: (any LockWaiter)? =
+            yielding ?? RequestTurn(of: binding, hasActed: incident.remarks.hasSentChange, engine: self)
         let (pipeline, receipts) = try await self.pipeline(
             for: binding,
             clusters,
             isFresh: isFresh,
             memory: memory,
             probes: probes,
-            yielding: yielding
+            locks: locks
         )
-        let incident = RunIncident(binding, remarks: isFresh ? RunRemarks() : await self.remarks(of: run))
         let notices = self.notices(of: incident, source: observer as? any RunNoticeSource)
         #if DEBUG
         let log = CrashingLog.around(log.notifying(notices).holding(in: self.holds, for: binding))
@@ -420,7 +424,7 @@ package final class Engine: Sendable {
             probes: binding.follows(.usesCorrectedMonitors)
                 ? CorrectedMonitors(base: probes) { self.configuration.spanningInventory } : probes,
             messenger: self.outbox,
-            observer: PauseObserver(base: observer, engine: self, yielding: yielding),
+            observer: PauseObserver(base: observer, engine: self, locks: locks),
             clock: self.clock,
             secrets: secrets
         )
@@ -454,7 +458,7 @@ package final class Engine: Sendable {
         let confirmation = needsConfirmation ? Task { await self.confirmTrigger(of: run, in: clusters.scope) } : nil
         defer { confirmation?.cancel() }
         let outcome = try await driver.run(history: history, refusal: refusal, prelude: prelude)
-        try await self.locks.releaseLocks(binding.clusterLocks, of: run)
+        try await self.locks.releaseLocks(binding.clusterLocks + binding.turnLocks, of: run)
         await receipts.sweep(by: StoredSweeps(store: self.store), within: Self.sweepTimeout)
         return outcome
     }

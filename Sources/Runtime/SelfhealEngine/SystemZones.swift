@@ -33,7 +33,7 @@ package enum SystemZones {
         )
     }
 
-    private static func rules(of name: String) throws -> ZoneRules {
+    package static func rules(of name: String) throws -> ZoneRules {
         guard name != "UTC" else {
             return .utc
         }

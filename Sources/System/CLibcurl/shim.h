@@ -67,7 +67,10 @@ static inline CURLcode clibcurl_get_long(CURL *easy, CURLINFO name, long *value)
 /// Whether the last transfer has established its TCP connection.
 static inline _Bool clibcurl_is_connected(CURL *easy) {
     curl_off_t time = 0;
-    return curl_easy_getinfo(easy, CURLINFO_CONNECT_TIME_T, &time) == CURLE_OK && time > 0;
+    long count = 0;
+    // libcurl 7.88 sets the time only after the TLS handshake, but counts the connection before it.
+    return (curl_easy_getinfo(easy, CURLINFO_CONNECT_TIME_T, &time) == CURLE_OK && time > 0)
+        || (curl_easy_getinfo(easy, CURLINFO_NUM_CONNECTS, &count) == CURLE_OK && count > 0);
 }
 
 /// Whether libcurl was built to trust both a bundle and a directory of certificate authorities.

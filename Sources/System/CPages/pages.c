@@ -237,6 +237,8 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0479.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0480.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0481.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0482.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0483.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0499.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0500.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0501.md" suffix(, 0,)

@@ -19,3 +19,4 @@ steps:
       script_file: ../scripts/prune-logs.sh
       env: { DAYS: "${{ settings.keep_logs_for }}" }
       effect: changes
+    timeout: 5m

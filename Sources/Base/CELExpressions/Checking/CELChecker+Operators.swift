@@ -70,6 +70,10 @@ extension CELChecker {
         let first = self.type(of: left)
         let second = self.type(of: right)
         if let type = Self.result(of: symbol, first, second) {
+            if [.less, .lessOrEqual, .greater, .greaterOrEqual].contains(symbol), first == .string || second == .string
+            {
+                self.textOrderings.append(node.range)
+            }
             return type
         }
         let types = "\(first.resolved) and \(second.resolved)"

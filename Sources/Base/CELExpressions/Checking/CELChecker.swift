@@ -11,6 +11,8 @@ struct CELChecker {
     private let hasQualifiedNames: Bool
     private let text: String
     var problems: [CELProblem] = []
+    /// The comparisons that order two strings.
+    var textOrderings: [Range<Int>] = []
     /// The types of macro variables by slot.
     var slots: [CELType]
     /// The names of the macro variables in scope, for suggestions.

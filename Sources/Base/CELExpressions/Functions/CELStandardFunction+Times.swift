@@ -19,23 +19,37 @@ extension CELStandardFunction {
             of: { $0 / 1_000_000 % 1_000 },
             { _, nanoseconds in nanoseconds / 1_000_000 }
         ),
+        getter("formatDate", .string) { time, _ in
+            let parts = [(time.date.year, 4), (Int64(time.date.month), 2), (Int64(time.date.day), 2)]
+            let texts = parts.map { String(repeating: "0", count: max(0, $1 - String($0).count)) + String($0) }
+            return .string(texts.joined(separator: "-"))
+        },
     ]
 
-    /// A getter of timestamps, in UTC or a given zone, and perhaps of durations (given in nanoseconds).
     private static func part(
         _ name: String,
         of duration: (@Sendable (Int64) -> Int64)? = nil,
         _ timestamp: @escaping @Sendable (CivilDateTime, Int64) -> Int64
     ) -> CELStandardFunction {
+        self.getter(name, .int, of: duration) { .int(timestamp($0, $1)) }
+    }
+
+    /// A getter of timestamps, in UTC or a given zone, and perhaps of durations (given in nanoseconds).
+    private static func getter(
+        _ name: String,
+        _ result: CELType,
+        of duration: (@Sendable (Int64) -> Int64)? = nil,
+        _ timestamp: @escaping @Sendable (CivilDateTime, Int64) -> CELValue
+    ) -> CELStandardFunction {
         var overloads: [CELFunctionDeclaration] = [
-            .method(name, [.timestamp], .int), .method(name, [.timestamp, .string], .int),
+            .method(name, [.timestamp], result), .method(name, [.timestamp, .string], result),
         ]
         if duration != nil {
             overloads.append(.method(name, [.duration], .int))
         }
         let atOffset: @Sendable (CELTimestamp, Int64) -> CELValue = { moment, offset in
             let date = CivilDateTime(seconds: moment.seconds + offset)
-            return .int(timestamp(date, Int64(moment.nanoseconds)))
+            return timestamp(date, Int64(moment.nanoseconds))
         }
         return CELStandardFunction(overloads, atOffset: atOffset) { arguments, _ throws(CELEvaluationError) in
             switch arguments[0] {
@@ -63,4 +77,20 @@ extension CELStandardFunction {
     }
 
     static let helpForZone = "use UTC or a fixed offset such as '+01:00'"
+}
+
+extension CELExpression {
+    /// The time zones that it names in literals, other than UTC and fixed offsets.
+    package var namedZones: [(name: String, range: Range<Int>)] {
+        func zones(in node: CELNode) -> [(name: String, range: Range<Int>)] {
+            let inside = node.children.flatMap(zones)
+            guard case .call(let call) = node.kind, call.standard?.atOffset != nil, let zone = call.arguments.first,
+                case .literal(.string(let name)) = zone.kind, zoneOffset(named: name) == nil
+            else {
+                return inside
+            }
+            return inside + [(name, zone.range)]
+        }
+        return zones(in: self.root)
+    }
 }

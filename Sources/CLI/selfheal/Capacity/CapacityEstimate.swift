@@ -28,7 +28,7 @@ struct CapacityEstimate {
     /// The cost of waking up for probes, which stops growing once each wake-up serves several of them.
     private static let wakeUps = (cores: 0.013, halfAtRate: 12.0)
     /// The CPU seconds of one probe, including a plug-in's own process, and a new TLS handshake for `https`.
-    private static let probeSeconds = ["socket": 0.000_113, "http": 0.000_22, "https": 0.002_5, "nagios": 0.003_5]
+    private static let probeSeconds = ["socket": 0.000_113, "http": 0.000_22, "https": 0.005, "nagios": 0.003_5]
     /// This includes the pages of the program that the kernel keeps mapped, which vary by 20 MB.
     private static let baseMegabytes = 62.0
     private static let nodeMegabytes = 0.006_3

@@ -83,6 +83,9 @@ struct ImportCommand: AsyncParsableCommand {
         do {
             inventory =
                 try await self.from == .kafka ? self.brokers() : InventoryFile.convert(self.file(), as: self.from)
+            if let loss = inventory.firstLoss {
+                Terminal.printMessage(loss)
+            }
             if !inventory.omissions.isEmpty {
                 Terminal.printMessage("not converted:" + inventory.omissions.map { "\n  \($0)" }.joined())
             }

@@ -91,6 +91,11 @@ final class ProgressPrinter: RunObserver {
         }
     }
 
+    /// Forgets the run that it has printed so far.
+    func reset() {
+        self.state.withLock { $0 = State() }
+    }
+
     /// Prints a command's last lines if they have no newline.
     private func finishLines(of effect: EffectID, in run: RunID) {
         for isError in [false, true]

@@ -98,8 +98,13 @@ final class RemoteSession: Sendable {
     private func handleUpdate(_ update: RunProgress, _ viewerTasks: inout ViewerTasks) throws -> Bool {
         switch update {
         case .began(let binding, let notice):
+            // A request that starts again is a new run.
+            viewerTasks.asking?.cancel()
+            viewerTasks.stepping?.cancel()
             self.began(binding, notice)
-            viewerTasks.interrupts = self.listenForInterrupts(binding.run)
+            if viewerTasks.interrupts.isEmpty {
+                viewerTasks.interrupts = self.listenForInterrupts()
+            }
             viewerTasks.asking = self.approvals(of: binding.run).start()
             viewerTasks.stepping = TerminalPauses(
                 run: binding.run,
@@ -138,6 +143,7 @@ final class RemoteSession: Sendable {
 
     private func began(_ binding: RunBinding, _ notice: String?) {
         self.machine.withLock { $0 = RunMachine(binding: binding) }
+        self.printer.reset()
         Terminal.printMessage("run \(binding.run): \(binding.plan.title)")
         Terminal.printMessage(
             "the daemon executes this run; Ctrl-C cancels it, and it continues if this terminal closes"
@@ -180,12 +186,14 @@ final class RemoteSession: Sendable {
     /// Installs the signal handlers.
     ///
     /// The first Ctrl-C cancels the run. A second Ctrl-C or SIGTERM detaches from it.
-    private func listenForInterrupts(_ run: RunID) -> [any DispatchSourceSignal] {
+    private func listenForInterrupts() -> [any DispatchSourceSignal] {
         Interrupts.listen {
-            let answer = try? await self.line.send(.cancel(run: run.text, because: "Ctrl-C"))
+            let answer = try? await self.line.send(.cancel(run: self.run.text, because: "Ctrl-C"))
             return "\(answer?.text ?? "the run cannot be cancelled now"); press Ctrl-C again to detach"
         } leave: {
-            "run \(run) continues; follow it with 'selfheal show \(run)', or stop it with 'selfheal cancel \(run)'"
+            let run = self.run
+            return
+                "run \(run) continues; follow it with 'selfheal show \(run)', or stop it with 'selfheal cancel \(run)'"
         }
     }
 }

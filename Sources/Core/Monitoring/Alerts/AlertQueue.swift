@@ -54,6 +54,13 @@ struct AlertQueue: Hashable, Sendable {
         self.nextExpiry = [self.nextExpiry, waiting.expiry(after: limit)].compactMap { $0 }.min()
     }
 
+    /// Gives an alert that waits again its place before those that arrived after it.
+    mutating func moveToFront(_ alert: Alert, for runbook: String) {
+        if let line = self.lines[runbook], let last = line.last, last.accepted.alert == alert {
+            self.lines[runbook] = [last] + line.dropLast()
+        }
+    }
+
     /// Whether a webhook with the same `identified_by` labels and parameters is already waiting.
     func hasEarlierDelivery(of later: Waiting) -> Bool {
         guard later.trigger.identifiedBy != nil, let line = self.lines[later.accepted.runbook] else {

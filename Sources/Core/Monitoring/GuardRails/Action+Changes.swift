@@ -40,7 +40,7 @@ extension Action {
     }
 
     /// Returns the nodes whose holds apply to it: those that it changes, and those that it is known to be about.
-    func concernedNodes(in inventory: Inventory) -> [NodeName] {
+    package func concernedNodes(in inventory: Inventory) -> [NodeName] {
         self.changedNodes(in: inventory).map(\.name) + self.subjects + self.traffic.drained + self.traffic.returned
     }
 }

@@ -217,7 +217,9 @@ package struct Admission: Sendable {
         }
         let isMutual = wait.holder.map { records.wait(self.holdRules.binding.run, for: $0) } == true
         let remark = isMutual ? ", which in turn waits for this run, so one of them must be cancelled" : ""
-        return CommandReport(deferredBy: wait.time == nil ? .hold : .limit, reason: wait.reason + remark)
+        var report = CommandReport(deferredBy: wait.time == nil ? .hold : .limit, reason: wait.reason + remark)
+        report.isHeldByRun = wait.holder != nil && self.holdRules.waitsForRuns
+        return report
     }
 
     /// Returns the report with which the run pauses for a hold, or `nil` if no hold is in the way or the run fails at it.

@@ -28,6 +28,25 @@ extension BlastRadiusLimits {
             : "this run has already changed \(alike.counted("target")) in \(domain), and the blast-radius "
                 + "limit per failure domain is \(most)"
     }
+
+    /// Returns the reason that one run must not change all of these targets, or `nil`.
+    func excess(of targets: [NodeName], in inventory: Inventory) -> String? {
+        if let most = self.perRun, targets.count > most {
+            return
+                "this run would change \(targets.count.counted("target")), and the blast-radius limit per run is \(most)"
+        }
+        let counts = Dictionary(
+            targets.compactMap { inventory[$0].flatMap(Self.domain) }.map { ($0, 1) },
+            uniquingKeysWith: +
+        )
+        guard let most = self.perDomain,
+            let (domain, count) = counts.filter({ $0.value > most }).min(by: { $0.key < $1.key })
+        else {
+            return nil
+        }
+        return
+            "this run would change \(count.counted("target")) in \(domain), and the blast-radius limit per failure domain is \(most)"
+    }
 }
 
 extension SharedBlastRadiusLimits {

@@ -47,12 +47,13 @@ package enum PlanGuards {
                     + "would be down"
             )
         }
-        if binding.plan.hasSchedule, let limits = watch.touch.unattended.text,
+        if binding.plan.alerts?.contains(where: \.isJob) == true, let limits = watch.touch.unattended.text,
             preview.steps.contains(where: {
                 $0.state.action.acting.map { $0.effect.isMutating && ![.changes, .starts].contains($0.effect) } == true
             })
         {
-            lines.append("if scheduled, \(limits), not counting the effects 'changes' and 'starts' for the defaults")
+            let start = binding.plan.hasSchedule ? "if scheduled" : "as a job"
+            lines.append("\(start), \(limits), not counting the effects 'changes' and 'starts' for the defaults")
         }
         if binding.plan.hasRepairTriggers, let limits = watch.touch.unattended.text {
             let unless = binding.plan.isForMassFailure ? " without approval" : ""

@@ -15,7 +15,7 @@ package struct HoldRules: Sendable {
     /// A hold that is in the way of a command.
     package struct Conflict: Sendable {
         let hold: Hold
-        let node: NodeName
+        package let node: NodeName
         package let text: String
     }
 
@@ -29,6 +29,11 @@ package struct HoldRules: Sendable {
 
     package var origin: Rules.Origin {
         if !self.isTriggered { .manual } else if self.binding.isScheduled == true { .schedule } else { .repair }
+    }
+
+    /// Whether it is a job, which waits for the holds of other runs also before its first change.
+    package var waitsForRuns: Bool {
+        self.origin == .schedule && self.binding.follows(.letsJobsMeetPlannedWork)
     }
 
     /// Returns the holds on the nodes that the run may change, each with one of those nodes.
@@ -127,6 +132,23 @@ extension RunBinding {
             }
         }
         return nodes
+    }
+
+    /// Returns the targets that a schedule leaves out: those stopped on purpose that it neither starts nor gets as a parameter.
+    package func stoppedTargets(under holds: [Hold], at moment: Instant) -> [NodeName] {
+        let stopped = holds.filter { !$0.isActive(at: moment) && ($0.isIntended == true || $0.isStandby == true) }
+        guard self.plan.skipsHeld != true, !stopped.isEmpty else {
+            return []
+        }
+        var (targets, started): (Set<NodeName>, Set<NodeName>) = ([], [])
+        for step in PlanPreview(of: self).steps {
+            guard let effect = step.state.action.acting?.effect else { continue }
+            targets.formUnion(step.targets?.candidates ?? [])
+            started.formUnion(effect == .starts && !step.isUndo ? step.targets?.candidates ?? [] : [])
+        }
+        let given = self.parameters.values.map { NodeName($0.text) }
+        let kept = started.union(self.parameterNodes + given)
+        return targets.intersection(stopped.flatMap(\.nodes)).subtracting(kept).sorted()
     }
 
     package func mayChange(anyOf nodes: Set<NodeName>) -> Bool {

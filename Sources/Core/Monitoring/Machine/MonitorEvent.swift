@@ -45,7 +45,7 @@ package enum MonitorEvent: Hashable, Sendable {
     case runSettled(RunID, at: Instant)
     /// An operator requests a run.
     ///
-    /// `isAnyway` allows it while another run of the runbook is active.
+    /// `isAnyway` allows it while another run of the runbook is active, and `isRequest` beside requests with other values.
     case asked(
         RunID,
         runbook: String,
@@ -54,6 +54,7 @@ package enum MonitorEvent: Hashable, Sendable {
         locks: [String] = [],
         parameters: [String: Fact] = [:],
         incident: String? = nil,
+        isRequest: Bool = false,
         at: Instant
     )
     /// The load queries returned.
@@ -74,7 +75,7 @@ package enum MonitorEvent: Hashable, Sendable {
             .runEnded(_, _, _, _, let at), .runSettled(_, let at), .clockWasSet(_, let at),
             .holdsChanged(_, let at), .inspected(_, _, let at), .runChanged(_, _, let at), .raised(_, _, _, _, let at),
             .cleared(_, _, let at),
-            .asked(_, _, _, _, _, _, _, let at), .froze(_, let at),
+            .asked(_, _, _, _, _, _, _, _, let at), .froze(_, let at),
             .thawed(_, let at):
             at
         case .loadRead(let reading): reading.at
@@ -134,9 +135,11 @@ package struct Launch: Hashable, Sendable {
     ///
     /// The event that reports the start must repeat it.
     package var subject: String?
+    /// Whether a schedule or the webhook of a job has requested it.
+    package var isJob = false
     /// The incident of its problem, under which its notifications are sent.
     package var incident: String?
-    /// The nodes that it leaves to the runs whose lock it borrows.
+    /// The nodes that it leaves to the runs whose lock it borrows, or that a job finds stopped on purpose.
     package var leftOut: [NodeName] = []
     /// The subject and the harm that it is started for, in a few words.
     package var headline: String?
@@ -324,6 +327,8 @@ package struct KnownRun: Hashable, Sendable {
     package var isScheduled = false
     /// The operator who requested it, or `nil` if a trigger started it.
     package var person: PersonName?
+    /// Whether it is a manual run that takes turns with the other requests of its runbook.
+    package var isRequest = false
     /// Whether the run was resumed after a daemon restart.
     package var isResumed = false
     /// Whether operators were notified that it is in doubt.

@@ -278,7 +278,7 @@ extension MonitorMachine {
     private mutating func hold(_ waiting: AlertQueue.Waiting, _ wait: Rules.Wait, isExcused: Bool) {
         let name = waiting.accepted.runbook
         let (runbook, key) = (self.runbooks[self.position(of: name)], self.problem(of: waiting))
-        if self.isSilenced(key) || isExcused || self.isQuietJob(waiting) {
+        if self.isSilenced(key) || isExcused || self.isQuietJob(waiting, wait) {
             self.problems.obstruct(key, .delayed, wait.reason)
         } else if self.problems.wait(
             key,

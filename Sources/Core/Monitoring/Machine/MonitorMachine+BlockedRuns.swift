@@ -13,12 +13,15 @@ extension MonitorMachine {
     /// Lets the trigger of a repair fire again if the rules have kept its run from changing anything, or if the run was
     /// an offer that got no answer.
     mutating func restoreTrigger(ofBlocked id: RunID, for attempts: [Problem.Key], lastSeen: Instant? = nil) {
-        guard let run = self.runs.last(where: { $0.run == id }), run.origin == .repair,
+        guard let run = self.runs.last(where: { $0.run == id }),
+            run.origin == .repair || run.origin == .schedule && run.wasOnlyOffered,
             run.outcome == .cancelled
                 ? run.wasOnlyOffered && !run.remarks.isDenied && !run.isCauseOver : run.remarks.wasBlocked,
             let index = self.runbooks.firstIndex(where: { $0.name == run.runbook }),
-            let problem = attempts.first.flatMap({ self.problems.open[$0] }),
-            problem.endedRuns.count < Self.blockedRunLimit
+            // A job's problem closes with a run that was only offered.
+            run.isScheduled
+                || attempts.first.flatMap({ self.problems.open[$0] }).map({ $0.endedRuns.count < Self.blockedRunLimit })
+                    == true
         else {
             return
         }
@@ -31,6 +34,9 @@ extension MonitorMachine {
             )
             accepted.lastSeen = max(run.last, lastSeen ?? run.last)
             self.take([accepted])
+            if run.isScheduled {
+                self.alerts.moveToFront(alert, for: run.runbook)
+            }
         } else {
             self.runbooks[index].restoreFiring(of: id)
         }

@@ -42,10 +42,12 @@ extension MonitorMachine {
         return [job.earliestStart, stop].compactMap { $0 }.max()
     }
 
-    /// Whether it is a due time whose wait needs no notification, because it is routine or its drop will be reported.
-    func isQuietJob(_ job: AlertQueue.Waiting) -> Bool {
-        job.trigger.kind == .cron
-            && (job.trigger.catchUp != .once || self.jobWaits[job.accepted.number]?.blockedSince == nil)
+    /// Whether it is a job whose wait needs no notification, because it is routine or its drop will be reported.
+    func isQuietJob(_ job: AlertQueue.Waiting, _ wait: Rules.Wait) -> Bool {
+        guard job.trigger.kind == .cron else {
+            return job.trigger.isJob && wait.end == .soon
+        }
+        return job.trigger.catchUp != .once || self.jobWaits[job.accepted.number]?.blockedSince == nil
     }
 
     mutating func dropLateJobs() {

@@ -57,6 +57,7 @@ extension MonitorMachine {
         of runbook: String,
         by person: PersonName,
         isAnyway: Bool,
+        isRequest: Bool,
         locking locks: [String],
         with parameters: [String: Fact],
         in incident: String?
@@ -72,13 +73,18 @@ extension MonitorMachine {
                 return own == nil || own == subject
             }
         }
+        if isRequest {
+            let values = parameters.mapValues(\.text)
+            start.otherRequests = others.count(where: \.isRequest)
+            others.removeAll { $0.isRequest && $0.parameters.mapValues(\.text) != values }
+        }
         start.others = (runbook, others, self.starting.keys.contains { $0.runbook == runbook })
         if !isAnyway, let refusal = start.obstacle?.reason {
             self.effects.append(.decline(run, refusal))
             return
         }
         var known = KnownRun(run: run, runbook: runbook, began: self.now)
-        known.person = person
+        (known.person, known.isRequest) = (person, isRequest)
         known.locks = locks
         known.parameters = parameters
         self.remember(known)

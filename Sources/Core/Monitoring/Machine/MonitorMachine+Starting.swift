@@ -217,7 +217,8 @@ extension MonitorMachine {
             parameters: parameters,
             locks: runbook.locks(given: parameters, in: self.inventory).map(\.name),
             question: asked,
-            alert: waiting?.accepted
+            alert: waiting?.accepted,
+            isScheduled: waiting?.trigger.isJob == true
         )
         let need = why.map { "; approval is needed first because \($0)" } ?? ""
         self.decide(runbook.decision(.started, at: self.now, reason + need), by: question)
@@ -231,7 +232,9 @@ extension MonitorMachine {
         )
         launch.headline = self.problems.headline(of: key, self.sightings)
         launch.onEvidence = onEvidence
-        launch.leftOut = self.start(of: runbook, TriggeredStart.Cause(.repair, given: parameters)).leftOut
+        launch.isJob = waiting?.trigger.isJob == true
+        let origin: Rules.Origin = waiting?.trigger.kind == .cron ? .schedule : .repair
+        launch.leftOut = self.start(of: runbook, TriggeredStart.Cause(origin, given: parameters)).leftOut
         if case .condition(let firing) = asker {
             launch.triggerFacts = runbook.conditions.facts(of: firing.place)
         }

@@ -53,6 +53,7 @@ extension MonitorMachine {
                     runbook: start.runbook,
                     locks: beginning.isAsked ? [] : beginning.locks,
                     origin: beginning.isScheduled ? .schedule : .repair,
+                    isWebhook: beginning.alert?.alert.kind == .webhook,
                     question: beginning.question
                 )
             },

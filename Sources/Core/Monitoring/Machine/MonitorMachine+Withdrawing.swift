@@ -94,8 +94,14 @@ extension MonitorMachine {
         }
     }
 
-    /// Returns what can be known of a question about the built-in repair that a previous daemon has asked.
+    /// Returns what can be known of a question that a previous daemon has asked about a job or the built-in repair.
     private func inheritedQuestion(of run: KnownRun) -> OpenQuestion? {
+        if run.isScheduled, let alert = run.alert, let job = self.runbooks.first(where: { $0.name == run.runbook }) {
+            let accepted = AcceptedAlert(number: AcceptedAlert.unstored, runbook: job.name, alert: alert, at: run.began)
+            return job.trigger(for: alert).map {
+                OpenQuestion(about: TriggeredStart.Cause(AlertQueue.Waiting(accepted: accepted, trigger: $0, of: job)))
+            }
+        }
         let runbook = self.runbooks.first { $0.name == run.runbook && $0.isServiceRepair }
         let firing = runbook?.holding.first { $0.parameters["node"] == run.parameters["node"] }
         return firing.map { OpenQuestion(about: TriggeredStart.Cause($0)) }
@@ -103,7 +109,7 @@ extension MonitorMachine {
 
     private mutating func reasonToReplace(_ question: OpenQuestion, at index: Int) -> String? {
         guard let runbook = self.runbooks.first(where: { $0.name == self.runs[index].runbook }),
-            question.isForLimit || runbook.isServiceRepair
+            question.isForLimit || runbook.isServiceRepair || question.cause.origin == .schedule
         else {
             return nil
         }
@@ -113,6 +119,9 @@ extension MonitorMachine {
         }
         var start = firing.map { self.start(of: runbook, for: $0) } ?? self.start(of: runbook, question.cause)
         start.runs.remove(at: index)
+        guard question.cause.origin != .schedule else {
+            return start.obstacle() == nil ? "the reason for its question has ended, so the job needs no approval" : nil
+        }
         if ServiceRepair(start)?.isStop == true, start.objection != question.objection {
             return "its service has been stopped since the question was asked"
         }

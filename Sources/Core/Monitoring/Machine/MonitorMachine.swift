@@ -106,9 +106,9 @@ package struct MonitorMachine: Hashable, Sendable {
         let locks: [String]
         let question: OpenQuestion?
         let alert: AcceptedAlert?
+        let isScheduled: Bool
 
         var isAsked: Bool { self.question != nil }
-        var isScheduled: Bool { self.problems.first?.source == .schedule }
     }
 
     struct Stray: Hashable, Sendable {
@@ -372,12 +372,23 @@ package struct MonitorMachine: Hashable, Sendable {
         case .runSettled(let run, _):
             self.update(run) { $0.isSettled = true }
             self.problems.runSettled(run)
-        case .asked(let run, let runbook, let person, let isAnyway, let locks, let parameters, let incident, _):
+        case .asked(
+            let run,
+            let runbook,
+            let person,
+            let isAnyway,
+            let locks,
+            let parameters,
+            let incident,
+            let isRequest,
+            _
+        ):
             self.asked(
                 for: run,
                 of: runbook,
                 by: person,
                 isAnyway: isAnyway,
+                isRequest: isRequest,
                 locking: locks,
                 with: parameters,
                 in: incident

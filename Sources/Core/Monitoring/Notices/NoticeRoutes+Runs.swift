@@ -19,9 +19,11 @@ extension NoticeRoutes {
         let isFollowed: Bool
         /// The name of the run's cluster, if there are several.
         let label: String?
+        /// Whether that cluster has an outage.
+        let hasOutage: Bool
 
-        package init(isFollowed: Bool = false, label: String? = nil) {
-            (self.isFollowed, self.label) = (isFollowed, label)
+        package init(isFollowed: Bool = false, label: String? = nil, hasOutage: Bool = false) {
+            (self.isFollowed, self.label, self.hasOutage) = (isFollowed, label, hasOutage)
         }
     }
 
@@ -71,7 +73,9 @@ extension NoticeRoutes {
             let delay = self.escalation.delay(of: gate, openedAt: moment, in: run.binding)
             message.isQuiet = delay == .zero ? nil : true
             let rows = run.add(message, to: gate.channels, key: run.key(ofGate: gate.step), &changes)
-            if delay != .zero || run.remarks.hasClosedGate {
+            let isUrgent =
+                !run.isManual || run.remarks.hasSentChange || plan.severity == .critical || daemon?.hasOutage == true
+            if isUrgent, delay != .zero || run.remarks.hasClosedGate {
                 changes.added += self.reminders(of: rows, after: self.escalation.patience(with: gate, openedAt: moment))
             }
         case .gateClosed(let step, let isApproval, _, _):

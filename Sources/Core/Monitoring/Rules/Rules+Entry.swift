@@ -9,8 +9,9 @@ package import WatchSettings
 extension Rules {
     package enum Origin: Sendable, CaseIterable {
         case manual
+        /// A job, which a schedule or a webhook with `job: true` starts.
         case schedule
-        /// A condition, an alert or a webhook.
+        /// A condition, an alert or any other webhook.
         case repair
     }
 

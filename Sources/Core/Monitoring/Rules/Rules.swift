@@ -10,7 +10,7 @@ import WatchSettings
 package enum Rules {
     // swift-format-ignore
     package static let all: [Entry] = [
-        //    Rule                     Manual run Schedule                       Repair  Checked at
+        //    Rule                     Manual run Job                            Repair  Checked at
         Entry(Frozen(),                .yes,      .yes,                          .yes,   [.trigger, .vote, .command, .send]),
         Entry(Connectivity(),          .no,       .alone,                        .alone, [.trigger, .vote, .command]),
         Entry(Window(),                .no,       .yes,                          .yes,   [.trigger, .vote]),

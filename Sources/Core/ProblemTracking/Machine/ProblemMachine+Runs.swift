@@ -11,6 +11,8 @@ package import RunVocabulary
 extension ProblemMachine {
     /// The ended runs that a problem remembers.
     private static let endedRunLimit = 5
+    /// The most nodes that are stored with a run that was rolled back; a larger one is closed only by its own repetition.
+    private static let rolledBackNodeLimit = 200
     /// The problems that ended runs have left, beyond which the oldest is closed.
     static let leftoverLimit = 200
     /// The alerts that await their recovery after a successful run, beyond which the oldest is closed.
@@ -120,6 +122,7 @@ extension ProblemMachine {
             self.leave(.doubt, "it left a command in doubt; see 'selfheal show \(run)'", after: run, of: first)
         } else if let outcome, remarks.isUnremarkable(outcome) {
             self.closeAttempts(like: first, "Run \(run) has succeeded.", hasSucceeded: true)
+            self.closeRollbacks(coveredBy: run, like: first, on: remarks.changedNodes)
             // It also finishes the work of a failed repair whose node the monitor has yet to see up.
             for other in self.problems(of: .trigger) + self.problems(of: .alert)
             where first.work.digest != nil && other.work.digest == first.work.digest && other.work.runs.isEmpty
@@ -164,7 +167,9 @@ extension ProblemMachine {
                 } : nil,
             isDismissed: remarks.isDismissed(outcome) ? true : nil,
             isDiagnosis: outcome == .escalated && !remarks.hasActed && remarks.lastPage != nil ? true : nil,
-            isRepeat: known.isEmpty ? nil : true
+            isRepeat: known.isEmpty ? nil : true,
+            rolledBackOn: remarks.isFailure(outcome) && remarks.isRolledBack
+                && remarks.changedNodes.count <= Self.rolledBackNodeLimit ? remarks.changedNodes.sorted() : nil
         )
         self.open[key]?.work.ended = known.suffix(Self.endedRunLimit - 1) + [ended]
         self.check(key, at: self.now + self.settings.settleTime)
@@ -274,6 +279,19 @@ extension ProblemMachine {
             let left = self.open[key]?.endedRuns.last?.leftBehind
             if hasSucceeded || left == nil || left == self.open[problem.key]?.endedRuns.last?.leftBehind {
                 self.close(key, text)
+            }
+        }
+    }
+
+    /// Closes the failures that were rolled back completely, once their runbook has succeeded on their nodes.
+    private mutating func closeRollbacks(coveredBy run: RunID, like problem: Problem, on nodes: Set<NodeName>) {
+        for other in [Problem.Source.run, .webhook].flatMap(self.problems(of:))
+        where other.key != problem.key && other.key.runbook == problem.key.runbook && other.work.runs.isEmpty
+            && other.obstacle?.kind == .unfixed && !self.starting.contains(other.key)
+        {
+            // Without nodes, only equal parameters show that it is the same work.
+            if let undone = other.endedRuns.last?.rolledBackOn, !undone.isEmpty, nodes.isSuperset(of: undone) {
+                self.close(other.key, "Run \(run) has succeeded on its nodes.")
             }
         }
     }

@@ -127,7 +127,8 @@ extension IncidentNotice {
             command: report.remedy(for: run.binding.run)
         )
         let isHarmless = report.stopped.isEmpty && !ProblemPhrase.dataRisk.occurs(in: report.text)
-        self.init(isHarmless ? .warning : .critical, parts.text, isNew ? .failure : .requested)
+        let isJobsTurn = isNew && run.binding.isScheduled == true && report.isRoutine
+        self.init(isHarmless ? (isJobsTurn ? .info : .warning) : .critical, parts.text, isNew ? .failure : .requested)
         self.isQuiet = isNew && (run.isManual || report.isHarmlessWait || report.pauses.last?.cause == .freeze)
     }
 }

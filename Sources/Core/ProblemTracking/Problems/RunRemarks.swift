@@ -40,6 +40,8 @@ package struct RunRemarks: Hashable, Sendable {
     private(set) var denial: String?
     /// The nodes that it has out of service.
     private(set) var nodesOut: Set<NodeName> = []
+    /// The targets of its changes.
+    private(set) var changedNodes: Set<NodeName> = []
     /// Whether a command or a wait has failed since its first change.
     private var hasFailed = false
     /// The changes without a result, and whether all others were refused or could not be sent.
@@ -76,6 +78,9 @@ package struct RunRemarks: Hashable, Sendable {
             self.hasActed = self.hasActed || action.effectClass.isMutating
             self.openChanges.formUnion(action.effectClass.isMutating ? [action.effect] : [])
             self.hasUndone = self.hasUndone || action.step.isUndo
+            if action.effectClass.isMutating, let target = action.target {
+                self.changedNodes.insert(target)
+            }
         case .notify(let notice) where notice.severity != .info:
             self.lastPage = notice.message
             self.hasPaged = self.hasPaged || !notice.reportsEnding
@@ -139,7 +144,7 @@ package struct RunRemarks: Hashable, Sendable {
         guard outcome == .cancelled, !self.isDenied else {
             return outcome?.isEarly == true && self.isDenied
         }
-        return (self.hasUndone || self.statuses.contains(.undone)) && !self.statuses.contains(.done)
+        return self.isRolledBack
     }
 
     package func isFailure(_ outcome: RunOutcome?) -> Bool {
@@ -169,11 +174,21 @@ package struct RunRemarks: Hashable, Sendable {
         (outcome == .succeeded || outcome == .notNeeded) && self.lastPage == nil && self.stoppedCleanup == nil
     }
 
+    /// Whether one of its changes may have been sent, and not all were refused or deferred.
+    package var hasSentChange: Bool {
+        self.hasActed && !(self.wereAllUnsent == true && self.openChanges.isEmpty)
+    }
+
+    /// Whether it has undone all of its changes.
+    var isRolledBack: Bool {
+        self.leftBehind == nil && self.stoppedCleanup == nil && (self.hasUndone || self.statuses.contains(.undone))
+            && self.statuses.isDisjoint(with: [.done, .halfDone])
+    }
+
     /// Whether its starter has seen the result, and it has changed nothing that concerns anyone else.
     package var concernsOnlyItsStarter: Bool {
-        let isUnchanged = !self.hasActed || self.wereAllUnsent == true && self.openChanges.isEmpty
-        return self.wasSeen
-            && (isUnchanged || self.isAdHoc && self.leftBehind == nil && !self.statuses.contains(.halfDone))
+        self.wasSeen
+            && (!self.hasSentChange || self.isAdHoc && self.leftBehind == nil && !self.statuses.contains(.halfDone))
             && self.stoppedCleanup == nil
     }
 
@@ -183,7 +198,7 @@ package struct RunRemarks: Hashable, Sendable {
             return false
         }
         guard outcome != .cancelled else {
-            return self.hasActed || self.stoppedCleanup != nil
+            return self.hasSentChange || self.stoppedCleanup != nil
         }
         return !self.isUnremarkable(outcome) && !(outcome.isEarly && self.concernsOnlyItsStarter && !self.hasPaged)
     }

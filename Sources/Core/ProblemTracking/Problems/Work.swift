@@ -25,6 +25,8 @@ package struct Work: Hashable, Sendable {
         var isDiagnosis: Bool?
         /// Whether its problem had an earlier run; `nil` means `false`.
         var isRepeat: Bool?
+        /// The nodes that it has changed, if it has failed and undone all of its changes.
+        var rolledBackOn: [NodeName]?
 
         /// Whether it may have left a change half done.
         package var hasFailedHalfway: Bool {
@@ -57,6 +59,7 @@ package struct Work: Hashable, Sendable {
             case isDismissed = "is_dismissed"
             case isDiagnosis = "is_diagnosis"
             case isRepeat = "is_repeat"
+            case rolledBackOn = "rolled_back_on"
         }
     }
 

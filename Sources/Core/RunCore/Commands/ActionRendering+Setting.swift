@@ -23,7 +23,7 @@ extension ActionRendering {
         let extra: NamedValues = target.map { ["target": NodeValue.value(of: $0, in: context)] } ?? [:]
         var setting = Action.Setting(become: self.become(action, on: target, context))
         for template in action.environment ?? [] {
-            guard let variable = context.variable(template.name, template.value, with: extra) else {
+            guard let variable = context.variable(template.name, template.value, with: extra, as: .argument) else {
                 return .refused(
                     context.undetermined("the value of '\(template.name)'", in: [template.value], with: extra)
                 )
@@ -31,7 +31,7 @@ extension ActionRendering {
             setting.environment.append(variable)
         }
         if let template = action.directory {
-            guard let directory = context.outgoingText(of: template, with: extra) else {
+            guard let directory = context.outgoingText(of: template, with: extra, as: .argument) else {
                 return .refused(context.undetermined("the directory", in: [template], with: extra))
             }
             guard directory.hasPrefix("/") else {

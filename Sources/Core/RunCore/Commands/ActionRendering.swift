@@ -88,7 +88,7 @@ package enum ActionRendering {
         case .script(let text, let templates):
             var environment: [Action.Variable] = []
             for template in templates {
-                guard let variable = context.variable(template.name, template.value, with: extra) else {
+                guard let variable = context.variable(template.name, template.value, with: extra, as: .argument) else {
                     return .refused(
                         context.undetermined(
                             action.file == nil ? "the value of '\(template.name)'" : "the path",
@@ -133,14 +133,19 @@ extension RunContext {
     /// Evaluates a value to send, with secrets kept as references.
     ///
     /// Returns `nil` if the value is unknown.
-    func variable(_ name: String, _ template: Template, with extra: NamedValues = [:]) -> Action.Variable? {
-        guard var variable = self.render(name, template, with: extra) else {
+    func variable(
+        _ name: String,
+        _ template: Template,
+        with extra: NamedValues = [:],
+        as role: TextRole = .plain
+    ) -> Action.Variable? {
+        guard var variable = self.render(name, template, with: extra, as: role) else {
             return nil
         }
         guard ReferenceText.occurs(in: variable.value) else {
             return variable
         }
-        let sealed = self.sealing.render(name, template, with: extra)
+        let sealed = self.sealing.render(name, template, with: extra, as: role)
         variable.value = ReferenceText.outgoing(variable.value, sealed: sealed?.value)
         for case (let index, .literal(let text)) in variable.pieces.enumerated() {
             let copy: String? = if case .literal(let copy)? = sealed?.pieces[index] { copy } else { nil }
@@ -149,7 +154,12 @@ extension RunContext {
         return variable
     }
 
-    private func render(_ name: String, _ template: Template, with extra: NamedValues) -> Action.Variable? {
+    private func render(
+        _ name: String,
+        _ template: Template,
+        with extra: NamedValues,
+        as role: TextRole
+    ) -> Action.Variable? {
         var pieces: [Action.Variable.Piece] = []
         var shown = ""
         var hasSecret = false
@@ -171,6 +181,9 @@ extension RunContext {
                 }
                 guard self.uncertainty(of: value) == nil else {
                     return nil
+                }
+                if role == .argument {
+                    value = self.trimmingOutputs(in: value, of: interpolation.expression, with: extra)
                 }
                 pieces.append(.literal(value.text))
                 shown += value.text

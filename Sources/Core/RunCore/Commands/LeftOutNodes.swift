@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Passes over the nodes that an operator or `skip_held` has left out of a run.
+/// Passes over the nodes that an operator, `skip_held` or a schedule has left out of a run.
 extension RunContext {
     /// Returns the targets that remain, or the completion of a step that has none left or must not pass over any.
     func remaining(of targets: [NodeName], at step: StepMachine) -> (nodes: [NodeName], completion: StepCompletion?) {
@@ -17,7 +17,21 @@ extension RunContext {
         if let refusal = self.refusal(toLeaveOut: skipped, at: step) {
             return (nodes, refusal)
         }
-        return (nodes, nodes.isEmpty ? StepCompletion(.skipped, reason: "left out: \(skipped.abbreviatedList)") : nil)
+        guard nodes.isEmpty else {
+            return (nodes, nil)
+        }
+        let skip = StepCompletion(.skipped, reason: "left out: \(skipped.abbreviatedList)")
+        return ([], self.failure(ofLeavingOutAll: skipped) ?? skip)
+    }
+
+    /// Fails a job's step whose targets were all stopped on purpose, because the job would succeed without doing its work.
+    func failure(ofLeavingOutAll nodes: [NodeName]) -> StepCompletion? {
+        guard self.binding.isScheduled == true, self.plan.skipsHeld != true,
+            self.binding.follows(.letsJobsMeetPlannedWork)
+        else {
+            return nil
+        }
+        return StepCompletion(.failed, reason: "all of its targets were stopped on purpose: \(nodes.abbreviatedList)")
     }
 
     /// Whether a loop's element is a node that is left out.

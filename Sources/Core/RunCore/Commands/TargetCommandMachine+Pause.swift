@@ -53,6 +53,16 @@ extension TargetCommandMachine {
             // A cancel does not stop a cleanup or `finally`, which would pause again.
             return self.finish(.refused, reason: "not sent: \(reason)", step, &context)
         }
+        if context.endedPause?.value.hasHoldExpired == true, cause == .hold,
+            case .notSent(let reason)? = self.report?.value.ending
+        {
+            return self.finish(
+                .refused,
+                reason: "not sent, because the job cannot wait longer: \(reason)",
+                step,
+                &context
+            )
+        }
         guard !self.isUndecidedRetry else {
             return self.begin(step, &context)
         }

@@ -22,7 +22,7 @@ extension TargetCommandMachine {
             self.finish(.cancelled, reason: "done, and stopped before it was verified", step, &context)
             return
         }
-        var proof = PendingVerification(act: act, until: context.now + act.value.timeout, doubt: doubt)
+        var proof = PendingVerification(act: act, until: context.now + act.value.checkTime, doubt: doubt)
         if let doubt, act.value.effectClass == .restarts, context.binding.follows(.needsEvidenceOfRestart) {
             guard !self.restartsPod(step, context) else {
                 // Only a new uid shows that a pod was replaced, and the runner has seen none.

@@ -407,6 +407,9 @@ struct TargetCommandMachine: Hashable, Sendable {
                 requestedAt: context.now
             )
             act.traffic = traffic
+            if case .run(let run) = step.planned.state.action, let time = run.checkTime {
+                act.checkTime = time
+            }
             return .action(act)
         }
     }
@@ -439,7 +442,10 @@ struct TargetCommandMachine: Hashable, Sendable {
             self.doubt(held, doubt, step, &context)
         case .exited(let status): self.fail(.failed, reason: act.words(for: status, report, context), step, &context)
         case .signalled(let name): self.fail(.failed, reason: "ended by signal \(name)", step, &context)
-        case .timedOut: self.fail(.timedOut, reason: "not done within \(act.timeout); it was stopped", step, &context)
+        case .timedOut:
+            let key = act.checkTime == act.timeout ? "timeout" : "deadline"
+            let advice = context.binding.follows(.namesTimeoutKey) ? " (a longer '\(key)' gives it more time)" : ""
+            self.fail(.timedOut, reason: "not done within \(act.timeout); it was stopped\(advice)", step, &context)
         case .stopped: self.finish(.cancelled, reason: "stopped", step, &context)
         case .notSent(let reason) where report.isDeferred && !self.isStopping:
             self.unsent += 1
@@ -447,7 +453,9 @@ struct TargetCommandMachine: Hashable, Sendable {
                 context.withdrawDrains(by: step.key, through: self.target)
                 context.track(.notSent(to: self.target, step))
             }
-            context.add(Pause(report.deferredBy ?? .freeze, reason: reason))
+            var pause = Pause(report.deferredBy ?? .freeze, reason: reason)
+            pause.expiresAt = report.isHeldByRun ? context.endOfJobWait : nil
+            context.add(pause)
             self.move(to: .paused(asking: nil), step, &context)
         case .notSent(let reason) where self.isInquiring && !self.isStopping:
             self.resend(reason, step, &context)

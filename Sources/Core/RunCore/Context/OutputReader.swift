@@ -16,9 +16,10 @@ struct OutputReader {
     private let step: String
     private let text: CELValue
     private let document: JSON?
+    private let unquotes: Bool
 
-    init(_ result: CELRecord, of step: String) {
-        self.step = step
+    init(_ result: CELRecord, of step: String, unquotes: Bool) {
+        (self.step, self.unquotes) = (step, unquotes)
         // Under the first rules a cut stream is known, and either stream makes the outputs unknown.
         if case .command(let command)? = (result.source as? ResultFields)?.said, command.step == nil,
             command.report?.value.isOutputCut == true
@@ -38,7 +39,9 @@ struct OutputReader {
         guard case .string(let text) = self.text else {
             return self.text.term.map { .opaque("\($0).\(output.source)") } ?? self.text
         }
-        let found = self.document.map { Self.text(at: output.source, in: $0) } ?? Self.line(output.source, in: text)
+        let found =
+            self.document.map { Self.text(at: output.source, in: $0) }
+            ?? Self.line(output.source, in: text).map { self.unquotes ? Self.unquoted($0) : $0 }
         guard let found else {
             let place =
                 self.document == nil ? "is not JSON and has no line '\(output.source)=…'" : "has no '\(output.source)'"
@@ -76,15 +79,34 @@ struct OutputReader {
         }
         return String(value)
     }
+
+    /// Removes one pair of quotes that encloses a whole value, and a comment after them; escapes stay as they are.
+    private static func unquoted(_ value: String) -> String {
+        guard let quote = value.first, quote == "\"" || quote == "'" else {
+            return value
+        }
+        let inside = value.dropFirst()
+        var isEscaped = false
+        let end = inside.firstIndex { character in
+            defer { isEscaped = !isEscaped && character == "\\" && quote == "\"" }
+            return character == quote && !isEscaped
+        }
+        guard let end, case let rest = inside[end...].dropFirst(),
+            rest.isEmpty || rest.first?.isWhitespace == true && rest.drop(while: \.isWhitespace).first == "#"
+        else {
+            return value
+        }
+        return String(inside[..<end])
+    }
 }
 
 extension CELValue {
     /// Adds declared outputs to one target's result.
-    func adding(_ outputs: [StepOutput]?, of step: String) -> CELValue {
+    func adding(_ outputs: [StepOutput]?, of step: String, unquotes: Bool = true) -> CELValue {
         guard let outputs, case .record(let record) = self else {
             return self
         }
-        let value = OutputReader(record, of: step).record(of: outputs)
+        let value = OutputReader(record, of: step, unquotes: unquotes).record(of: outputs)
         if let source = record.source as? ResponseFields {
             return .record(CELRecord(record.typeName, source: source.adding(.init(DeclaredFields.outputs, value))))
         }
@@ -97,7 +119,7 @@ extension CELValue {
 
 extension PlannedStep {
     func addingOutputs(to result: CELValue) -> CELValue {
-        result.adding(self.state.outputs, of: self.name)
+        result.adding(self.state.outputs, of: self.name, unquotes: self.unquotesOutputs)
     }
 
     func addingOutputs(to results: [CELValue]) -> [CELValue] {

@@ -26,6 +26,7 @@ final class PlannedStep: Hashable, Sendable {
     let choices: [String]
     /// Whether its record has ``DeclaredFields``.
     let hasDeclaredFields: Bool
+    let unquotesOutputs: Bool
     private let guess: EffectGuess?
     /// In a plan of version 0.3.0, the units from which a takedown is inferred, and the effect where they serve no role.
     private let otherUnits: (names: [String], effect: EffectClass)?
@@ -49,6 +50,7 @@ final class PlannedStep: Hashable, Sendable {
         self.isMutating = state.action.effect?.isMutating ?? false
         self.readsAtEntry = state.preparedExpressions.filter { !$0.reads.isEmpty }
         if case .run(let action) = state.action { self.batch = action.batch } else { self.batch = .oneByOne }
+        self.unquotesOutputs = binding.follows(.unquotesOutputs)
         self.guess = state.action.guess
         if case .run(let action) = state.action, let units = action.knownUnits {
             self.otherUnits = (units, action.effect)

@@ -9,7 +9,7 @@ extension RunContext {
     /// Returns the arguments that one word stands for, or `nil` if they cannot be determined.
     func outgoingArguments(of word: Template, with extra: NamedValues) -> [String]? {
         guard let list = word.cel.spreadList else {
-            return self.outgoingText(of: word, with: extra).map { [$0] }
+            return self.outgoingText(of: word, with: extra, as: .argument).map { [$0] }
         }
         let value = self.evaluate(list, with: extra)
         guard !self.isUndecided(value), self.placeholder(for: value) == nil else {
@@ -18,7 +18,9 @@ extension RunContext {
         guard self.uncertainty(of: value) == nil else {
             return nil
         }
-        return value.outgoingArguments(sealed: self.sealedValue(of: list, plain: value, with: extra))
+        return self.trimmingOutputs(in: value, of: list, with: extra).outgoingArguments(
+            sealed: self.sealedValue(of: list, plain: value, with: extra)
+        )
     }
 
     /// Returns the reason that `${{ ...list }}` has no arguments to send, or `nil` for any other word.

@@ -159,7 +159,7 @@ extension RunContext {
     func plainValue(of expression: CELExpression, with extra: NamedValues, _ functions: CELHostFunctions) -> CELValue {
         do {
             let value = try expression.pathTree.evaluate(
-                hostFunctions: functions,
+                hostFunctions: functions.with(zonesOf: self.plan),
                 costLimit: self.pinned.costLimit
             ) { self.value(of: $0, with: extra) }
             return value ?? self.evaluate(expression, among: self.variables(of: expression, with: extra), functions)
@@ -177,7 +177,7 @@ extension RunContext {
         do {
             return try expression.evaluate(
                 CELActivation(variables),
-                hostFunctions: functions,
+                hostFunctions: functions.with(zonesOf: self.plan),
                 costLimit: self.pinned.costLimit
             )
         } catch {

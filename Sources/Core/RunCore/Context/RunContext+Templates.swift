@@ -76,25 +76,33 @@ extension RunContext {
 
     private func render(_ template: Template, _ extra: NamedValues, as role: TextRole) throws(RenderingError) -> String
     {
+        let isArgument = role == .argument
         let role = self.binding.follows(.escapesValuesInURLs) || role == .address ? role : .plain
         if self.guesser != nil, role == .url, self.hasOpaqueAddress(template, extra) {
             return "http://not-simulated.invalid/"
         }
         return try template.render(as: role, isConfigured: self.isConfigured) { expression in
             let value = self.sentValue(of: expression, with: extra)
-            return self.uncertainty(of: value).map { .unknown($0) } ?? value
+            return self.uncertainty(of: value).map { .unknown($0) }
+                ?? (isArgument ? self.trimmingOutputs(in: value, of: expression, with: extra) : value)
         }
     }
 
     /// Whether a value comes only from the runbook's text and the configuration, directly or through `set`.
     func isConfigured(_ expression: CELExpression) -> Bool {
         expression.readsOnly { name in
-            var assigned: [CELExpression] = []
-            for case .set(let values) in self.plan.regions.flatMap(\.states).map(\.action) {
-                assigned += values.filter { $0.name == name }.map(\.value.cel)
-            }
+            let assigned = self.expressions(assignedTo: name)
             return !assigned.isEmpty && assigned.allSatisfy { $0.readsOnly { _ in false } }
         }
+    }
+
+    /// Returns the expressions of all `set` steps for a variable.
+    func expressions(assignedTo name: String) -> [CELExpression] {
+        var assigned: [CELExpression] = []
+        for case .set(let values) in self.plan.regions.flatMap(\.states).map(\.action) {
+            assigned += values.filter { $0.name == name }.map(\.value.cel)
+        }
+        return assigned
     }
 }
 

@@ -89,7 +89,7 @@ extension Obligations {
     /// Adds or renews the obligations of the machines on which a change has had its effect.
     mutating func expectReturns(after change: Change, in lane: TargetCommandMachine, _ context: inout RunContext) {
         let (round, now, hasSucceeded) = (self.rounds.next, context.now, lane.outcome == .succeeded)
-        let time = lane.lastAct.map { max($0.value.timeout, NodeRecord.patience) } ?? NodeRecord.settlingTime
+        let time = lane.lastAct.map { max($0.value.checkTime, NodeRecord.patience) } ?? NodeRecord.settlingTime
         let renewed = self.attribute(change, &context).union(self.dependants(of: change, context))
         // The run holds no node for a local stop, so only the next command for the node ends it.
         let isLocalStop = lane.target == nil && change.effect.takesDown && change.effect != .restarts

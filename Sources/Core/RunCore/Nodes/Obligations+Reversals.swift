@@ -220,7 +220,7 @@ extension Obligations {
             let names = stop.service.map { [$0] } ?? context.inventory.ownServices(of: node)
             if names.compactMap({ context.inventory.command(of: $0, .start, on: node) }).contains(where: act.runs) {
                 context.markStarted(stop)
-                self.expect(around: node.name, within: max(act.timeout, NodeRecord.patience), &context)
+                self.expect(around: node.name, within: max(act.checkTime, NodeRecord.patience), &context)
             }
         }
     }

@@ -14,7 +14,7 @@ package struct Pause: Hashable, Sendable {
     package var offersSkip = false
     /// Whether the question is about the path that a retry takes, so that no answer sends a command.
     var isAboutPath = false
-    /// The time at which the question is withdrawn without an answer.
+    /// The time at which the question is withdrawn without an answer, or a job stops waiting.
     var expiresAt: Instant?
 
     package init(_ cause: PauseCause, by: PersonName? = nil, reason: String) {
@@ -124,6 +124,11 @@ package struct PauseReport: Hashable, Sendable {
         self.stopped.isEmpty && self.pauses.allSatisfy { [.freeze, .hold, .lock, .limit].contains($0.cause) }
     }
 
+    /// Whether it only waits for a limit or a lock, or as a job for another run.
+    package var isRoutine: Bool {
+        self.pauses.allSatisfy { $0.cause.isRoutine || $0.cause == .hold && $0.expiresAt != nil }
+    }
+
     /// Whether the run asks about commands that may all be skipped.
     package var offersSkip: Bool {
         let questions = self.pauses.filter(\.isAboutOneCommand)
@@ -148,6 +153,12 @@ package struct PauseReport: Hashable, Sendable {
         }
         guard !self.pauses.allSatisfy({ $0.cause == .lock }) else {
             return "It continues when the lock is free. To stop: selfheal cancel \(run)"
+        }
+        guard !self.isRoutine else {
+            return "It continues when the other run has moved on. To stop: selfheal cancel \(run)"
+        }
+        guard !self.pauses.contains(where: { $0.cause == .obsolete }) else {
+            return "The run ends without a change"
         }
         guard !self.isOnlyFrozen else {
             return "It continues when the freeze is lifted"

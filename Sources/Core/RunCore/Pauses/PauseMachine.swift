@@ -20,6 +20,8 @@ struct PauseMachine: Hashable, Sendable {
         let answer: Continuation.Kind?
         /// Whether a cancel has ended the pause.
         var isAbandoned = false
+        /// Whether a job has waited for a hold as long as it may.
+        var hasHoldExpired = false
     }
 
     private static let reminderInterval = Milliseconds.minutes(30)
@@ -30,6 +32,7 @@ struct PauseMachine: Hashable, Sendable {
     private let since: Instant
     private var reminders = 0
     private var answer: Continuation.Kind?
+    private var hasHoldExpired = false
 
     init(since: Instant) {
         self.since = since
@@ -92,7 +95,11 @@ struct PauseMachine: Hashable, Sendable {
         guard self.pauses.isEmpty, self.renewals.isEmpty else {
             return nil
         }
-        return Ending(length: context.now.elapsed(since: self.since), answer: self.answer)
+        return Ending(
+            length: context.now.elapsed(since: self.since),
+            answer: self.answer,
+            hasHoldExpired: self.hasHoldExpired
+        )
     }
 
     /// Ends the pause because the run is being cancelled.
@@ -114,9 +121,11 @@ struct PauseMachine: Hashable, Sendable {
     }
 
     private mutating func passTime(_ context: inout RunContext) {
-        self.pauses.removeAll { [now = context.now] in $0.expiresAt.map { now >= $0 } == true }
-        if let expired = self.renewals.first(where: { context.now >= $0.gate.deadline }) {
-            self.fail("the new approval of '\(expired.gate.name)' timed out", &context)
+        let expired = self.pauses.filter { $0.expiresAt.map { context.now >= $0 } == true }
+        self.hasHoldExpired = self.hasHoldExpired || expired.contains { $0.cause == .hold }
+        self.pauses.removeAll(where: expired.contains)
+        if let late = self.renewals.first(where: { context.now >= $0.gate.deadline }) {
+            self.fail("the new approval of '\(late.gate.name)' timed out", &context)
         }
         if context.now >= self.nextReminder {
             // One reminder covers those that were missed while no engine was running.
@@ -188,6 +197,12 @@ struct PauseMachine: Hashable, Sendable {
 extension RunContext {
     var isPaused: Bool {
         self.pause != nil
+    }
+
+    /// The time until which a job waits for another run's hold: its deadline, or an hour if none lies ahead.
+    var endOfJobWait: Instant {
+        let deadline = self.plan.deadline.map { self.startedAt + $0 }
+        return if let deadline, self.now < deadline { deadline } else { self.now + .minutes(60) }
     }
 
     mutating func add(_ pause: Pause) {

@@ -56,6 +56,11 @@ struct LoopMachine: Hashable, Sendable {
         if let refusal = context.refusal(toLeaveOut: leftOut.compactMap(NodeValue.nodeName(of:)), at: step) {
             return refusal
         }
+        if leftOut.count == self.elements.count,
+            let failure = context.failure(ofLeavingOutAll: leftOut.compactMap(NodeValue.nodeName(of:)))
+        {
+            return failure
+        }
         context.work?.value.name(iterationsOf: step.key, self.elements)
         context.track(.loopBegan(step.key, elements: self.elements))
         return self.fill(step, &context)

@@ -27,7 +27,8 @@ extension StepMachine {
         let isWhole = self.state.region == Plan.main
         let idle = reach.idleSteps(among: touches, context)
         let scope = reach.text(touches.filter { !idle.contains($0.state) }, isWhole: isWhole)
-        let message = context.text(of: action.message) + inputs.paragraph + scope
+        let restart = context.binding.restartReason.map { "This request has started again, because \($0).\n" } ?? ""
+        let message = restart + context.text(of: action.message) + inputs.paragraph + scope
         let gate = Gate(
             step: self.key,
             title: state.title ?? state.step.text,

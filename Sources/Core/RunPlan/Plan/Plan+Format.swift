@@ -6,7 +6,10 @@ import CELExpressions
 extension Plan {
     /// The oldest format that can express the plan.
     package var oldestFormat: Int {
-        if self.allSelections.contains(where: { $0.hasService != nil }) {
+        if self.allSelections.contains(where: { $0.hasService != nil }) || self.zones != nil
+            || self.alerts?.contains(where: { $0.job != nil }) == true
+            || self.regions.contains(where: { $0.states.contains(where: \.action.needsFifthFormat) })
+        {
             return 5
         }
         if self.regions.contains(where: { $0.states.contains(where: \.action.needsFourthFormat) })
@@ -44,6 +47,10 @@ extension Plan {
 extension PlanAction {
     fileprivate var callsWithPattern: Bool {
         if case .call(let call) = self { call.parameters.contains { $0.pattern != nil } } else { false }
+    }
+
+    fileprivate var needsFifthFormat: Bool {
+        if case .run(let action) = self { action.checkTime != nil } else { false }
     }
 
     fileprivate var needsFourthFormat: Bool {

@@ -34,6 +34,8 @@ package struct Plan: Hashable, Sendable, Codable {
     package var settings: [PlanSetting]?
     /// The other clusters that its expressions name, or `nil` if there are none.
     package var clusters: [PlanClusterName]?
+    /// The time zones that its expressions name, or `nil` if there are none.
+    package var zones: [PlanZone]?
     package var selections: [Selection] = []
     package var locks: [PlanLock] = []
     package var autonomy: Autonomy = .approve
@@ -120,6 +122,7 @@ package struct Plan: Hashable, Sendable, Codable {
         case parameters = "parameters"
         case settings = "settings"
         case clusters = "clusters"
+        case zones = "zones"
         case selections = "selections"
         case locks = "locks"
         case autonomy = "autonomy"

@@ -120,6 +120,8 @@ package struct PlanAlert: Hashable, Sendable, Codable {
     package var identifiedBy: [String]?
     /// The labels and values that mark a webhook as a recovery; pairs with the same name are alternatives.
     package var resolvedWhen: [Pair]?
+    /// `true` if a webhook requests work and reports no fault; otherwise `nil`.
+    package var job: Bool?
 
     package init(kind: Kind, name: String, labels: [Pair], parameters: [Pair]) {
         self.kind = kind
@@ -127,6 +129,9 @@ package struct PlanAlert: Hashable, Sendable, Codable {
         self.labels = labels
         self.parameters = parameters
     }
+
+    /// Whether its runs follow the rules for jobs, and not those for repairs.
+    package var isJob: Bool { self.kind == .cron || self.job == true }
 
     /// The time zone of a cron trigger.
     package var timezone: String {
@@ -151,5 +156,6 @@ package struct PlanAlert: Hashable, Sendable, Codable {
         case limitWindow = "limitWindow"
         case identifiedBy = "identifiedBy"
         case resolvedWhen = "resolvedWhen"
+        case job = "job"
     }
 }

@@ -22,6 +22,8 @@ package struct RunAction: Hashable, Sendable, Codable {
     package var repeating: RepeatPolicy
     /// Per target and attempt.
     package var timeout: Milliseconds
+    /// Set if ``timeout`` is only a deadline: the time for `verify`, and for the target's return to service.
+    package var checkTime: Milliseconds?
     package var batch: Batch
     package var verify: Verify?
     package var become: BecomeChoice?
@@ -67,6 +69,7 @@ package struct RunAction: Hashable, Sendable, Codable {
         case knownUnits = "knownUnits"
         case repeating = "repeating"
         case timeout = "timeout"
+        case checkTime = "checkTime"
         case batch = "batch"
         case verify = "verify"
         case become = "become"

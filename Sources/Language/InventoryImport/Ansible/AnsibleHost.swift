@@ -47,7 +47,8 @@ struct AnsibleHost {
         self.node = node
     }
 
-    /// Returns `nil` if the address or the route is unknown, because a guess could send commands to another machine.
+    /// A guess could send commands to another machine, so it returns `nil` if the address is unknown, and gives a host with
+    /// an unknown route a jump host that does not exist.
     static func node(
         named host: String,
         _ all: [AnsibleVariable],
@@ -64,14 +65,23 @@ struct AnsibleHost {
             guard let reason = conversion.reasonToOmit(variable) else {
                 continue
             }
-            result.omit(variable.subject, at: variable.place, because: reason)
-            isReachable = isReachable && name != "ansible_host" && name != "ansible_port"
+            if name == "ansible_host" || name == "ansible_port" {
+                result.omit(variable.subject, at: variable.place, because: reason, so: "its hosts are left out")
+                isReachable = false
+            } else {
+                result.omit(variable.subject, at: variable.place, because: reason)
+            }
             if name == "ansible_become_user" {
                 conversion.becomeUser = nil
             }
         }
         for variable in self.argumentNames.compactMap({ variables[$0] }) {
-            isReachable = conversion.apply(sshArguments: variable, &files, &result) && isReachable
+            if let reason = conversion.apply(sshArguments: variable, &files, &result) {
+                let consequence =
+                    "its hosts have the jump host \(JumpHost.unknown.address), which you must replace or remove"
+                result.omit(variable.subject, at: variable.place, because: reason, so: consequence)
+                conversion.hops = [.unknown]
+            }
         }
         return isReachable ? conversion.finished(&files) : nil
     }
@@ -137,12 +147,12 @@ struct AnsibleHost {
         return nil
     }
 
-    /// Applies arguments for `ssh`, and returns whether the route is still known.
+    /// Applies arguments for `ssh`, and returns the reason if they leave the route unknown.
     private mutating func apply(
         sshArguments variable: AnsibleVariable,
         _ files: inout SSHFiles,
         _ result: inout ImportedInventory
-    ) -> Bool {
+    ) -> String? {
         // No user, address or path may contain '?', so an option with a template is not converted.
         var plain = variable
         plain.value = variable.value?.replacing(/\{\{[^{}]*\}\}/, with: "?")
@@ -151,8 +161,7 @@ struct AnsibleHost {
             arguments.operands.isEmpty
         else {
             // Unreadable arguments may name a jump host.
-            result.omit(variable.subject, at: variable.place, because: variable.problem ?? Self.invalid)
-            return false
+            return variable.problem ?? Self.invalid
         }
         result.omit(sshOptions: arguments.unconverted, at: variable.place)
         // Ansible passes the user, port and key after 'ssh_args' and before the other arguments.
@@ -161,19 +170,17 @@ struct AnsibleHost {
         self.hostName = self.hostName ?? arguments.hostName
         if let path = arguments.configurationFile, path != "none", path != "/dev/null" {
             guard files.load(path) else {
-                result.omit(variable.subject, at: variable.place, because: "the file after '-F' cannot be read")
-                return false
+                return "the file after '-F' cannot be read"
             }
             self.sshFile = path
         }
         guard self.hops == nil, let route = arguments.route else {
-            return true
+            return nil
         }
         guard case .jumps(let hops) = route else {
-            result.omit(variable.subject, at: variable.place, because: variable.problem ?? SSHRoute.limits)
-            return false
+            return variable.problem ?? SSHRoute.limits
         }
         self.hops = hops
-        return true
+        return nil
     }
 }

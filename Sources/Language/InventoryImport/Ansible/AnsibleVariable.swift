@@ -77,7 +77,8 @@ struct AnsibleVariable {
         guard let value = self.value, !self.name.isEmpty, self.name.isPlain(allowing: "_-.") else {
             return false
         }
-        return value.count <= Self.labelLengthLimit && value.isPlain(allowing: "._-/:, ") && !value.contains("://")
+        return value.count <= Self.labelLengthLimit && value.filter { !$0.isLetter }.isPlain(allowing: "._-/:, ")
+            && !value.contains("://")
             && value.split { !$0.isLetter && !$0.isNumber }.allSatisfy { $0.count <= Self.labelWordLimit }
     }
 }

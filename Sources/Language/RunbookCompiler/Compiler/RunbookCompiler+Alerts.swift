@@ -40,6 +40,7 @@ extension RunbookCompiler {
         alert.identifiedBy = syntax.identifiedBy.isEmpty ? nil : syntax.identifiedBy.map(\.value)
         let states = syntax.resolvedWhen.map { PlanAlert.Pair(name: $0.name.value, value: $0.value.value) }
         alert.resolvedWhen = states.isEmpty ? nil : states
+        alert.job = syntax.isJob && syntax.kind == .webhook ? true : nil
         return alert
     }
 
@@ -106,7 +107,7 @@ extension RunbookCompiler {
 }
 
 extension Diagnostic {
-    fileprivate static func unknownZone(_ name: String, at span: SourceSpan) -> Self {
+    static func unknownZone(_ name: String, at span: SourceSpan) -> Self {
         Self(
             code: Code(128),
             severity: .error,

@@ -104,11 +104,13 @@ extension RunbookCompiler {
         defer { steps.releaseScopes() }
         inner.callers = self.callers + [path]
         inner.hooks = hooks
+        (inner.isInEnding, inner.callersJobDeadline) = (self.isInEnding, self.jobDeadline)
         inner.callersReportTo = self.callersReportTo.union(self.syntax.reportTo.map(\.value))
         inner.regions = self.regions
         inner.reportedFiles = self.reportedFiles
         let (plan, regions) = inner.plan(as: .called)
         self.regions = inner.regions
+        self.zones.merge(inner.zones) { own, _ in own }
         self.reportedFiles = inner.reportedFiles
         if isFirst {
             // Its warnings are reported only when it is checked itself.

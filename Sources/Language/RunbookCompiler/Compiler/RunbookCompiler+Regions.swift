@@ -111,6 +111,9 @@ extension RunbookCompiler {
     }
 
     mutating func state(_ step: StepSyntax, _ scope: inout RegionScope) -> PlanState {
+        let wasInEnding = self.isInEnding
+        self.isInEnding = wasInEnding || scope.role == .undo || scope.role == .cleanup
+        defer { self.isInEnding = wasInEnding }
         self.names?.record(step, scope.types)
         let when = step.when.flatMap { self.expression($0, expecting: .bool, in: scope.types) }
         let action = self.action(step, &scope)

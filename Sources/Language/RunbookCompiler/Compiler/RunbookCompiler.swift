@@ -29,6 +29,12 @@ package struct RunbookCompiler {
     var earlier: [Diagnostic] = []
     /// The roles that the configuration declares, for the lint rules.
     var configuredRoles = ConfiguredRoles()
+    /// Whether it is compiling an undo, a cleanup, `on_failure` or `finally`, or a runbook that one of them calls.
+    var isInEnding = false
+    /// The deadline of the job that calls this runbook.
+    var callersJobDeadline: Milliseconds?
+    /// The time zones that expressions name, with those of the called runbooks.
+    var zones: [String: PlanZone] = [:]
     let path: String
     let loader: RunbookLoader
     /// The files that are being compiled, this one last.
@@ -158,6 +164,7 @@ package struct RunbookCompiler {
         plan.autonomy = self.autonomy() ?? plan.autonomy
         let main = self.region(role, syntax.steps, .main)
         plan.locks = syntax.locks.compactMap { self.lock($0, ofCalled: role == .called ? main : nil) }
+        self.isInEnding = true
         if let steps = syntax.onFailure?.steps {
             plan.onFailure = self.region(.onFailure, steps, .onFailure)
         }
@@ -174,6 +181,7 @@ package struct RunbookCompiler {
         let endings = [plan.onFailure, plan.finally].compactMap { $0 }
         plan.assumptions = syntax.assumptions.map { self.assumptions($0, endings: endings) }
         plan.regions = self.regions
+        plan.zones = self.zones.isEmpty ? nil : self.zones.values.sorted { $0.name < $1.name }
         self.addToolSettings(to: &plan)
         plan.clusters = self.clusterNames.isEmpty ? nil : self.clusterNames
         for lock in self.calledLocks
@@ -421,6 +429,8 @@ package struct RunbookCompiler {
         }
         if problems.isEmpty {
             self.checkWords(cel, scope) { syntax.span(of: $0) }
+            self.checkTextOrder(cel, scope) { syntax.span(of: $0) }
+            self.addZones(of: cel) { syntax.span(of: $0) }
         }
         if !scope.hasSymptoms, let call = Expression(cel, place: Place(syntax.span)).symptomCall {
             self.report(.symptomOutsideTrigger(call.name, at: syntax.span(of: call.range)))
@@ -459,6 +469,8 @@ package struct RunbookCompiler {
             self.checkSecrets(expression, problems, span)
             if problems.isEmpty {
                 self.checkWords(expression, scope, span)
+                self.checkTextOrder(expression, scope, span)
+                self.addZones(of: expression, span)
                 self.checkLists(interpolation, of: type, in: syntax, as: use)
             }
             for problem in problems {

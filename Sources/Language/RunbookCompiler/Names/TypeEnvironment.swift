@@ -354,7 +354,7 @@ struct TypeScope {
         if !steps.isEmpty {
             variables["steps"] = .record(CELRecordType("steps", fields: steps))
         }
-        return CELEnvironment(variables: variables, functions: HostFunctions.declarations)
+        return CELEnvironment(variables: variables, functions: HostFunctions.declarations, hasNamedZones: true)
     }
 
     private func type(ofStep name: String) -> CELType? {
@@ -370,7 +370,7 @@ struct TypeScope {
             let steps = self.steps.names.compactMap { name in self.type(ofStep: name).map { (name, $0) } }
             variables["steps"] = .record(ResultTypes.record("steps", steps))
         }
-        return CELEnvironment(variables: variables, functions: HostFunctions.declarations)
+        return CELEnvironment(variables: variables, functions: HostFunctions.declarations, hasNamedZones: true)
     }
 }
 

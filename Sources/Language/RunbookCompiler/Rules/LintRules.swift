@@ -77,9 +77,9 @@ struct LintRules {
         !self.syntax.triggers.isEmpty || !self.syntax.alerts.isEmpty
     }
 
-    /// Whether it is a scheduled job that neither takes a node down nor endangers data.
+    /// Whether it is a job that neither takes a node down nor endangers data.
     func isOrdinaryJob(_ regions: [RuleRegion]) -> Bool {
-        self.plan.isScheduledJob
+        self.plan.isJob
             && regions.allSatisfy { Set($0.effects).isSubset(of: [.reads, .changes, .starts]) }
     }
 

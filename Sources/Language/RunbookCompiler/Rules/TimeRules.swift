@@ -33,7 +33,9 @@ enum TimeRules {
             found += region.waits.flatMap { self.holdExceedsTimeout(region, $0) }
             found += acts ? ReportingWalk.check(region, rules) : []
         }
+        found += rules.syntax.triggers.flatMap { self.missedHang(in: $0.condition, rules) }
         return found + (acts ? self.triggers(rules) : []) + self.missingLock(regions, rules)
+            + rules.syntax.alerts.flatMap { self.beyondBrake($0, rules.configuredRoles.brake) }
     }
 
     private static func hastyStop(_ act: RuleRegion.Action) -> [Diagnostic] {
@@ -171,7 +173,7 @@ enum TimeRules {
     private static func triggers(_ rules: LintRules) -> [Diagnostic] {
         let isAutomatic = rules.plan.autonomy == .automatic
         return rules.syntax.triggers.flatMap { trigger -> [Diagnostic] in
-            var found = self.missedHang(in: trigger.condition, rules)
+            var found: [Diagnostic] = []
             if trigger.holdsFor == nil, trigger.computedHoldsFor == nil {
                 found.append(
                     .advice(
@@ -196,11 +198,41 @@ enum TimeRules {
         }
     }
 
+    /// Warns about a webhook whose own limits allow more runs than the brake for repairs does.
+    private static func beyondBrake(_ webhook: AlertSyntax, _ brake: ConfiguredRoles.Brake) -> [Diagnostic] {
+        guard webhook.kind == .webhook, !webhook.isJob, webhook.resolvedWhen.isEmpty,
+            let span = webhook.limit?.span ?? webhook.cooldown?.span
+        else {
+            return []
+        }
+        func periods(of length: Milliseconds) -> Double {
+            (Double(brake.window.count) / Double(max(length.count, 1))).rounded(.up)
+        }
+        let allowed = [
+            webhook.cooldown.map { periods(of: $0.value) },
+            webhook.limit.map { Double($0.value.count) * periods(of: $0.value.window) },
+        ]
+        guard allowed.compactMap(\.self).allSatisfy({ $0 > Double(brake.runs) }) else {
+            return []
+        }
+        return [
+            .advice(
+                Code(483),
+                "this webhook counts as a repair, so 'watch.brake' refuses it after \(brake.runs.counted("run")) "
+                    + "within \(brake.window)",
+                at: span,
+                help: "if it requests work, such as a deployment, add job: true to the trigger"
+            )
+        ]
+    }
+
     /// Warns about a missing lock.
     ///
     /// Two runs can each be correct and still take the cluster down together.
     private static func missingLock(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
-        guard rules.syntax.locks.isEmpty, rules.isTriggered, !rules.isOrdinaryJob(regions),
+        // The deliveries of a webhook run side by side if their parameters differ.
+        let overlaps = rules.syntax.alerts.contains { $0.isJob && !$0.parameters.isEmpty }
+        guard rules.syntax.locks.isEmpty, rules.isTriggered, overlaps || !rules.isOrdinaryJob(regions),
             let act = regions.lazy.flatMap(\.acts).first(where: { $0.effect.isMutating })
         else {
             return []

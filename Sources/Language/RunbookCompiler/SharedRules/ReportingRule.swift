@@ -66,9 +66,9 @@ extension PlanState {
 }
 
 extension Plan {
-    /// Whether only schedules start it automatically.
-    var isScheduledJob: Bool {
-        self.triggers.isEmpty && self.alerts?.allSatisfy { $0.kind == .cron } == true
+    /// Whether only schedules and the webhooks of jobs start it automatically.
+    var isJob: Bool {
+        self.triggers.isEmpty && self.alerts?.allSatisfy(\.isJob) == true
     }
 
     /// The reason that a failed run needs no notification of its own, or `nil` if it needs one.
@@ -76,8 +76,8 @@ extension Plan {
         if self.assumptions?.callerNotifies == true {
             return "the runbook declares that its caller notifies"
         }
-        if self.isScheduledJob {
-            return "the daemon notifies 'watch.channels' if a scheduled job fails"
+        if self.isJob {
+            return "the daemon notifies 'watch.channels' if a job fails"
         }
         let isManual = self.triggers.isEmpty && self.alerts == nil
         return isManual && self.regions.allSatisfy { $0.states.allSatisfy(\.isRoutine) }

@@ -31,6 +31,12 @@ extension KeyTable {
                 .word(of: AlertSyntax.CatchUp.self),
                 "The response to times that were missed while the daemon was down: 'skip' (the default), or one run for all of them."
             ),
+            Key(
+                "job",
+                .bool,
+                default: false,
+                "Marks a webhook as requested work, such as a deployment. It then has the rules of a schedule, and not the brakes for repairs."
+            ),
             Key("labels", .map(.text), "Labels that the alert must have, with their values."),
             Key(
                 "parameters",
@@ -56,6 +62,7 @@ extension KeyTable {
             .key("for_each", needs: "condition"), .key("title", needs: "condition"), .key("timezone", needs: "cron"),
             .key("catch_up", needs: "cron"), .key("objection", needs: "condition"),
             .key("identified_by", needs: "webhook"), .key("resolved_when", needs: "webhook"),
+            .key("job", needs: "webhook"),
         ]
     )
 

@@ -15,7 +15,7 @@ extension RunbookParser {
         ("labels", ["alert", "webhook"]), ("objection", ["condition"]),
 
         ("timezone", ["cron"]), ("catch_up", ["cron"]), ("for_each", ["condition"]),
-        ("identified_by", ["webhook"]), ("resolved_when", ["webhook"]),
+        ("identified_by", ["webhook"]), ("resolved_when", ["webhook"]), ("job", ["webhook"]),
     ]
 
     /// Parses a condition, cron, alert or webhook trigger.
@@ -34,6 +34,7 @@ extension RunbookParser {
         let identifiedBy = reader.texts("identified_by") ?? []
         let states = reader.named("resolved_when", "a mapping of labels to values") ?? []
         let alternatives = states.flatMap { name, node in (node.sequence ?? [node]).map { (name: name, value: $0) } }
+        let isJob = reader.bool("job")?.value == true
         var timezone = reader.text("timezone")
         let catchUp = reader.word("catch_up", AlertSyntax.CatchUp.self)
         let times = reader.text("times").flatMap(self.rateLimit)
@@ -65,7 +66,8 @@ extension RunbookParser {
                     cooldown: cooldown,
                     limit: limit,
                     identifiedBy: identifiedBy,
-                    resolvedWhen: self.textPairs(alternatives, reader)
+                    resolvedWhen: self.textPairs(alternatives, reader),
+                    isJob: isJob
                 )
             )
         } else if let condition = reader.requiredExpression("condition", because: "or 'alert:', 'webhook:', 'cron:'") {

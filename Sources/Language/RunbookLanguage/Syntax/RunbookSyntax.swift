@@ -137,6 +137,8 @@ package struct AlertSyntax: Sendable {
     package var identifiedBy: [Spanned<String>]
     /// The labels of a recovery, with one pair for each of their values.
     package var resolvedWhen: [TextPairSyntax]
+    /// Whether a webhook has `job: true`.
+    package var isJob = false
 }
 
 /// `unless: { alert: NAME, within: 5m }`.

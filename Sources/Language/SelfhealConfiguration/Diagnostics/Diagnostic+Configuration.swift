@@ -413,6 +413,15 @@ extension Diagnostic {
         )
     }
 
+    static func senderWithoutSecret(_ sender: HTTPSettings.Forge, at span: SourceSpan) -> Self {
+        self.error(
+            541,
+            "the sender '\(sender.rawValue)' needs '\(sender.secretKey)'",
+            at: span,
+            help: "write \(sender.secretKey): \"${NAME}\", with the secret that the Git server has for this webhook"
+        )
+    }
+
     package static func openToEverybody(_ address: String, at span: SourceSpan) -> Self {
         self.error(
             542,

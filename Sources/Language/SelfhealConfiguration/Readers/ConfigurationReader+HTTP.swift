@@ -92,10 +92,15 @@ extension ConfigurationReader {
         let token = self.secret("token", &reader)
         let signature = self.secret("signing_key", &reader)
         let isOpen = reader.flag("open")
+        let forge = reader.word("sender", HTTPSettings.Forge.self)
         // A value that is present but not a text has already been reported.
         let written = ["token", "signing_key"].count { reader.keySpan($0) != nil } + (isOpen ? 1 : 0)
         guard written == 1 else {
             self.sink.report(.noKeyOrTwo(what, at: reader.span))
+            return nil
+        }
+        if let forge, reader.keySpan(forge.value.secretKey) == nil {
+            self.sink.report(.senderWithoutSecret(forge.value, at: forge.span))
             return nil
         }
         guard !isOpen else {
@@ -108,7 +113,7 @@ extension ConfigurationReader {
             self.sink.report(.shortSecret(what, least: Self.minSecretBytes, at: key.span))
             return nil
         }
-        return token == nil ? .signature(key.value) : .token(key.value)
+        return forge.map { .forge($0.value, key.value) } ?? (token == nil ? .signature(key.value) : .token(key.value))
     }
 
     /// `127.0.0.1:9480`, `[::1]:9480`.

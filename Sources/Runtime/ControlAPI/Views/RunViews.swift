@@ -324,6 +324,8 @@ package struct PauseDetail: Hashable, Sendable, Codable {
     package var reason: String
     /// Whether the command that the run asks about may be skipped.
     package var offersSkip: Bool
+    /// `true` if the run continues without an operator, because it only waits for a limit, a lock or another run.
+    package var isRoutine: Bool?
 
     package init(since: Int64, causes: [String], reason: String, offersSkip: Bool) {
         self.since = since
@@ -337,6 +339,7 @@ package struct PauseDetail: Hashable, Sendable, Codable {
         case causes = "causes"
         case reason = "reason"
         case offersSkip = "offers_skip"
+        case isRoutine = "routine"
     }
 }
 

@@ -180,6 +180,13 @@ extension ControlService {
         binding = try await ControlFailure.describing { [binding, order] in
             try await self.engine.binding(binding, under: order.holds)
         }
+        let overridden = try await ControlFailure.describing { [binding] in
+            try await self.engine.nodesHeldByOthers(in: binding)
+        }
+        for node in overridden.sorted() where !isDryRun {
+            let cluster = binding.inventory[node]?.cluster ?? binding.inventory.clusterName
+            try principal.require(.maintain, on: Self.nodesResource, in: .cluster(cluster))
+        }
         let fit = Preflight(
             PlanPreview(of: binding),
             of: binding,

@@ -49,7 +49,7 @@ extension ControlService {
         return StatusReport(
             at: self.engine.clock.now.milliseconds,
             needsOperator: problems.contains { $0.state == ProblemStatus.State.needsOperator.rawValue }
-                || runs.contains { Self.waitingStates.contains($0.state) }
+                || runs.contains { Self.waitingStates.contains($0.state) && $0.commands != nil }
                 || freezes.contains { $0.by == Engine.daemonName.text },
             problems: Array(problems.prefix(Self.problemLimit)),
             omittedProblems: max(0, problems.count - Self.problemLimit),
@@ -91,6 +91,7 @@ extension ControlService {
             let detail =
                 place < Self.pagingLimit ? try? await self.run(runs[index].run, from: .max, as: principal) : nil
             let answers = detail?.answeringCommands ?? []
+            guard !answers.isEmpty || detail?.pause?.isRoutine != true else { continue }
             runs[index].commands = answers.isEmpty ? ["For the details: selfheal show \(runs[index].run)"] : answers
         }
         return runs

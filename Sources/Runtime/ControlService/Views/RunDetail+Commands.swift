@@ -32,7 +32,8 @@ extension PauseDetail {
     /// A pause that asks something shows its question before `resume`, because that answer may do harm.
     fileprivate func answeringCommands(for run: String) -> [String] {
         guard self.causes.contains(where: ["question", "changed", "unconfirmed", "drain"].contains) else {
-            return self.causes.allSatisfy(["freeze", "limit"].contains) ? [] : ["To continue: selfheal resume \(run)"]
+            return self.isRoutine == true || self.causes.allSatisfy(["freeze", "limit"].contains)
+                ? [] : ["To continue: selfheal resume \(run)"]
         }
         let text = self.reason.replacing("\n", with: " ").printable
         let question = text.firstIndex(of: "?").map { String(text[...$0]) } ?? text + "."

@@ -168,6 +168,7 @@ struct RunView: Sendable {
                 offersSkip: $0.offersSkip
             )
         }
+        detail.pause?.isRoutine = self.machine.pause?.isRoutine == true ? true : nil
         let ending = self.machine.summary
         (detail.nodeResults, detail.leftBehind) = (ending?.nodeLines, ending?.leftovers.lines)
         detail.canUndo = self.machine.undoResponse == .rollBack

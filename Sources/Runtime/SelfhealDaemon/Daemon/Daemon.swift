@@ -296,6 +296,7 @@ package struct Daemon: Sendable {
 }
 
 extension Daemon: Reporter {
+    var hasOutage: Bool { self.monitors.contains(where: \.hasOutage) }
     var logger: Logger { self.dependencies.logger }
     var label: String? { nil }
 }

@@ -180,7 +180,7 @@ package final class Follower: Sendable {
         case .token(let secret) where SenderToken.isGiven(secret, in: head):
             .allow(bytes: AlertReader.messageBytes)
         case .token: .refuse(SenderToken.challenge)
-        case .signature: nil
+        case .signature, .forge: nil
         }
     }
 

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
+import ProblemTracking
 import RunPlan
 import RunVocabulary
 import SelfhealEngine
@@ -20,12 +21,20 @@ extension ClusterMonitor: AttachedMonitor {
         await self.request(orIfStopped: []) { .triggers($0) }
     }
 
+    func fates(of webhook: Alert) async -> [String] {
+        await self.request(orIfStopped: []) { .fates(ofWebhook: webhook, $0) }
+    }
+
     func admit(_ run: RunID) async -> String? {
         await self.request(orIfStopped: "the daemon is shutting down") { .admit(run, $0) }
     }
 
     var problems: [ProblemStatus] {
         self.health.now.problems
+    }
+
+    var hasOutage: Bool {
+        self.problems.contains { [.node, .symptom].contains($0.key.source) && $0.state != .delayed }
     }
 
     var waitingAlerts: Int {

@@ -60,12 +60,30 @@ extension ClusterMonitor {
             manualRun.decline(reason)
             return
         }
-        switch await self.drive(run, of: runbook, for: manualRun) {
+        let result = await self.drive(run, of: runbook, for: manualRun)
+        guard await !self.restartIfOutdated(run, follower: manualRun.follower) else {
+            return
+        }
+        switch result {
         case .success(let outcome):
             let doubt = try? await self.engine.doubts(leftBy: run)
             manualRun.follower.end(.ended(outcome, doubt: doubt?.text))
         case .failure(let error): manualRun.follower.end(.stopped(because: error.message))
         }
+    }
+
+    /// Submits a request again if it was cancelled because another run has changed its nodes, and returns whether it was.
+    @discardableResult
+    func restartIfOutdated(_ run: RunID, follower: RunFollower? = nil) async -> Bool {
+        guard let (binding, source) = await self.engine.restart(of: run, as: { self.dependencies.nextRun() }) else {
+            return false
+        }
+        let follower = follower ?? RunFollower.make(isWatched: false).follower
+        let request = ManualRun(binding: binding, source: source, isAnyway: false, follower: follower)
+        if case .enqueued = self.inbox.yield(.manualRun(request, waits: 0)) {
+            return true
+        }
+        return false
     }
 }
 
@@ -75,10 +93,11 @@ extension ManualRun {
             self.binding.run,
             runbook: self.binding.plan.runbook,
             by: self.binding.requestedBy,
-            isAnyway: self.isAnyway,
+            isAnyway: self.isAnyway || self.binding.restartReason != nil,
             locks: self.binding.locks.map(\.name),
             parameters: self.binding.parameters,
             incident: self.binding.retry?.incident,
+            isRequest: self.binding.isRequest && self.binding.retry == nil,
             at: moment
         )
     }

@@ -33,7 +33,7 @@ extension ClusterMonitor {
         draft.incident = launch.incident
         draft.headline = launch.headline
         draft.revision = self.current.all.first { $0.plan.runbook == name }?.revision
-        draft.isScheduled = launch.alert?.alert.kind == .cron ? true : nil
+        draft.isScheduled = launch.isJob ? true : nil
         draft.onEvidence = launch.onEvidence
         draft.triggerFacts = launch.triggerFacts
         let choices = HoldChoices(

@@ -24,6 +24,7 @@ struct ClusterMonitor: Reporter {
         case event(MonitorEvent)
         case why(String?, CheckedContinuation<String?, Never>)
         case triggers(CheckedContinuation<[TriggerStatus], Never>)
+        case fates(ofWebhook: Alert, CheckedContinuation<[String], Never>)
         /// A run's start is being approved.
         ///
         /// The reply is the reason that it cannot start, if any.
@@ -131,7 +132,10 @@ struct ClusterMonitor: Reporter {
                     "run \(summary.id) of '\(summary.runbook)' resumed",
                     self.about(summary.id)
                 )
-                work.addTask { await self.drive(RunID(summary.id), of: summary.runbook) }
+                work.addTask {
+                    await self.drive(RunID(summary.id), of: summary.runbook)
+                    await self.restartIfOutdated(RunID(summary.id))
+                }
             }
             work.addTask { await self.health.timeOutFirstProbes() }
             work.addTask { await self.readLoad() }
@@ -202,6 +206,7 @@ struct ClusterMonitor: Reporter {
                 case .diagnose(let binding): work.addTask(priority: .utility) { await self.diagnose(binding) }
                 case .admit(let run, let asker): asker.resume(returning: machine.admit(run))
                 case .triggers(let asker): asker.resume(returning: machine.triggerStatuses)
+                case .fates(let webhook, let asker): asker.resume(returning: machine.fates(of: webhook))
                 case .why(let runbook, let asker):
                     asker.resume(returning: machine.explanation(of: runbook, at: self.now))
                 }
@@ -245,7 +250,7 @@ struct ClusterMonitor: Reporter {
         case .holdsChanged(let holds, let moment) where self.scope == .main:
             self.nodeHealthTable.history.add(holds.filter { $0.isDrain != true }, at: moment)
         case .runChanged(let run, let node, _): self.nodeHealthTable.history.add(.run(run), of: node, at: now)
-        case .asked(let run, _, _, _, _, let parameters, _, _):
+        case .asked(let run, _, _, _, _, let parameters, _, _, _):
             self.nodeHealthTable.history.add(run, with: parameters, in: self.configuration.inventory, at: now)
         default: break
         }

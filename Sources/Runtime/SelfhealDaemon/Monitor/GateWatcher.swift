@@ -67,7 +67,9 @@ final class GateWatcher: RunObserver, RunNoticeSource, YieldObserver {
 
     var isFollowed: Bool { self.follower?.isFollowed ?? false }
 
-    var driver: NoticeRoutes.Driver { NoticeRoutes.Driver(isFollowed: self.isFollowed, label: self.reporter.label) }
+    var driver: NoticeRoutes.Driver {
+        NoticeRoutes.Driver(isFollowed: self.isFollowed, label: self.reporter.label, hasOutage: self.reporter.hasOutage)
+    }
 
     func didQueue(_ notice: IncidentNotice) {
         self.reporter.logQueued(notice)
@@ -90,7 +92,7 @@ final class GateWatcher: RunObserver, RunNoticeSource, YieldObserver {
     func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
         switch effect {
         case .openGate: self.change { $0.openGates += 1 }
-        case .note(.paused(let report)): self.change { $0.isPaused = report.pauses.contains { !$0.cause.isRoutine } }
+        case .note(.paused(let report)): self.change { $0.isPaused = !report.isRoutine }
         case .note(.unpaused): self.change { $0.isPaused = false }
         case .closeGate: self.change { $0.openGates = max(0, $0.openGates - 1) }
         case .note(.inDoubt(let step, let target, _)):

@@ -16,6 +16,8 @@ protocol Reporter: Sendable {
     var metrics: DaemonMetrics { get }
     /// The cluster to name in log entries and notifications, if any.
     var label: String? { get }
+    /// Whether a node or a symptom of that cluster has an open problem.
+    var hasOutage: Bool { get }
 }
 
 extension Reporter {

@@ -21,6 +21,8 @@ extension HTTPRoutes {
         var overflow = 0
         /// The answer after a failure of the store.
         var failure: HTTPAnswer?
+        /// What each runbook has done with a new webhook.
+        var fates: [String] = []
     }
 
     /// Accepts the readable alerts of an authenticated message in Alertmanager's format.
@@ -67,6 +69,9 @@ extension HTTPRoutes {
             totals.accepted + totals.duplicate + totals.resolved + totals.overflow == 0
         {
             self.recordUnmatched(webhook)
+        }
+        for monitor in self.monitors where totals.accepted > 0 {
+            totals.fates += await monitor.fates(of: webhook)
         }
         return self.answer(request, with: totals)
     }
@@ -128,6 +133,7 @@ extension HTTPRoutes {
         return HTTPAnswer(
             200,
             "accepted \(totals.accepted), duplicate \(totals.duplicate), resolved \(totals.resolved)\(others)\n"
+                + totals.fates.map { $0 + "\n" }.joined()
         )
     }
 

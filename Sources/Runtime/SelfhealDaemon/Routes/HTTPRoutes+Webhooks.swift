@@ -35,6 +35,16 @@ extension HTTPRoutes {
         switch webhook.key {
         // A replayed message has the same signature, so the signature serves as its deduplication key.
         case .signature: identifier = request.header(Self.signatureHeader) ?? ""
+        case .forge:
+            // GitHub tests a new webhook with an event that requests nothing.
+            guard request.header("x-github-event") != "ping" else {
+                return HTTPAnswer(200, "the signature is valid\n")
+            }
+            guard !request.body.starts(with: "payload=".utf8) else {
+                return self.refused(request, HTTPAnswer(400, "set the webhook's content type to application/json\n"))
+            }
+            // The headers with the id of a delivery are not signed.
+            identifier = Alert.keyPrefix + ContentDigest(of: request.body).hexadecimal
         case .token, .open:
             let key = request.header("idempotency-key") ?? request.header(Self.snsHeader)
             identifier = key.map { Alert.keyPrefix + $0 } ?? self.daemon.nextRun().text

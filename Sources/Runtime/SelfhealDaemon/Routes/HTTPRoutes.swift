@@ -168,6 +168,7 @@ struct HTTPRoutes: Sendable {
         switch key {
         case .open: return nil
         case .token(let secret): return SenderToken.isGiven(secret, in: request) ? nil : SenderToken.challenge
+        case .forge(let forge, let secret): return forge.refusal(of: request, secret)
         case .signature(let secret):
             guard let text = request.header("x-selfheal-timestamp"), let seconds = Int64(text),
                 let given = request.header(Self.signatureHeader)

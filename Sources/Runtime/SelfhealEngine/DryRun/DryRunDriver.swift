@@ -39,6 +39,8 @@ struct DryRunDriver {
     var guardRails: DryRunGuardRails?
     /// The guard rails of the same run if a schedule started it, until they have stopped a command.
     var scheduleRails: DryRunGuardRails?
+    /// The nodes that a scheduled run would leave out.
+    private var stoppedTargets: [NodeName] = []
     var files: FilePreview?
     var reader: DryRunReader?
     var lookups: DryRunLookups?
@@ -75,6 +77,11 @@ struct DryRunDriver {
                 remark:
                     "a scheduled start would now \(obstacle?.forecast ?? "meet no freeze, window, hold or approval")"
             )
+            self.stoppedTargets = rails.stoppedTargets
+            if !self.stoppedTargets.isEmpty {
+                let nodes = self.stoppedTargets.abbreviatedList
+                self.report.add(remark: "a scheduled run would leave out what was stopped on purpose: \(nodes)")
+            }
             if obstacle?.isWait == true {
                 self.report.add(
                     remark: "a time that is blocked for a minute is skipped, unless it has 'catch_up: once'"
@@ -211,7 +218,8 @@ struct DryRunDriver {
             self.report.add(skippedRead: act)
         }
         let verdict = await self.guardRails?.judge(act, isCertain: conditions.isEmpty) ?? .undetermined
-        if case .refused = await self.scheduleRails?.judge(act, isCertain: conditions.isEmpty),
+        if act.target.map(self.stoppedTargets.contains) != true,
+            case .refused = await self.scheduleRails?.judge(act, isCertain: conditions.isEmpty),
             let obstacle = self.scheduleRails.take()?.lastObstacle
         {
             self.report.add(

@@ -64,6 +64,11 @@ struct DryRunGuardRails {
         RunStart(self.admission.holdRules, under: self.records.holds(at: self.now), at: self.now).obstacle?.reason
     }
 
+    /// The nodes that a scheduled run would leave out now, because they were stopped on purpose.
+    var stoppedTargets: [NodeName] {
+        self.admission.holdRules.binding.stoppedTargets(under: self.records.holds(at: self.now), at: self.now)
+    }
+
     /// The answer of the rules to a due time now.
     var obstacleToSchedule: Rules.Obstacle? {
         Rules.forecast(

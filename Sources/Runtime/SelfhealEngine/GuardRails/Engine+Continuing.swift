@@ -37,8 +37,8 @@ extension Engine {
         }
     }
 
-    /// Continues a run once it has taken back the locks that it had yielded.
-    func continueWithLocks(_ locks: YieldingLocks, of run: RunID) async {
+    /// Continues a run once it has taken back the locks that it had yielded, or has its turn.
+    func continueWithLocks(_ locks: any LockWaiter, of run: RunID) async {
         while let handle = self.handle(of: run), let machine = await handle.snapshot(),
             machine.pause?.pauses.contains(where: { $0.cause == .lock }) == true
         {
@@ -83,7 +83,7 @@ extension Engine {
 struct PauseObserver: RunObserver {
     let base: any RunObserver
     let engine: Engine
-    let yielding: YieldingLocks?
+    let locks: (any LockWaiter)?
 
     func happened(_ event: RunEvent, in run: RunID) {
         self.base.happened(event, in: run)
@@ -100,8 +100,8 @@ struct PauseObserver: RunObserver {
         if report.pauses.contains(where: { $0.cause == .limit }) {
             Task { await self.engine.continueAfterLimit(run) }
         }
-        if let yielding = self.yielding, report.pauses.contains(where: { $0.cause == .lock }) {
-            Task { await self.engine.continueWithLocks(yielding, of: run) }
+        if let locks = self.locks, report.pauses.contains(where: { $0.cause == .lock }) {
+            Task { await self.engine.continueWithLocks(locks, of: run) }
         }
         if report.pauses.contains(where: { $0.cause == .hold || $0.cause == .drain }) {
             self.engine.heldRuns.withLock { _ = $0.insert(run) }

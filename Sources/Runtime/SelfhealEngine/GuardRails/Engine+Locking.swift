@@ -24,6 +24,9 @@ extension Engine {
         guard !binding.plan.locks.isEmpty else {
             return nil
         }
+        if isNew, binding.isRequest, try await self.locks.isLeftToOtherRequest(binding) {
+            return nil
+        }
         guard binding.plan.hasEntryGate else {
             let least = binding.requestedBy == Self.daemonName ? Self.minLockWait : .zero
             return isNew ? try await self.locks.take(for: binding, waitingAtLeast: least, waits: waits) : nil

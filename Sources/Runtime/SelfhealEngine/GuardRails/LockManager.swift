@@ -103,6 +103,46 @@ actor LockManager {
         return nil
     }
 
+    /// Takes the locks of a new request, unless another request of its runbook has one of them.
+    ///
+    /// - Returns: Whether that is so, in which case it gets them with its turn.
+    func isLeftToOtherRequest(_ binding: RunBinding) async throws -> Bool {
+        guard let conflict = try await self.tryToTake(binding.clusterLocks, for: binding.run) else {
+            return false
+        }
+        return try await self.isRequest(conflict.holder, like: binding)
+    }
+
+    /// Gives a request its turn and its locks, or returns the reason that it must wait.
+    ///
+    /// Another request that holds one of the locks has not had its turn, and so has changed nothing.
+    func takeTurn(for binding: RunBinding) async throws -> String? {
+        try await self.turns.takingTurn(in: Self.turn) {
+            let (turns, locks) = (binding.turnLocks, binding.clusterLocks)
+            for lock in turns {
+                if let holder = try await self.rival(for: lock, of: binding.run) {
+                    return "run \(holder) of the same runbook is making its changes first"
+                }
+            }
+            for lock in locks {
+                if let holder = try await self.rival(for: lock, of: binding.run),
+                    try await !self.isRequest(holder, like: binding)
+                {
+                    return Conflict(lock: lock, holder: holder).text(after: .zero)
+                }
+            }
+            for lock in turns + locks {
+                try await self.store.set(StateKeys.holder(of: lock), to: binding.run.text)
+            }
+            return nil
+        }
+    }
+
+    private func isRequest(_ run: RunID, like binding: RunBinding) async throws -> Bool {
+        let other = try await self.store.binding(of: run)
+        return other.isRequest && other.plan.runbook == binding.plan.runbook
+    }
+
     /// Returns the reason that one of these locks is unavailable, or `nil`.
     func conflict(over locks: [PlanLock]) async throws -> String? {
         for lock in locks {

@@ -14,11 +14,17 @@ package protocol YieldObserver: Sendable {
     func yielded(_ locks: [String])
 }
 
+/// A stage that defers a run's changes until it has its locks.
+protocol LockWaiter: ActionStage {
+    /// Takes the locks for some changes, or returns the reason that those must wait.
+    func takeBack(for acts: [Action], willRecheck: Bool) async -> String?
+}
+
 /// Yields one run's locks with `sharing: yields` while it only waits, and takes them back before each change.
 ///
 /// If another run has had one of them in between, the change is deferred. The end of that pause makes the run check its
 /// guards again.
-final class YieldingLocks: ActionStage {
+final class YieldingLocks: LockWaiter {
     private let run: RunID
     private let names: [String]
     private let locks: [PlanLock]

@@ -4,7 +4,7 @@
 package import ControlAPI
 import Monitoring
 package import RunPlan
-import RunVocabulary
+package import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
 import WatchSettings
@@ -14,13 +14,18 @@ extension Engine {
     /// Returns the reason that the holds of others keep a run from starting, or `nil`.
     ///
     /// A run that has yet to wait for its locks ignores other runs, whose holds may end with their locks. A retry may
-    /// have finished with the held nodes, so it starts, and pauses if it reaches one.
+    /// have finished with the held nodes, so it starts, and pauses if it reaches one. So does a job beside any run, and a
+    /// request beside a run of its own runbook.
     package func holdAgainstStart(of binding: RunBinding, hasLocks: Bool) async throws -> String? {
         guard binding.retry == nil else {
             return nil
         }
         let waits = !hasLocks && !binding.plan.locks.isEmpty
-        let holds = try await self.holds.current().filter { $0.run == nil || !waits }
+        let holds = try await self.holds.current().filter { hold in
+            guard hold.run != nil else { return true }
+            let isAwaited = binding.holdRules.waitsForRuns || binding.isRequest && hold.reason == binding.plan.runbook
+            return !waits && !(isAwaited && hold.isActive(at: self.clock.now))
+        }
         return RunStart(binding.holdRules, under: holds, at: self.clock.now).obstacle?.reason
     }
 
@@ -31,6 +36,15 @@ extension Engine {
         binding.countApprovers(among: self.configuration.possibleApprovers)
         let needsHolds = choices.skipsHeld || binding.plan.skipsHeld == true
         return try await choices.applied(to: binding, under: needsHolds ? self.holds.current() : [], at: self.clock.now)
+    }
+
+    /// Returns the nodes on which a forced run overrides the hold of another operator.
+    package func nodesHeldByOthers(in binding: RunBinding) async throws -> Set<NodeName> {
+        guard let moment = binding.forcedAt else {
+            return []
+        }
+        let holds = try await self.holds.current().filter { $0.run == nil }
+        return Set(binding.holdRules.conflicts(atStartUnder: holds, at: moment).map(\.node))
     }
 
     /// Describes the holds that a forced run overrides.

@@ -24,7 +24,7 @@ extension Engine {
         isFresh: Bool,
         memory: StoredIncarnations,
         probes: LiveProbeRunner,
-        yielding: YieldingLocks?
+        locks: (any LockWaiter)?
     ) async throws -> (pipeline: ActionPipeline, receipts: ReceiptCommandRunner) {
         let (run, inventory, secrets) = (binding.run, binding.inventory, self.configuration.secrets)
         let objection = self.lastObjection(to: binding, clusters)
@@ -59,7 +59,7 @@ extension Engine {
             binding.follows(.asksAboutDepartedNodes) ? departures : nil,
             LinkedData(inventory: inventory, probes: probes),
             DependentUnits(binding: binding, probes: probes),
-            yielding,
+            locks,
             guardRails,
             EngineActions(registered: actions),
             lock,

@@ -15,6 +15,8 @@ package struct RunStart {
     var holds: (all: [Hold], rules: HoldRules, now: Instant)?
     /// The unfinished runs of its runbook, and whether a trigger is starting another.
     var others: (runbook: String, runs: [KnownRun], isStarting: Bool)?
+    /// The number of manual runs beside which it would wait for its approval.
+    var otherRequests = 0
 
     init(_ origin: Rules.Origin) {
         self.origin = origin

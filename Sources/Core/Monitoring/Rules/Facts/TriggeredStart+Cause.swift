@@ -22,6 +22,7 @@ extension TriggeredStart {
         /// Whether its trigger has `for_each`.
         private(set) var isForEachNode = false
         private(set) var isCondition = false
+        private(set) var isWebhook = false
         private(set) var origin = Rules.Origin.repair
         /// `nil` if its trigger has no `objection`.
         var evidence: Evidence?
@@ -51,7 +52,8 @@ extension TriggeredStart {
             self.subject = waiting.concern
             self.given = waiting.values.mapValues(Fact.string)
             self.identity = waiting.values
-            self.origin = trigger.kind == .cron ? .schedule : .repair
+            self.origin = trigger.isJob ? .schedule : .repair
+            self.isWebhook = trigger.kind == .webhook
             self.cooldown = trigger.cooldown
             self.limit = trigger.limit
             self.limitWindow = trigger.limitWindow

@@ -14,6 +14,7 @@ struct TriggeredStart {
         /// The locks that it takes; empty while it needs an approval first.
         let locks: [String]
         let origin: Rules.Origin
+        let isWebhook: Bool
         let question: OpenQuestion?
     }
 
@@ -41,27 +42,40 @@ struct TriggeredStart {
     private(set) var skipsHeld = false
     /// The origins of the runs that the rule which is being asked counts.
     private(set) var counted = Rules.Origin.allCases
+    /// Whether that rule counts the runs of webhooks apart from those of conditions and alerts.
+    private(set) var countsWebhooksApart = false
 
     /// The run that would start.
     var binding: RunBinding {
-        var binding = RunBinding(
+        var binding = self.wholeBinding
+        binding.leaveOut(self.leftOut, skippingHeld: false, under: [])
+        return binding
+    }
+
+    private var wholeBinding: RunBinding {
+        RunBinding(
             run: "triggered",
             plan: self.runbook.plan,
             parameters: self.runbook.parameters.merging(self.cause.given) { $1 },
             inventory: self.inventory,
             requestedBy: "selfheal"
         )
-        binding.leaveOut(self.leftOut, skippingHeld: false, under: [])
-        return binding
     }
 
     var locks: [PlanLock] {
         self.runbook.locks(given: self.cause.given, in: self.inventory)
     }
 
-    /// The nodes that a run for a mass failure leaves out, because a run whose lock it borrows is restarting them.
     var leftOut: [NodeName] {
-        guard self.runbook.plan.isForMassFailure, !self.holds.isEmpty else {
+        guard !self.holds.isEmpty, self.cause.origin == .schedule else {
+            return self.holds.isEmpty ? [] : self.lentNodes
+        }
+        return self.cause.isWebhook ? [] : self.wholeBinding.stoppedTargets(under: self.holds, at: self.now)
+    }
+
+    /// The nodes that a run for a mass failure leaves out, because a run whose lock it borrows is restarting them.
+    private var lentNodes: [NodeName] {
+        guard self.runbook.plan.isForMassFailure else {
             return []
         }
         let lenders = self.runs.filter(self.borrows).map(\.run)
@@ -78,6 +92,7 @@ struct TriggeredStart {
     func runs(where matches: (Int) -> Bool) -> [KnownRun] {
         self.runs.indices.filter {
             matches($0) && self.counted.contains(self.runs[$0].origin) && self.runs[$0].isCounted
+                && (self.runs[$0].person != nil || self.counts(isWebhook: self.runs[$0].alert?.kind == .webhook))
         }.map { self.runs[$0] }
     }
 
@@ -93,7 +108,27 @@ struct TriggeredStart {
         if self.settings.limitsOnJobs.contains(limit) {
             return self
         }
-        return self.cause.origin == .schedule ? nil : self.counting([.repair])
+        return self.cause.origin == .schedule ? nil : self.counting([.repair]).separating(by: limit)
+    }
+
+    /// Returns the start for a limit that counts webhooks apart as long as it has its default.
+    func separating(by limit: MonitorSettings.Limit) -> Self {
+        let (site, usual) = (self.settings, MonitorSettings())
+        let hasDefault =
+            switch limit {
+            case .rate: (site.limit, site.limitWindow) == (usual.limit, usual.limitWindow)
+            case .cooldown: site.cooldown == usual.cooldown
+            case .askAfter: site.startsBeforeAsking == usual.startsBeforeAsking
+            case .refuseAfter: site.startsBeforeRefusing == usual.startsBeforeRefusing
+            case .concurrency, .failures: false
+            }
+        var start = self
+        start.countsWebhooksApart = hasDefault && !site.limitsOnJobs.contains(limit)
+        return start
+    }
+
+    private func counts(isWebhook: Bool) -> Bool {
+        !self.countsWebhooksApart || isWebhook == self.cause.isWebhook
     }
 
     /// Returns a node of a group that an alert passes to its runbook.
@@ -134,7 +169,9 @@ struct TriggeredStart {
     }
 
     /// The counted starts.
-    var starting: [Coming] { self.coming.filter { self.counted.contains($0.origin) } }
+    var starting: [Coming] {
+        self.coming.filter { self.counted.contains($0.origin) && self.counts(isWebhook: $0.isWebhook) }
+    }
 
     /// Asks the rules that apply and that `isChosen`, which are all by default.
     func obstacle(among isChosen: (any Rule) -> Bool = { _ in true }) -> Rules.Obstacle? {

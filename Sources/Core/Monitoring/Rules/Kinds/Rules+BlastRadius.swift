@@ -20,8 +20,8 @@ extension Rules {
         var text: String {
             switch self {
             case .written:
-                "A command beyond the limits under `watch.touch` is refused. A triggered run waits for the limit "
-                    + "of all runs `together`."
+                "A command beyond the limits under `watch.touch` is refused, and so is the first change of a run that is "
+                    + "certain to exceed them. A triggered run waits for the limit of all runs `together`."
             case .byDefault:
                 "Where `watch.touch` sets no limit, a run may change 10 targets, 5 in one failure domain, and "
                     + "none once runs have changed 20 within ten minutes. Jobs and repairs are counted apart."
@@ -77,6 +77,22 @@ extension Rules {
             return self.limit(of: command).named(isJob ? Self.jobName : self.name)
         }
 
+        /// Returns the reason to refuse the first change of a run that would be stopped halfway.
+        private func certainExcess(of command: PendingCommand, _ limits: BlastRadiusLimits) -> String? {
+            let run = command.run
+            guard !run.hasActed, run.changed.isEmpty, limits.perRun != nil || limits.perDomain != nil else {
+                return nil
+            }
+            let changes = CertainChanges(of: run.holdRules.binding, from: command.act.step).changes
+            let targets = Set(changes.filter { command.entry.applies(to: run.applicant(for: $0.effect)) }.map(\.node))
+            for cluster in Dictionary(grouping: targets.sorted(), by: { run.inventory[$0]?.cluster }).values {
+                if let excess = limits.excess(of: cluster, in: run.inventory) {
+                    return excess
+                }
+            }
+            return nil
+        }
+
         private func limit(of command: PendingCommand) -> Answer {
             let (run, limits) = (command.run, self.limits(command.evidence.limits))
             guard limits != BlastRadiusLimits(), let target = command.act.changedTarget(in: run.inventory) else {
@@ -84,6 +100,9 @@ extension Rules {
             }
             let changed = command.changedTargets.filter { run.isInOneCluster($0, target) }
             if !changed.contains(target), let reason = limits.refusal(of: target, after: changed, in: run.inventory) {
+                return .refuse(reason)
+            }
+            if let reason = self.certainExcess(of: command, limits) {
                 return .refuse(reason)
             }
             let counted = self.counted(for: run.holdRules.origin)

@@ -8,10 +8,13 @@ import WatchSettings
 /// The rules that keep runs out of each other's way.
 extension Rules {
     struct UnfinishedRun: Rule {
+        private static let requestLimit = 20
+
         let name = "unfinished run"
         let text =
             "While a run of the runbook is unfinished, a trigger for the same subject waits, and a manual "
-            + "start is refused. If the runbook yields its lock, a manual start for another subject is allowed."
+            + "start is refused. If the runbook yields its lock, a manual start for another subject is allowed. "
+            + "Up to \(Self.requestLimit) [requests](runs.md#several-requests) with different values may wait for their approvals."
 
         func answer(to start: TriggeredStart) -> Answer {
             let (name, cause) = (start.runbook.name, start.cause)
@@ -28,7 +31,12 @@ extension Rules {
         }
 
         func answer(to start: RunStart) -> Answer {
-            guard let (name, runs, isStarting) = start.others, !runs.isEmpty || isStarting else { return .pass }
+            guard let (name, runs, isStarting) = start.others else { return .pass }
+            guard !runs.isEmpty || isStarting else {
+                return start.otherRequests < Self.requestLimit
+                    ? .pass
+                    : .refuse("'\(name)' already has \(Self.requestLimit) unfinished requests, which is the limit")
+            }
             return .refuse(
                 runs.isEmpty ? "a run of '\(name)' is about to start" : "'\(name)' is still running: \(runs.ids)"
             )
@@ -65,12 +73,20 @@ extension Rules {
         func answer(to start: TriggeredStart) -> Answer {
             let plan = start.runbook.plan
             guard plan.autonomy != .observe else { return .pass }
+            // A delivery that asks for an approval keeps its place, so that the pushes of a job stay in order.
+            let keepsOrder = start.cause.isWebhook && start.cause.origin == .schedule
+            if keepsOrder, !start.locks.isEmpty,
+                start.starting.contains(where: { $0.runbook == plan.runbook && $0.question != nil })
+            {
+                return .wait("one of its runs is about to ask for an approval", until: .soon)
+            }
             for wanted in start.locks {
                 let lock = wanted.name
                 // Another subject may compute another name.
                 let isOwn = start.cause.subject != nil && !plan.locks.contains { $0.template == nil && $0.name == lock }
                 if let holder = start.runs(where: { start.runs[$0].ended == nil }).first(where: {
-                    !$0.isAsked && $0.locks.contains(lock) && !$0.yields(wanted)
+                    (!$0.isAsked || keepsOrder && $0.runbook == plan.runbook) && $0.locks.contains(lock)
+                        && !$0.yields(wanted)
                 }) {
                     let reason = "run \(holder.run) of '\(holder.runbook)' holds the lock '\(lock)'"
                     return .wait("\(reason); see 'selfheal show \(holder.run)'", until: .soon, isForSubject: isOwn)

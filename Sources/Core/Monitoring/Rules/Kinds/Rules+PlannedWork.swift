@@ -39,10 +39,14 @@ extension Rules {
         let name = "holds"
         let text =
             "If a run may change a node that another holds, its trigger waits, and a manual start is refused."
-            + " A run under way pauses before the command. After a lapsed hold, a trigger needs an approval."
+            + " A run under way pauses before the command. After a lapsed hold, a trigger needs an approval,"
+            + " but a schedule leaves out the nodes that were stopped on purpose. A job starts despite another run's hold,"
+            + " and pauses."
 
         func answer(to start: TriggeredStart) -> Answer {
-            if let hold = start.namedNode(in: .held).flatMap({ start.nodes[$0].hold }) {
+            // A job waits for another run's hold once it has started, where its deadline limits the wait.
+            let isJob = start.cause.origin == .schedule
+            if let hold = start.namedNode(in: .held).flatMap({ start.nodes[$0].hold }), !isJob || hold.claim == nil {
                 return .wait(
                     hold.text,
                     until: hold.claim == nil && hold.graceEnd == nil ? .unknown : .soon,
@@ -57,6 +61,7 @@ extension Rules {
                 atStartUnder: start.holds,
                 at: start.now
             )
+            .filter { !isJob || $0.hold.run == nil || !$0.hold.isActive(at: start.now) }
             let active = conflicts.filter { $0.hold.isActive(at: start.now) }
             if let first = active.first(where: { $0.hold.run == nil }) ?? active.first {
                 return .wait(
@@ -84,13 +89,12 @@ extension Rules {
             return .refuse(if: conflict.map { "the runbook may change a node that is out of service: \($0.text)" })
         }
 
-        /// A triggered run pauses only to finish work that it has begun; otherwise its trigger decides again after the hold.
+        /// A repair pauses only to finish work that it has begun; otherwise its trigger decides again after the hold.
         func answer(to command: PendingCommand) -> Answer {
             let (rules, now) = (command.run.holdRules, command.evidence.now)
             guard let conflict = rules.conflict(with: command.act, in: command.records, at: now) else { return .pass }
-            guard rules.binding.follows(.waitsForHolds), command.run.hasActed || !rules.isTriggered,
-                conflict.hold.isActive(at: now)
-            else {
+            let mayWait = command.run.hasActed || !rules.isTriggered || rules.waitsForRuns && conflict.hold.run != nil
+            guard rules.binding.follows(.waitsForHolds), mayWait, conflict.hold.isActive(at: now) else {
                 return .refuse(conflict.text)
             }
             return .wait(Wait(reason: conflict.text, end: .unknown, isForSubject: true, holder: conflict.hold.run))

@@ -27,7 +27,7 @@ extension Rules {
 
         func answer(to start: TriggeredStart) -> Answer {
             let (settings, isJob) = (start.settings, start.cause.origin == .schedule)
-            let runs = start.runs {
+            let runs = start.separating(by: self == .refusing ? .refuseAfter : .askAfter).runs {
                 start.now < start.runs[$0].began + settings.breakerWindow
                     && start.runs[$0].runbook == start.runbook.name
                     && start.runs[$0].origin == start.cause.origin && start.cause.concerns(start.runs[$0])

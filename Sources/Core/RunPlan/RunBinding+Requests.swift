@@ -1,0 +1,38 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+extension RunBinding {
+    /// Whether it is a manual run with an approval before its first change, which may wait beside others of its runbook.
+    package var isRequest: Bool {
+        guard self.requestedBy != Self.daemonName, self.forcedAt == nil, self.follows(.queuesRequests),
+            !self.plan.yieldsLocks
+        else {
+            return false
+        }
+        for state in self.plan[Plan.main].states {
+            if case .approve = state.action {
+                return true
+            }
+            if self.plan.mayChange(in: state) {
+                return false
+            }
+        }
+        return false
+    }
+
+    /// Returns the same request as a new run.
+    package func restarted(as run: RunID, because reason: String) -> RunBinding {
+        var binding = self
+        (binding.run, binding.restartReason) = (run, reason)
+        return binding
+    }
+}
+
+extension Plan {
+    fileprivate func mayChange(in state: PlanState) -> Bool {
+        state.action.acting?.effect.isMutating == true
+            || state.action.regions.contains { self[$0].states.contains(where: self.mayChange) }
+    }
+}
