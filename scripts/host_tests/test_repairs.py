@@ -43,7 +43,7 @@ class RepairCase(FleetCase):
         return list(reversed(json.loads(run(SELFHEAL, "runs", "--format=json", cwd=self.directory))))
 
     def await_outcomes(self, *outcomes: str) -> None:
-        wait_until(f"the runs end as {outcomes}", lambda: tuple(each.get("outcome") for each in self.runs()) == outcomes)
+        wait_until(f"the runs end as {outcomes}", lambda: tuple(r.get("outcome") for r in self.runs()) == outcomes)
 
     def await_question(self) -> str:
         """Returns the run that waits for an approval."""
