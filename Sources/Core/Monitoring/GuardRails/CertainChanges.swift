@@ -17,7 +17,10 @@ struct CertainChanges {
 
     init(of binding: RunBinding, from key: StepKey) {
         (self.binding, self.steps, self.entered) = (binding, PlanPreview(of: binding).steps, key.names)
-        if binding.retry == nil,
+        // A retry leaves out what the earlier run has done.
+        let hasEarlierChanges =
+            binding.retry?.commands.contains { $0.effect.isMutating && $0.state != .failed } ?? false
+        if !hasEarlierChanges,
             let first = binding.plan[Plan.main].states.firstIndex(where: { $0.step == key.names.first })
         {
             self.add(Plan.main, from: first, loops: [:])
