@@ -47,31 +47,34 @@ package final class LabController: Sendable {
         guard let directory = setting.metadataDirectory, access(directory, F_OK) != 0 else {
             return
         }
-        // Only a log with a valid record counts as a copy.
-        let record = StoredRecord(time: 0, value: Array("stand-in".utf8))
-        let files: [String: [UInt8]] = [
-            "meta.properties": Array("version=1\ncluster.id=\(setting.clusterID)\nnode.id=\(setting.id)\n".utf8),
-            "__cluster_metadata-0/00000000000000000000.log": LabRecordBatch.encode([record]),
-            "__cluster_metadata-0/quorum-state": Array(#"{"leaderEpoch":0}"#.utf8),
-        ]
         do {
-            try FileManager.default.createDirectory(
-                atPath: "\(directory)/__cluster_metadata-0",
-                withIntermediateDirectories: true
-            )
-            for (name, bytes) in files {
-                try Data(bytes).write(to: URL(fileURLWithPath: "\(directory)/\(name)"))
-            }
+            try self.writeLog(in: directory)
+            try "version=1\ncluster.id=\(setting.clusterID)\nnode.id=\(setting.id)\n"
+                .write(toFile: "\(directory)/meta.properties", atomically: false, encoding: .utf8)
         } catch {
             throw BrokerRegistry.Refusal(description: "'\(directory)' cannot be created: \(error)")
         }
     }
 
+    /// Writes a metadata log with one record, because only such a log counts as a copy.
+    private static func writeLog(in directory: String) throws {
+        let log = URL(fileURLWithPath: "\(directory)/__cluster_metadata-0")
+        let record = StoredRecord(time: 0, value: Array("stand-in".utf8))
+        try FileManager.default.createDirectory(at: log, withIntermediateDirectories: true)
+        try Data(LabRecordBatch.encode([record])).write(to: log.appending(path: "00000000000000000000.log"))
+        try Data(#"{"leaderEpoch":0}"#.utf8).write(to: log.appending(path: "quorum-state"))
+    }
+
     /// Without a leader, every election round replaces `quorum-state` through a temporary file.
+    ///
+    /// A controller that has started on a formatted directory without a log gets the log from its first leader.
     private func holdElections() {
-        guard let state = self.setting.metadataDirectory.map({ "\($0)/__cluster_metadata-0/quorum-state" }) else {
+        guard let directory = self.setting.metadataDirectory else {
             return
         }
+        let state = "\(directory)/__cluster_metadata-0/quorum-state"
+        var needsLog =
+            access("\(directory)/meta.properties", F_OK) == 0 && access("\(directory)/__cluster_metadata-0", F_OK) != 0
         let recorded = (try? String(contentsOfFile: state, encoding: .utf8)) ?? ""
         var epoch = Int(recorded.filter(\.isNumber)) ?? 0
         while !self.isStopped.load(ordering: .sequentiallyConsistent) {
@@ -79,6 +82,8 @@ package final class LabController: Sendable {
                 epoch += 1
                 try? #"{"leaderEpoch":\#(epoch)}"#.write(toFile: "\(state).tmp", atomically: false, encoding: .utf8)
                 rename("\(state).tmp", state)
+            } else if needsLog {
+                needsLog = (try? Self.writeLog(in: directory)) == nil
             }
             self.setting.timing.pause()
         }
