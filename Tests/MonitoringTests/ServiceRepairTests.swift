@@ -148,7 +148,7 @@ import WatchSettings
         #expect(site.question.split(separator: "same repair of").last?.prefix(12).contains("web3") == false)
     }
 
-    @Test func `a question of the previous daemon is asked anew if the service is stopped`() throws {
+    @Test func `a question of the previous daemon is asked again if the service is stopped`() throws {
         var site = try Self.site(isAllowed: false)
         site.hang("web1")
         site.wait(.minutes(1))
@@ -185,7 +185,7 @@ import WatchSettings
         #expect(site.fixture.notified.contains { $0.contains("3 of 3 nodes are hung") })
     }
 
-    @Test func `a question is asked anew if the service is stopped meanwhile`() throws {
+    @Test func `a question is asked again if the service is stopped meanwhile`() throws {
         var site = try Self.site(isAllowed: false)
         site.hang("web1")
         site.wait(.minutes(1))

@@ -21,7 +21,7 @@ extension HTTPRoutes {
         var overflow = 0
         /// The answer after a failure of the store.
         var failure: HTTPAnswer?
-        /// What each runbook has done with a new webhook.
+        /// One line for each runbook that a new webhook triggers: started, waiting or refused.
         var fates: [String] = []
     }
 

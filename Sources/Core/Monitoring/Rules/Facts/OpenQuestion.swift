@@ -5,7 +5,7 @@ import ProblemTracking
 import RunPlan
 import RunVocabulary
 
-/// What the daemon remembers of its question about a start.
+/// The daemon's record of its question about a start.
 ///
 /// It is not stored. For the next daemon the question is an ordinary one, which allows less.
 struct OpenQuestion: Hashable, Sendable {
