@@ -187,7 +187,10 @@ let package = Package(
                 "RunVocabulary", "RunbookSource", "RunbookYAML",
             ]
         ),
-        module("Analysis/RunReports", ["RunActions", "RunCore", "RunPlan", "RunVocabulary", "RunbookSource"]),
+        module(
+            "Analysis/RunReports",
+            ["CELExpressions", "RunActions", "RunCore", "RunPlan", "RunVocabulary", "RunbookSource"]
+        ),
         module(
             "Analysis/RootCauses",
             [

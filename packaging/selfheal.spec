@@ -6,7 +6,7 @@ Summary: Runbook engine that monitors and heals services
 License: Apache-2.0
 # The automatic list would have Debian's names.
 AutoReqProv: no
-Requires: glibc >= 2.34, libstdc++ >= 11, libgcc, libcurl >= 7.76, libssh >= 0.9.6, libyaml, libpq.so.5()(64bit)
+Requires: glibc >= 2.34, libstdc++ >= 11, libgcc, libcurl >= 7.76, libssh >= 0.9.6, libpq.so.5()(64bit)
 Requires: shadow-utils, tzdata
 Recommends: ca-certificates, logrotate
 

@@ -42,6 +42,22 @@ cases:
       - { row: it connects, answers: [{ ssh: open-listeners, stdout: "east1:9092" }], expect: { outcome: failed, reason: app1 still connects } }
       - { row: it was lost with the datacenter, answers: [{ ssh: open-listeners, silent: true }], expect: { outcome: succeeded } }
 
+  - case: a cluster whose topics still grow is not fenced
+    parameters: { action: fence }
+    answers: [{ failover: east, written_topics: [orders], writes: "These topics still grow: orders" }]
+    expect: { outcome: failed, reason: "east takes writes although its fence is in place. These topics still grow: orders" }
+
+  - case: the brokers that answer are fenced too
+    parameters: { action: fence }
+    settings: { fence_brokers: true }
+    cluster: { nodes: { east1: { roles: kafka_broker, datacenter: east }, east2: { roles: kafka_broker, datacenter: east } } }
+    answers: [{ ssh: "true" }]
+    table:
+      - { row: all do, expect: { outcome: succeeded, path: [..., change_broker, ..., change_broker, ...] } }
+      - { row: one is lost, answers: [{ ssh: "true", on: east2, silent: true }], expect: { outcome: succeeded, reason: unreachable east2 } }
+      - { row: one fails, commands: [{ on: east1, fails: always }], expect: { outcome: failed, path: [..., not_done] } }
+      - { row: one hangs, commands: [{ on: east1, hangs: always }], expect: { outcome: failed, path: [..., not_done] } }
+
   - case: the fence is removed
     parameters: { action: unfence }
     answers: [{ ssh: is-fenced, from: 1s, exit_status: 1 }]
@@ -69,3 +85,5 @@ cases:
 
 cannot_be_walked:
   - { step: route, on: if_unknown, because: a probe without a problem has the addresses }
+  - { step: reach_brokers, on: refused, because: it is skipped if there are no brokers }
+  - { step: change_broker, on: refused, because: its target is the loop's element }

@@ -5,7 +5,8 @@
 # The method 'firewall' installs an nftables table on each node with the role 'fence'. The table resets connections to the
 # brokers, including open ones, whether the node is a client, a router or the broker itself. The method 'program' runs
 # the site's programs fence, unfence and is-fenced on the node with the role 'failover_control'. With either method, no
-# node with the role 'test_client' may still be able to connect.
+# node with the role 'test_client' may still be able to connect. With the setting fence_brokers, the brokers that answer get
+# the table too. Outside a move, the cluster's topics must also have stopped growing.
 #
 # This is a building block: it notifies no channel, and leaves that to the runbook that calls it.
 runbook: failover_fence
@@ -29,6 +30,10 @@ settings:
     type: string
     default: ""
     description: The addresses or networks that pass the firewall, separated by commas; Selfheal, the witnesses and the mirrors
+  fence_brokers:
+    type: bool
+    default: false
+    description: Whether the brokers that answer over SSH get the firewall's rules too, which blocks the clients beside them
   fence_directory:
     type: string
     default: /etc/nftables.d
@@ -38,14 +43,20 @@ targets:
   firewalls: { role: fence, cluster: "*" }
   control: { role: failover_control, cluster: "*" }
   test_clients: { role: test_client, cluster: "*" }
+  kafka_brokers: { role: kafka_broker, cluster: "${{ settings.fence_brokers ? parameters.datacenter : '*' }}" }
 
 deadline: 1h
 
 assume: { caller_notifies: true }
 
 define:
-  uses_addresses: parameters.action != 'unfence' && (settings.fence_method == 'firewall' || size(test_clients) > 0)
+  uses_addresses: parameters.action != 'unfence' && (settings.fence_method == 'firewall' || settings.fence_brokers || size(test_clients) > 0)
   found: steps.find_listeners.results[0]
+  own_brokers: kafka_brokers.filter(n, settings.fence_brokers)
+  lost_brokers: "steps.reach_brokers.succeeded ? steps.reach_brokers.results.filter(r, r.problem != '').map(r, r.target.name) : []"
+  is_measured: steps.measure_writes.succeeded && steps.measure_writes.results[0].problem == ''
+  writes: "is_measured ? steps.measure_writes.results[0].writes : ''"
+  is_written: is_measured && size(steps.measure_writes.results[0].written_topics) > 0
 
 steps:
   - id: find_listeners
@@ -67,24 +78,30 @@ steps:
         file=$directory/$table.nft verdict='reject with tcp reset'
         family() { case $1 in *:*) echo ip6 ;; *) echo ip ;; esac; }
         remove() { echo "table inet $table"; echo "delete table inet $table"; }
+        resolve() {
+          case $host in
+            *:* | */*) addresses=$host ;;
+            *[!0-9.]*) addresses=$(getent ahosts "$host" | cut -d ' ' -f 1 | sort -u)
+              # A host's own name is often a loopback address there, which its clients do not use.
+              if echo "$addresses" | grep -qE '^(127\.|::1$)'; then
+                own=$(hostname -I) || { echo "$host is a loopback address on this node; give its address" >&2; exit 2; }
+                addresses="$addresses $own"
+              fi ;;
+            *) addresses=$host ;;
+          esac
+          [ -n "$addresses" ] || { echo "$host has no address on this node" >&2; exit 2; }
+        }
         rules() {
           remove
           echo "table inet $table {"
           echo "  chain brokers {"
-          for address in $(echo "$allowed" | tr , ' '); do echo "    $(family "$address") saddr $address return"; done
+          for host in $(echo "$allowed" | tr , ' '); do
+            resolve
+            for address in $addresses; do echo "    $(family "$address") saddr $address return"; done
+          done
           for broker in $(echo "$brokers" | tr , ' '); do
             host=${broker%:*}; host=${host#\[}; host=${host%\]}
-            case $host in
-              *:*) addresses=$host ;;
-              *[!0-9.]*) addresses=$(getent ahosts "$host" | cut -d ' ' -f 1 | sort -u)
-                # A host's own name is often a loopback address there, which its clients do not use.
-                if echo "$addresses" | grep -qE '^(127\.|::1$)'; then
-                  own=$(hostname -I) || { echo "$host is a loopback address on this node; give its address" >&2; exit 2; }
-                  addresses="$addresses $own"
-                fi ;;
-              *) addresses=$host ;;
-            esac
-            [ -n "$addresses" ] || { echo "$host has no address on this node" >&2; exit 2; }
+            resolve
             for address in $addresses; do
               echo "    $(family "$address") daddr $address tcp dport ${broker##*:} $verdict comment \"$broker\""
             done
@@ -187,6 +204,34 @@ steps:
           - ${{ settings.fence_allow }}
           - ${{ directory }}
     timeout: 1m
+  # A broker that was lost with its datacenter must not prevent the failover.
+  - id: reach_brokers
+    title: Find the brokers that answer
+    when: parameters.action in ['fence', 'unfence'] && size(own_brokers) > 0
+    probe: { targets: own_brokers, ssh: { command: ["true"] } }
+    timeout: 5s
+  - id: each_broker
+    when: steps.reach_brokers.succeeded
+    for_each: { as: broker, in: own_brokers, serial: 100%, keep_going: true }
+    steps:
+      - id: change_broker
+        title: Change the rules on the broker
+        when: "!(broker.name in lost_brokers)"
+        run:
+          targets: broker
+          command:
+            - sh
+            - -c
+            - ${{ firewall }}
+            - ${{ parameters.action }}
+            - ${{ parameters.datacenter }}
+            - ${{ brokers }}
+            - ${{ ([settings.fence_allow] + own_brokers.map(n, n.host)).join(',') }}
+            - ${{ settings.fence_directory }}
+          effect: changes
+          repeat: safe                     # as on the other nodes
+        timeout: 1m
+    if_failed: not_done
   - id: try_as_client
     title: Try to connect as a client
     when: parameters.action in ['fence', 'check'] && size(test_clients) > 0 && brokers != ''
@@ -214,8 +259,16 @@ steps:
       problems: >-
         steps.inspect.results.filter(r, r.problem != '' || r.exit_status != (parameters.action == 'unfence' ? 1 : 0))
         .map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : ('exit status ' + string(r.exit_status) + ' ' + r.stderr.split('\n')[0]).trim()))
+  - id: measure_writes
+    title: Check that the cluster's topics have stopped growing
+    when: parameters.action in ['fence', 'check'] && size(problems) == 0 && tried.all(r, r.stdout == '')
+    probe:
+      failover: { source: "${{ parameters.datacenter }}", target: "${{ parameters.datacenter }}", purpose: writes }
+    timeout: 2m
   - id: decide
     choose:
+      - when: is_written
+        next: still_written
       - when: size(problems) == 0 && tried.all(r, r.stdout == '')
         next: done
       - otherwise: not_confirmed
@@ -226,7 +279,18 @@ steps:
       message: >-
         ${{ parameters.datacenter }}
         ${{ parameters.action == 'ready' ? 'can be fenced' : parameters.action == 'unfence' ? 'is not fenced'
-        : size(tried) > 0 ? 'is fenced, as ' + tried.map(r, r.target.name).join(', ') + ' confirmed' : 'is fenced' }}
+        : size(tried) > 0 ? 'is fenced, as ' + tried.map(r, r.target.name).join(', ') + ' confirmed' : 'is fenced' }}${{
+        writes == '' ? '' : '. ' + writes }}${{
+        size(lost_brokers) == 0 ? '' : '. The rules on the unreachable ' + lost_brokers.join(', ') + ' were not changed' }}
+  - id: still_written
+    finish:
+      outcome: failed
+      message: >-
+        ${{ parameters.datacenter }} takes writes although its fence is in place. ${{ writes }}. The fence stays.
+        ${{ !settings.fence_brokers ? "To block the clients beside its brokers, set 'fence_brokers: true' under 'settings', and fence it again"
+        : size(lost_brokers) > 0 ? 'Fence it again when ' + lost_brokers.join(', ') + ' can be reached over SSH'
+        : parameters.action == 'check' ? 'To block the clients on its brokers too, fence it again'
+        : "Look for a client on a broker's host or in fence_allow, or for a listener that the fence lacks" }}
   - id: not_confirmed
     finish:
       outcome: failed

@@ -66,7 +66,7 @@ steps:
     when: steps.unfence_source.succeeded
     notify:
       channels: [oncall]
-      severity: warning
+      severity: info                       # the caller reports its failure, and a denial or a cancel is none
       message: "The move to ${{ parameters.target }} was rolled back: ${{ parameters.source }} is no longer fenced."
   - title: Has a step failed?
     if: steps.unfence_source.succeeded != parameters.unfence || steps.mirror_again.succeeded != parameters.start_mirror

@@ -29,6 +29,10 @@ parameters:
     type: bool
     default: false
     description: Whether the role cto is asked although only Selfheal cannot connect
+  assume_outage:
+    type: bool
+    default: false
+    description: For a dry run, whether it goes on although the primary serves; a real run then stops before the fence
   share_pause:
     type: duration
     default: 10m
@@ -102,7 +106,7 @@ define:
   at_the_end: steps.applications.results[0]
   is_retry: at_first.handed_over           # the secondary may be open, so the only way is forward
   is_outage: "!at_first.source_serving && !is_retry"
-  is_check: at_first.source_serving && !is_retry
+  is_check: at_first.source_serving && !is_retry && !parameters.assume_outage
   doubts: "is_outage ? steps.ask_witnesses.outputs.doubts : []"
   findings: "([found.findings] + checked.risks + doubts).join('\\n')"
 

@@ -55,6 +55,19 @@ import Testing
         expectRecorded(page.text, in: "docs/reference/commands.md")
     }
 
+    @Test func `the outline of the failover is current, and fits on a page`() async throws {
+        let site = Self.root.appending(path: "examples/mirrormaker/selfheal.yaml").path
+        let plan = try await Self.output(of: ["plan", "builtin:multi_dc_failover", "--config", site])
+        let outline = plan.components(separatedBy: "\n").drop { !$0.hasPrefix("1. ") }.prefix { !$0.isEmpty }
+        #expect((1...60).contains(outline.count))
+        let path = "docs/runbooks/multi_dc_failover.md"
+        var parts = try String(contentsOf: Self.root.appending(path: path), encoding: .utf8)
+            .components(separatedBy: "```")
+        let block = try #require(parts.firstIndex { $0.hasPrefix("text\n1. ") })
+        parts[block] = "text\n\(outline.joined(separator: "\n"))\n"
+        expectRecorded(parts.joined(separator: "```"), in: path)
+    }
+
     @Test func `the lists of diagnostics are current`() throws {
         let lists = try DiagnosticLists(pages: Self.root.appending(path: "docs/diagnostics"))
         expectRecorded(lists.embeddedPages, in: "Sources/System/CPages/pages.c")

@@ -81,7 +81,14 @@ extension IntegrationTests {
             let project = try Project([
                 "selfheal.yaml": "cluster: {}\nstore: { folder: store }", "date.yaml": text,
                 "wrong.yaml": text.replacing("Berlin", with: "Berlim"),
+                "chosen.yaml": text.replacing("'Europe/Berlin'", with: "parameters.zone")
+                    + "\nparameters: { zone: { type: enum, values: [Europe/Berlin, America/Denver] } }",
+                "free.yaml": text.replacing("'Europe/Berlin'", with: "parameters.zone")
+                    + "\nparameters: { zone: { type: string } }",
             ])
+            let chosen = try await project.run("run", "chosen.yaml", "--param", "zone=America/Denver")
+            #expect(chosen.status == 0 && "\(chosen)".contains("2027-01-03 2027-07-03 2027-01-03"), "\(chosen)")
+            #expect("\(try await project.run("check", "free.yaml"))".contains("RB0484"))
             let run = try await project.run("run", "date.yaml")
             #expect(run.status == 0 && "\(run)".contains("2027-01-04 2027-07-04 2027-01-03"), "\(run)")
             #expect("\(try await project.run("check", "wrong.yaml"))".contains("unknown time zone 'Europe/Berlim'"))

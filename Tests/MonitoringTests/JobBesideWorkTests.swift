@@ -30,7 +30,7 @@ import WatchSettings
         let alert = Alert(kind: .webhook, name: "ci", labels: ["n": "\(number)"], isFiring: true, began: "\(number)")
         let accepted = AcceptedAlert(number: Int64(number), runbook: "work", alert: alert, at: watching.now)
         watching.send(.alerted([accepted], at: watching.now))
-        return watching.machine.fates(of: alert)
+        return watching.machine.answers(to: alert)
     }
 
     @Test func `every push of a job runs, and the sender is told whether it waits`() throws {
@@ -49,13 +49,13 @@ import WatchSettings
     @Test func `the sender of a repair is told of the brake`() throws {
         var watching = MonitorFixture([try Self.plan("webhook: ci, cooldown: 0s")])
         watching.wait(.seconds(30))
-        var fates: [String] = []
+        var answers: [String] = []
         for number in 1...3 {
-            fates += Self.push(number, &watching)
+            answers += Self.push(number, &watching)
             if number < 3 { watching.end(number, hasActed: true) }
         }
-        #expect(fates.prefix(2) == ["work: started", "work: waits: it needs an approval"])
-        #expect(fates.last?.hasPrefix("work: refused: the circuit breaker is open") == true, "\(fates)")
+        #expect(answers.prefix(2) == ["work: started", "work: waits: it needs an approval"])
+        #expect(answers.last?.hasPrefix("work: refused: the circuit breaker is open") == true, "\(answers)")
     }
 
     @Test(arguments: [false, true])

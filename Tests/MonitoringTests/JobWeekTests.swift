@@ -83,10 +83,10 @@ import WatchSettings
                     inventory: self.inventory,
                     requestedBy: "selfheal"
                 )
-                binding.isScheduled = run.isScheduled
+                binding.isJob = run.isJob
                 let acts = try self.commands[name] ?? Self.commands(of: binding, at: now)
-                self.commands[name] = run.isScheduled ? acts : nil
-                #expect(!launch.plan.hasEntryGate && acts.count == (run.isScheduled ? 30 : 1))
+                self.commands[name] = run.isJob ? acts : nil
+                #expect(!launch.plan.hasEntryGate && acts.count == (run.isJob ? 30 : 1))
                 var admission = Admission(binding, isUnattended: true, panicThreshold: 40)
                 for act in acts {
                     var ticket = self.claims.announce(act, in: self.inventory, at: now)
@@ -95,7 +95,7 @@ import WatchSettings
                     try #require(obstacle?.reason == nil)
                     admission.finish(ticket, wasSent: true, at: now, records: &self.claims)
                 }
-                let outcome: RunOutcome = failing && run.isScheduled ? .failed : .succeeded
+                let outcome: RunOutcome = failing && run.isJob ? .failed : .succeeded
                 (run.ended, run.outcome) = (now, outcome)
                 self.runs.append(run)
                 self.endedCount += 1

@@ -24,7 +24,7 @@ import Testing
 
     private static let condition = #"condition: "all.exists(n, n.health == 'down')""#
 
-    @Test(arguments: [Rules.Origin.manual, .schedule])
+    @Test(arguments: [Rules.Origin.manual, .job])
     func `a repair waits until the limit of all runs has passed, which jobs do not use up`(origin: Rules.Origin) throws
     {
         var watching = MonitorFixture([try Self.plan(Self.condition)], nodes: 21)

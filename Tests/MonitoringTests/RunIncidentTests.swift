@@ -121,7 +121,7 @@ import WatchSettings
     @Test func `a job that waits for a hold wakes no one`() throws {
         let drill = try Drill(before: "run: { local: true, command: [rotate], effect: changes }, timeout: 1m")
         var (binding, changes) = (drill.incident.binding, OutboxChanges())
-        (binding.isScheduled, binding.incident) = (true, "job")
+        (binding.isJob, binding.incident) = (true, "job")
         var (machine, incident) = (RunMachine(binding: binding), RunIncident(binding))
         let now = Instant(milliseconds: 0)
         for case .act(let action) in try machine.handle(.started(at: now)) {

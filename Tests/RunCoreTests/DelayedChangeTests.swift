@@ -67,6 +67,47 @@ import Testing
         #expect(try run.look(down: ["web3"]) == (isSent ? ["act stop web on web1"] : []))
     }
 
+    private static let probe = "  - { id: look, probe: { targets: first, ssh: [check] } }\n"
+    private static let probed = "  - { title: It is idle, ensure: 'steps.look.results.all(r, r.exit_status == 0)' }\n"
+
+    private static func exit(_ status: Int64) -> [NodeName: [String: Fact]] {
+        ["web1": ["answered": .bool(true), "exit_status": .int(status)]]
+    }
+
+    @Test(arguments: [probed + gate, gate + probed], [0, 1])
+    func `the probe of a guard is sent again after a delay`(steps: String, status: Int64) throws {
+        var run = try Self.started(Self.probe + steps + Self.install)
+        try run.probed(Self.exit(0))
+        try run.clock(after: .minutes(5))
+        try run.vote("bob")
+        try run.look()
+        #expect(try run.probed(Self.exit(status)) == (status == 0 ? ["act install on web1"] : []))
+        #expect((run.machine.pause?.text.contains("'It is idle' now fails") ?? false) == (status != 0))
+    }
+
+    @Test(arguments: [true, false])
+    func `a probe that the run's own change has altered is not held against it`(isOwnWork: Bool) throws {
+        let second = Self.install.replacing("id: install", with: "id: again")
+        var run = try Self.started(Self.probe + Self.probed + Self.install + Self.gate + second)
+        try run.probed(Self.exit(0))
+        try run.work()
+        try run.probed(Self.exit(isOwnWork ? 1 : 0))
+        try run.clock(after: .minutes(5))
+        #expect(try run.vote("bob").contains("act install on web1") == isOwnWork)
+        if !isOwnWork {
+            #expect(try run.probed(Self.exit(1)).isEmpty && run.machine.pause != nil)
+        }
+    }
+
+    @Test func `a reading from before a change is a baseline, and is not taken again`() throws {
+        let second = Self.install.replacing("id: install", with: "id: again")
+        var run = try Self.started(Self.probe + Self.install + Self.probed + Self.gate + second)
+        try run.probed(Self.exit(0))
+        try run.work()
+        try run.clock(after: .minutes(5))
+        #expect(try run.vote("bob").contains("act install on web1"))
+    }
+
     @Test(arguments: [true, false])
     func `a guard that the run's own change has made false does not count`(isOwnWork: Bool) throws {
         var run = try Self.started(Self.ensure + Self.install + Self.gate + Self.stop)

@@ -98,7 +98,7 @@ import Testing
         leavingOut nodes: [NodeName]? = nil
     ) throws -> Transcript {
         var binding = try Transcript(runbook(steps, head: head)).binding
-        (binding.isScheduled, binding.leftOut) = (true, nodes)
+        (binding.isJob, binding.leftOut) = (true, nodes)
         return Transcript(binding: binding)
     }
 

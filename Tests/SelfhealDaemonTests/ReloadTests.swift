@@ -231,7 +231,9 @@ import Testing
         )
         for _ in 0..<2 {
             let source = self.source()
-            await source.pageFailedStart(try await #require(throws: LoadFailure.self) { try await source.loadFirst() })
+            let failure = try await #require(throws: LoadFailure.self) { try await source.loadFirst() }
+            let exit = DaemonExit(because: failure.reason, hasStarted: false)
+            #expect(await exit.page(under: try #require(source.configurationForPaging(after: failure))).isEmpty)
         }
         let pages = try String(contentsOfFile: "\(self.directory)/pages.jsonl", encoding: .utf8).split(separator: "\n")
         #expect(

@@ -16,17 +16,18 @@ import WatchSettings
 
 /// Tests the blast-radius limits, which no runbook can disable.
 @Suite struct BlastRadiusTests {
-    /// Unless it `isCertain`, its targets are computed, so that the limits count them only as they are changed.
-    private static func binding(_ effect: String = "restarts", isCertain: Bool = false) throws -> RunBinding {
-        let targets = isCertain ? "nodes" : "\"nodes.filter(n, run.elapsed >= duration('0s'))\""
+    /// Without `step`, each node has its own condition, so that the limits count the nodes only as they are changed.
+    private static func binding(_ effect: String = "restarts", step: String? = nil) throws -> RunBinding {
+        let step =
+            (step ?? "{ for_each: { as: n, in: nodes }, steps: [{ when: ALWAYS, run: { targets: n, CHANGE } }] }")
+            .replacing("ALWAYS", with: "run.elapsed >= duration('0s')")
+            .replacing("CHANGE", with: "command: [a], effect: \(effect)")
         let plan = try PlanFixture.plan(
             """
             runbook: all
             targets: { nodes: { role: node } }
             steps:
-              - id: act
-                run: { targets: \(targets), expect_targets: 1..9, command: ["true"], effect: \(effect) }
-                timeout: 20s
+              - \(step)
             """
         )
         let nodes = (1...4).map { number in
@@ -156,8 +157,14 @@ import WatchSettings
         limits: BlastRadiusLimits,
         reason: String?
     ) async throws {
-        let driven = try await self.drive(try Self.binding(isCertain: true), limits)
-        #expect(driven.sent.count == (reason == nil ? 4 : 0) && driven.refused.first == reason)
+        for step in [
+            "run: { targets: nodes, expect_targets: 1..9, CHANGE }",
+            "run: { targets: \"nodes.filter(n, ALWAYS)\", expect_targets: 1..9, CHANGE }",
+            "{ for_each: { as: n, in: \"nodes.filter(n, ALWAYS)\" }, steps: [run: { targets: n, CHANGE }] }",
+        ] {
+            let driven = try await self.drive(try Self.binding(step: step), limits)
+            #expect(driven.sent.count == (reason == nil ? 4 : 0) && driven.refused.first == reason, "\(step)")
+        }
     }
 
     @Test func `a run has a lower limit per failure domain`() async throws {

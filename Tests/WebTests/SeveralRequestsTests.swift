@@ -112,6 +112,42 @@ import Testing
         #expect(try await (shop.start("2.0", as: starter).status == 409) == isApproved)
     }
 
+    @Test func `an outdated request starts again once, although the daemon dies after it has cancelled it`()
+        async throws
+    {
+        let shop = try Shop(locks: "")
+        defer { shop.server.stop() }
+        let first = try await shop.site.serve()
+        defer { first.signal(SIGKILL) }
+        let run = try await shop.start("1.0", as: try await shop.site.token(for: "oli")).run
+        try #require(try await shop.site.project.run("cancel", run).status == 0)
+        try await first.writes("run \(run) ended as cancelled")
+        first.signal(SIGKILL)
+        _ = try await first.end()
+        // No signal can be timed between the two writes, so the test leaves what the daemon would have.
+        let mark = "INSERT INTO setting VALUES ('receipts of \(run) at (restart)', 'web1 has changed')"
+        let script =
+            "import sqlite3, sys; store = sqlite3.connect(sys.argv[1]); store.execute(sys.argv[2]); store.commit()"
+        let database = "\(shop.site.project.directory)/.selfheal/selfheal.db"
+        let result = try await Running(["-c", script, database, mark], program: "/usr/bin/python3").end()
+        try #require(result.status == 0, "\(result)")
+
+        let second = try await shop.site.serve()
+        defer { second.signal(SIGKILL) }
+        try await second.writes("started, requested by oli")
+        let again = String(try #require(second.output.firstMatch(of: /run (\S+) of 'greet' started/)?.1))
+        let question = try await shop.approve(again, as: try await shop.site.token(for: "lin"))
+        #expect(question.contains("because web1 has changed"))
+        try await second.writes("run \(again) ended as succeeded")
+        second.signal(SIGKILL)
+        _ = try await second.end()
+
+        let third = try await shop.site.serve()
+        defer { third.signal(SIGKILL) }
+        // The same values would be refused if the request had started once more.
+        #expect(try await shop.start("1.0", as: try await shop.site.token(for: "oli")).status < 300)
+    }
+
     @Test func `overriding another operator's hold needs the permission to maintain`() async throws {
         let shop = try Shop(locks: "")
         defer { shop.server.stop() }

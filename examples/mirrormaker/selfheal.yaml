@@ -33,6 +33,7 @@ multi_datacenter:
   coordination: { primary_dc: east, secondary_dc: west, coordination_service: etcd, url: "http://10.3.0.5:2379" }
 settings:
   fence_allow: "10.3.0.0/24, 10.1.0.9, 10.2.0.9"   # Selfheal, the witnesses and the mirrors
+  fence_brokers: true                      # also blocks the clients beside the brokers, once those answer
   mirror_policy: identity
 services: { mirror_maker: { systemctl: mirror_maker, sudo: true } }
 ssh: { user: selfheal, become: root, identity_file: /etc/selfheal/id_ed25519, known_hosts: /etc/selfheal/known_hosts }

@@ -139,12 +139,11 @@ package final class CurlTransfer: Sendable {
     ///
     /// It succeeds if at least one recipient was accepted. The receipt lists the refused ones.
     package func send(_ mail: MailEnvelope) async throws(TransferError) -> MailReceipt {
-        let transfer = Transfer(.mail(mail), to: try mail.target(), timeout: mail.timeout)
-        let answer = try await self.finishMail(transfer)
+        let (answer, duration) = try await self.converse(mail)
         return MailReceipt(
             reply: answer.dialogue.verdict ?? MailReceipt.Reply(code: answer.status, text: ""),
             refusedRecipients: answer.dialogue.refused(of: mail.recipients),
-            duration: transfer.age
+            duration: duration
         )
     }
 
@@ -154,8 +153,9 @@ package final class CurlTransfer: Sendable {
     package func logIn(_ mail: MailEnvelope) async throws(TransferError) -> Bool {
         var mail = mail
         mail.isLoginOnly = true
-        let answer = try await self.finishMail(Transfer(.mail(mail), to: try mail.target(), timeout: mail.timeout))
-        return answer.dialogue.replies.contains { $0.code == SMTPTranscript.authenticated }
+        return try await self.converse(mail).answer.dialogue.replies.contains {
+            $0.code == SMTPTranscript.authenticated
+        }
     }
 
     /// Opens the connection of a request, including TLS and a tunnel through its proxy, and sends nothing to the server.
@@ -166,6 +166,21 @@ package final class CurlTransfer: Sendable {
         request.isConnectOnly = true
         let status = try await self.perform(request).status
         return status >= 300 ? status : nil
+    }
+
+    /// Holds a session with a mail server, and a second one if it offers none of the preferred ways to send a password.
+    private func converse(_ mail: MailEnvelope) async throws(TransferError) -> (answer: Answer, duration: Duration) {
+        let transfer = Transfer(.mail(mail), to: try mail.target(), timeout: mail.timeout)
+        do {
+            return (try await self.finishMail(transfer), transfer.age)
+        } catch {
+            guard error.lacksMechanism, !mail.allowsAnyMechanism, mail.credentials?.isToken == false else {
+                throw error
+            }
+            var mail = mail
+            mail.allowsAnyMechanism = true
+            return try await self.converse(mail)
+        }
     }
 
     private func finishMail(_ transfer: Transfer) async throws(TransferError) -> Answer {

@@ -27,7 +27,10 @@ extension EasyHandle {
         self.trust(mail.trustedAuthorities)
         if let credentials = mail.credentials {
             self.set(CURLOPT_USERNAME, credentials.user)
-            self.set(CURLOPT_PASSWORD, credentials.password.reveal())
+            self.set(credentials.isToken ? CURLOPT_XOAUTH2_BEARER : CURLOPT_PASSWORD, credentials.password.reveal())
+            // Left to itself, libcurl takes Kerberos or NTLM from Exchange's offer, and tries nothing else.
+            let mechanisms = credentials.isToken ? ["XOAUTH2"] : mail.allowsAnyMechanism ? ["*"] : ["PLAIN", "LOGIN"]
+            self.set(CURLOPT_LOGIN_OPTIONS, mechanisms.map { "AUTH=\($0)" }.joined(separator: ";"))
         }
         guard !mail.isLoginOnly else { return self.set(CURLOPT_CONNECT_ONLY, 1) }
         self.set(CURLOPT_MAIL_FROM, "<\(mail.from)>")

@@ -32,6 +32,8 @@ package struct MailEnvelope: Sendable {
     package struct Credentials: Sendable {
         package var user: String
         package var password: Secret<String>
+        /// Whether `password` is an OAuth access token.
+        package var isToken = false
 
         package init(user: String, password: Secret<String>) {
             self.user = user
@@ -58,6 +60,8 @@ package struct MailEnvelope: Sendable {
     package var proxy: Secret<String>?
     /// Ends the session after the login, without a mail.
     var isLoginOnly = false
+    /// Whether libcurl chooses how the password is sent, because the server offers neither PLAIN nor LOGIN.
+    var allowsAnyMechanism = false
 
     package init(
         server: String,

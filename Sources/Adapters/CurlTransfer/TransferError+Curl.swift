@@ -93,7 +93,7 @@ extension TransferError {
             message = "the TLS connection to \(place) failed (\(words)); check that this port uses TLS"
         case CURLE_LOGIN_DENIED:
             code = .authenticationFailed
-            message = "\(place) rejected the user and password\(failure.replyText); check the credentials"
+            message = "\(place) offers no login that fits the credentials\(failure.replyText); check its settings"
         case CURLE_SEND_ERROR, CURLE_RECV_ERROR, CURLE_GOT_NOTHING, CURLE_PARTIAL_FILE:
             (code, isRetriable) = (.connectionLost, true)
             message = "\(place) closed the connection before it responded (\(words)); check its log"
@@ -111,6 +111,7 @@ extension TransferError {
             message = "\(place) does not speak the expected protocol (\(words)); check the port"
         default:
             code = .other
+            isRetriable = if case .mail = failure.transfer.work { true } else { false }
             message = "the transfer to \(place) failed (\(words), libcurl error \(failure.result.rawValue))"
         }
         self.init(
@@ -120,6 +121,7 @@ extension TransferError {
             isRetriable: isRetriable,
             requestMayHaveArrived: failure.transfer.isSent
         )
+        self.lacksMechanism = failure.result == CURLE_LOGIN_DENIED
         self.delay = failure.isLate ? .queue : failure.hasReachedServer ? .server : .network
         self.isResponseBroken =
             [CURLE_GOT_NOTHING, CURLE_PARTIAL_FILE].contains(failure.result)
@@ -132,7 +134,12 @@ extension TransferError {
     private static func rejection(_ reply: MailReceipt.Reply, of failure: CurlFailure) -> (Code, String, Bool) {
         let text = failure.replyText
         if failure.result == CURLE_LOGIN_DENIED, reply.code >= 500 {
-            let message = "\(failure.place) rejected the user and password\(text); check the credentials"
+            let isToken =
+                if case .mail(let mail) = failure.transfer.work { mail.credentials?.isToken == true } else { false }
+            let message =
+                isToken
+                ? "\(failure.place) rejected the user and token\(text); check the application's right to send as that user"
+                : "\(failure.place) rejected the user and password\(text); check the credentials"
             return (.authenticationFailed, message, false)
         }
         let isTemporary = reply.code < 500
@@ -179,7 +186,7 @@ extension CurlFailure {
         guard case .mail = self.transfer.work, let reply = self.reply, reply.code >= 400 else { return nil }
         switch self.result {
         case CURLE_SEND_ERROR, CURLE_WEIRD_SERVER_REPLY, CURLE_REMOTE_ACCESS_DENIED, CURLE_LOGIN_DENIED: return reply
-        default: return nil
+        default: return reply.code < 500 ? reply : nil
         }
     }
 

@@ -49,6 +49,8 @@ package struct TransferError: Error, Hashable, Sendable, CustomStringConvertible
     package var requestMayHaveArrived: Bool
     /// Whether the server closed the connection in an orderly way, but its response was missing, short or garbled.
     package var isResponseBroken = false
+    /// Whether a mail server offers none of the mechanisms that were allowed for the login.
+    var lacksMechanism = false
     /// The place at which the time of a transfer with the code `timedOut` has passed.
     package internal(set) var delay = Delay.network
 

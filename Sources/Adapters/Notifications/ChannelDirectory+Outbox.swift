@@ -20,13 +20,15 @@ extension ChannelDirectory {
     package func attempt(
         _ row: OutboxRow,
         state: String?,
+        from deployment: String? = nil,
         timeout: Duration = OutboxLimits.attemptTimeout.duration
     ) async -> DeliveryAttempt {
         var message = row.message
         message.recipients = row.recipients
         let (audience, earlier) = (self[row.channel]?.channel.audience ?? .inbox, SentMessages(state: state))
         var sent = earlier
-        guard var told = sent.tell(message, as: audience) else {
+        let pagerKey: String? = if case .pager = audience { deployment } else { nil }
+        guard var told = sent.tell(message, as: audience, from: pagerKey) else {
             return DeliveryAttempt(.skipped, state: sent == earlier ? nil : sent.state)
         }
         let addressed = told

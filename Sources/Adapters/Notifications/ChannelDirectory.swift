@@ -49,7 +49,7 @@ package struct ChannelDirectory: Sendable {
             do throws(ChannelProblem) {
                 let channel: any Channel =
                     switch configuration {
-                    case .smtp(let smtp): try MailChannel(smtp, transfer: transfer)
+                    case .smtp(let smtp): try MailChannel(smtp, transfer: transfer, unixMilliseconds: unixMilliseconds)
                     case .webhook(let webhook):
                         try WebhookChannel(webhook, transfer: transfer, unixMilliseconds: unixMilliseconds)
                     case .slack(let slack):

@@ -11,9 +11,14 @@ struct MailChannel: Channel {
     private let configuration: ChannelConfiguration.SMTP
     private let sender: MailAddress
     private let transfer: CurlTransfer
+    private let tokens: MailTokens?
 
     /// Checks everything that can be known before the first mail.
-    init(_ configuration: ChannelConfiguration.SMTP, transfer: CurlTransfer) throws(ChannelProblem) {
+    init(
+        _ configuration: ChannelConfiguration.SMTP,
+        transfer: CurlTransfer,
+        unixMilliseconds: @escaping @Sendable () -> Int64
+    ) throws(ChannelProblem) {
         guard let sender = MailAddress(configuration.from) else {
             throw ChannelProblem("its sender is not an address like name@example.org or Name <name@example.org>")
         }
@@ -27,6 +32,9 @@ struct MailChannel: Channel {
         self.configuration = configuration
         self.sender = sender
         self.transfer = transfer
+        self.tokens = try configuration.oauth.map { oauth throws(ChannelProblem) in
+            try MailTokens(oauth, proxy: configuration.proxy, transfer: transfer, unixMilliseconds: unixMilliseconds)
+        }
         do throws(TransferError) {
             try self.envelope(message: [], to: [sender] + recipients, timeout: .seconds(1)).check()
         } catch {
@@ -38,12 +46,19 @@ struct MailChannel: Channel {
     {
         let recipients = try self.recipients(of: notice)
         let message = MailMessage(notice, from: self.sender, to: recipients)
+        let login = try await self.tokens?.credentials(timeout: timeout)
         let refused: [MailReceipt.RefusedRecipient]
         do throws(TransferError) {
-            let envelope = self.envelope(message: message.bytes, to: recipients, timeout: timeout)
+            var envelope = self.envelope(message: message.bytes, to: recipients, timeout: timeout)
+            envelope.credentials = login?.0 ?? envelope.credentials
             refused = try await self.transfer.send(envelope).refusedRecipients
         } catch {
             var failure = ChannelFailure(error)
+            if error.code == .authenticationFailed, let login {
+                // A token may have been revoked, or may predate the application's permission.
+                self.tokens?.discard()
+                failure.isRetriable = login.isReused
+            }
             if !notice.recipients.isEmpty {
                 let addresses = recipients.map(\.address).joined(separator: ", ")
                 failure.message = "\(addresses.shortened(to: 500)): \(failure.message)"
@@ -75,10 +90,15 @@ struct MailChannel: Channel {
 
     func check(timeout: Duration) async -> ChannelCheck {
         let server = self.configuration.server
+        var envelope = self.envelope(message: [], to: [self.sender], timeout: timeout)
+        do throws(ChannelFailure) {
+            envelope.credentials = try await self.tokens?.credentials(timeout: timeout).0 ?? envelope.credentials
+        } catch {
+            return .failed(error.message)
+        }
         do throws(TransferError) {
-            let envelope = self.envelope(message: [], to: [self.sender], timeout: timeout)
             let isLoggedIn = try await self.transfer.logIn(envelope)
-            guard isLoggedIn || self.configuration.credentials == nil else {
+            guard isLoggedIn || envelope.credentials == nil else {
                 return .undetermined("\(server) answers but offers no login, so user and password were not checked")
             }
             return .passed(
@@ -99,7 +119,8 @@ struct MailChannel: Channel {
             // libcurl sends the URL's path with EHLO, and without one cuts the host name at its first dot.
             server: "\(self.configuration.server)/\(self.configuration.hello ?? Self.hostName)",
             requireTLS: MailEnvelope.TLSRequirement(self.configuration.requireTLS),
-            credentials: self.configuration.credentials.map { .init(user: $0.user, password: $0.password) },
+            credentials: self.tokens?.credentials(with: Secret(""))
+                ?? self.configuration.credentials.map { .init(user: $0.user, password: $0.password) },
             from: self.sender.address,
             recipients: recipients.map(\.address),
             message: message,

@@ -71,7 +71,12 @@ package struct Timeline: Sendable {
     private var begun: [EffectID: Instant] = [:]
     private var inquired: Set<EffectID> = []
     /// Whether the run, or the one that it retries, has tried to change something.
-    private var hasChanged = false
+    private var hasReusedWork = false
+    private var skipped = SkippedSteps()
+    /// The `call` steps in progress.
+    private var calls: Set<StepKey> = []
+    /// The changes that may have been sent.
+    private var changes: Set<EffectID> = []
     /// The reports of the probe that ended the step, if any.
     private var seen: [ProbeReport] = []
 
@@ -86,6 +91,7 @@ package struct Timeline: Sendable {
             self.begun[effect] = at
             return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): sending")]
         case .ended(let effect, let report, _):
+            self.changes.subtract(report.isDeferred || report.isRefusedByGuardRail ? [effect] : [])
             // A command that was not sent has no duration, and its reason is long enough already.
             let wasSent = if case .notSent = report.ending { false } else { true }
             let took = self.begun[effect].flatMap { wasSent ? " after \(at.elapsed(since: $0).rounded)" : nil } ?? ""
@@ -129,10 +135,26 @@ package struct Timeline: Sendable {
     }
 
     package mutating func lines(for effect: RunEffect, at: Instant) -> [Line] {
+        let lines = self.unfoldedLines(for: effect, at: at)
+        if case .note(.entered(let step, "call", _)) = effect {
+            self.calls.insert(step)
+        }
+        let call: StepKey? = if case .note(.left(let step, _, _)) = effect { self.calls.remove(step) } else { nil }
+        if case .note(.left(let step, .skipped, _)) = effect, lines.count == 1 {
+            self.skipped.add(lines[0], of: step, isCalled: self.calls.contains(where: step.isPart))
+            return []
+        }
+        return self.skipped.folded(
+            into: lines,
+            endingCall: self.calls.contains { call?.isPart(of: $0) == true } ? nil : call
+        )
+    }
+
+    private mutating func unfoldedLines(for effect: RunEffect, at: Instant) -> [Line] {
         switch effect {
         case .act(let act), .inquire(let act):
             self.acts[act.effect] = act
-            self.hasChanged = self.hasChanged || act.effectClass.isMutating
+            self.changes.formUnion(act.effectClass.isMutating ? [act.effect] : [])
             guard case .inquire = effect else {
                 return []
             }
@@ -172,7 +194,7 @@ package struct Timeline: Sendable {
                     text: "the run ends as \(outcome.rawValue)\(why)"
                 )
             ]
-                + (outcome.isEarly && self.hasChanged
+                + (outcome.isEarly && (self.hasReusedWork || !self.changes.isEmpty)
                     ? [Line(at: at, weight: .main, text: self.retryAdvice)] : [])
         case .note(let note): return self.lines(for: note, at: at)
         case .observe, .probe, .closeGate: return []
@@ -236,18 +258,16 @@ package struct Timeline: Sendable {
             (self.toleratedFailure, self.isRolledBack) = (summary.toleratedFailure, summary.isRolledBack)
             return summary.lines.map { Line(at: at, weight: summary.isRemarkable ? .alarm : .detail, text: $0) }
         case .paused(let report):
-            // Such a run has sent no change, and there is nothing to retry.
-            self.hasChanged = self.hasChanged && !report.pauses.contains { $0.cause == .obsolete }
             let head = report.occasion == .began ? "paused" : "still paused"
             return [Line(at: at, weight: .alarm, text: "\(head): \(report.text). \(report.remedy(for: self.run))")]
         case .reused(let block, nil, let reason) where block.turn != nil:
             // The reason names the iteration.
-            self.hasChanged = true
+            self.hasReusedWork = true
             return [
                 Line(at: at, weight: .detail, text: "skipped: \(reason)")
             ]
         case .reused(let step, let target, let reason):
-            self.hasChanged = true
+            self.hasReusedWork = true
             return [
                 Line(at: at, weight: .detail, text: "\(self.name(of: step, on: target)): skipped: \(reason)")
             ]

@@ -96,3 +96,10 @@ package struct EscalationRules: Hashable, Sendable {
         }
     }
 }
+
+extension Page {
+    /// Creates the page of a question that an approver gets without a policy.
+    package init(toApprover destination: Destination) {
+        self.init(after: .zero, policy: "(approvers)", level: 1, reminder: 0, destination: destination, isFirst: true)
+    }
+}

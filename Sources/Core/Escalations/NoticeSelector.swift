@@ -15,7 +15,7 @@ package enum NoticeSource: String, Hashable, Sendable, CaseIterable {
     case daemon
 
     package init(of binding: RunBinding) {
-        self = binding.isScheduled == true ? .job : binding.incident == nil ? .manual : .outage
+        self = binding.isJob == true ? .job : binding.incident == nil ? .manual : .outage
     }
 }
 

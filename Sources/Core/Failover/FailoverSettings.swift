@@ -34,6 +34,9 @@ package struct FailoverSettings: Hashable, Sendable {
     package let patternGroups: NamePatterns
     /// The cluster that is active until the first move.
     package let primary: String
+    package let secondary: String
+    /// Whether the fence is also installed on the brokers themselves.
+    let fencesBrokers: Bool
     private let aliases: [String: String]
 
     /// Kafka's, Connect's, MirrorMaker's and Selfheal's own topics.
@@ -81,7 +84,7 @@ package struct FailoverSettings: Hashable, Sendable {
         self.ignoredGroups = NamePatterns("\(Self.internalGroups), \(text("ignored_groups"))")
         self.patternGroups = NamePatterns(text("pattern_groups"))
         self.ignoredUsers = NamePatterns(text("ignored_users"))
-        self.primary = primary
+        (self.primary, self.secondary, self.fencesBrokers) = (primary, secondary, text("fence_brokers") == "true")
         let aliases = [
             (primary, text("primary_alias", or: primary)), (secondary, text("secondary_alias", or: secondary)),
         ]

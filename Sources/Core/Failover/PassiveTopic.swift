@@ -42,6 +42,10 @@ package struct PassiveTopic: Hashable, Sendable, Codable {
         return Dictionary(uniqueKeysWithValues: grown.map { ($0, $1.0..<$1.1) })
     }
 
+    package func offsets(since previous: PassiveTopic) -> Int64 {
+        self.growth(since: previous).values.reduce(0) { $0 + Int64($1.count) }
+    }
+
     /// Judges the records of the growth; `copying` is `nil` if no mirror writes to this topic.
     ///
     /// A mirror reports a repetition after it has written it, so a surplus counts only at the next measurement. A busy

@@ -57,7 +57,11 @@ extension Risk {
     package static func passiveWrites(to topics: some Collection<String>, _ direction: Direction) -> Risk {
         let text =
             "Clients write to \(direction.target), although \(direction.source) is active: \(topics.shortList). "
-            + "No mirror copies these records. Fence \(direction.target) with builtin:failover_fence, and find the clients."
+            + "No mirror copies these records. "
+            + (direction.settings.fencesBrokers
+                ? "To block the clients, on its brokers too"
+                : "A client beside its brokers is blocked only with the setting 'fence_brokers: true'. To block the clients")
+            + ": selfheal run builtin:failover_fence --param action=fence --param datacenter=\(direction.target)"
         return Risk(.passiveWrites, topics, text)
     }
 }
@@ -131,9 +135,17 @@ package struct Readiness {
         let ignored = (self.measurement?.ignoredTopics ?? []).filter { !FailoverSettings.isInternal(topic: $0) }
         let unchecked = self.measurement?.unchecked ?? []
         return [
-            self.renaming, ignored.isEmpty ? nil : "Topics that are left out: \(ignored.shortList).",
+            self.topicsToCreate, self.renaming,
+            ignored.isEmpty ? nil : "Topics that are left out: \(ignored.shortList).",
             unchecked.isEmpty ? nil : "Not checked: \(unchecked.joined(separator: "; ")).",
         ].compactMap { $0 }
+    }
+
+    /// Under the default policy, these are a risk instead.
+    private var topicsToCreate: String? {
+        let names = self.topics.filter { self.target.topics[$0] == nil }
+        return names.isEmpty || !self.direction.settings.keepsNames
+            ? nil : "A move creates these topics in \(self.direction.target), without ACLs: \(names.shortList)."
     }
 
     /// The warning about the groups whose ``Skips`` have not been counted.

@@ -22,6 +22,9 @@ struct RecipientMemory: Hashable, Codable {
     /// The ``OutboxMessage/topic`` of the latest message.
     private var topic: String?
 
+    /// The deployment that the keys of the open alerts name; those of version 0.4.0 and earlier name none.
+    private var deployment: String?
+
     static let untold = Self(count: 0)
     static let unknown = Self(count: nil)
 
@@ -62,6 +65,32 @@ struct RecipientMemory: Hashable, Codable {
         }
         (self.count, self.title) = (self.count ?? 0, self.title ?? message.title)
         return isPage ? [self.open(for: message)] : []
+    }
+
+    /// Returns the beginnings of the keys that the incident's alerts have at a pager, or would get from this deployment.
+    func keyPrefixes(for message: OutboxMessage, from deployment: String?) -> [String] {
+        let names: [String?] =
+            switch self.count {
+            case 0: [deployment]
+            // An alert of which nothing is stored may have either key.
+            case nil: message.kind.isFollowUp && deployment != nil ? [deployment, nil] : [deployment]
+            default: [self.deployment]
+            }
+        return names.map { $0.map { "\($0)-" } ?? "" }
+    }
+
+    /// Records the deployment of the first alert, given the memory from before its message.
+    mutating func noteKeys(of deployment: String?, after earlier: Self) {
+        if (earlier.count ?? 0) == 0, (self.count ?? 0) > 0 {
+            self.deployment = deployment
+        }
+    }
+
+    /// The memory of one open alert.
+    static func paged(by deployment: String?) -> Self {
+        var memory = Self(count: 1)
+        (memory.deployment, memory.questions) = (deployment, nil)
+        return memory
     }
 
     /// Lets the latest message be sent again.
@@ -115,6 +144,7 @@ struct RecipientMemory: Hashable, Codable {
         case title = "title"
         case isAnswered = "is_answered"
         case topic = "topic"
+        case deployment = "deployment"
     }
 }
 

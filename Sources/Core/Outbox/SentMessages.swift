@@ -5,7 +5,7 @@ import RunVocabulary
 
 /// The record of what one channel was sent about one incident, which decides what it is told next.
 ///
-/// Every notification passes through ``tell(_:as:)`` just before its delivery, whichever part of Selfheal wrote it.
+/// Every notification passes through ``tell(_:as:from:)`` just before its delivery, whichever part of Selfheal wrote it.
 package struct SentMessages: Hashable, Codable {
     /// The name under which the channel's own recipients are remembered.
     private static let own = ""
@@ -27,22 +27,34 @@ package struct SentMessages: Hashable, Codable {
         }
     }
 
+    /// Creates the record of a page that was sent without a store, under the keys of this deployment.
+    package init(pagedBy deployment: String?) {
+        self.recipients = [Self.own: .paged(by: deployment)]
+    }
+
     /// The state to store, or `nil` if nothing is known.
     package var state: String? {
         self.recipients == nil ? self.channelState : try? JSONEncoding.encode(self).text
     }
 
     /// Returns a message as the channel must send it, or `nil` if none of its recipients needs it.
-    package mutating func tell(_ message: OutboxMessage, as audience: Audience) -> OutboxMessage? {
+    package mutating func tell(
+        _ message: OutboxMessage,
+        as audience: Audience,
+        from deployment: String? = nil
+    ) -> OutboxMessage? {
         let addresses = Self.addresses(of: message, as: audience)
         let blank: RecipientMemory = self.recipients == nil ? .unknown : .untold
         var (told, reached, memories) = (message, [String](), self.recipients ?? [:])
         for address in addresses {
-            let title = memories[address]?.title
+            let earlier = memories[address] ?? blank
             guard let alerts = memories[address, default: blank].tell(message, as: audience) else { continue }
             reached.append(address)
-            told.alerts = alerts.map { $0 == 1 ? message.incident : "\(message.incident)-\($0)" }
-            told.title = message.kind == .resolved ? title ?? told.title : told.title
+            memories[address]?.noteKeys(of: deployment, after: earlier)
+            told.alerts = earlier.keyPrefixes(for: message, from: deployment).flatMap { prefix in
+                alerts.map { prefix + ($0 == 1 ? message.incident : "\(message.incident)-\($0)") }
+            }
+            told.title = message.kind == .resolved ? earlier.title ?? told.title : told.title
         }
         self.recipients = reached.isEmpty && self.recipients == nil ? nil : memories
         told.recipients = reached == addresses ? message.recipients : reached

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunPlan
+package import RunPlan
 package import RunVocabulary
 
 /// One attempt of one command.
@@ -86,6 +86,8 @@ package struct Action: Hashable, Sendable {
     package var deletedPaths: [String] = []
     /// The nodes that an operator lets the run change although they have left the inventory.
     package var acceptedDepartures: Set<NodeName> = []
+    /// The risks to data that an approver or an operator has accepted.
+    package var acceptedRisks: Set<String> = []
     /// Whether an operator lets the run take out the last node of a role beside those that are left drained.
     package var acceptsEarlierDrains = false
     /// `nil` unless it starts or restarts something, and in runs that an earlier version has started.
@@ -96,6 +98,8 @@ package struct Action: Hashable, Sendable {
     package var subjects: [NodeName] = []
     /// The nodes that it takes out of service, and those that it puts back.
     package var traffic = Traffic()
+    /// Until the run's first change, the targets and the loops' nodes of the steps that have begun.
+    package var resolvedTargets: [StateID: [NodeName]] = [:]
     /// Set only in runs that version 0.3.0 started.
     package var premises: Premises?
 
@@ -140,15 +144,13 @@ extension Action {
     package struct Consent: Hashable, Sendable {
         /// Whether the run began on evidence, and no one has approved or continued it since.
         package let isMissing: Bool
-        /// The questions to which a person has said yes.
-        package let questions: [String]
         /// Whether the run has waited for a lock that it had yielded, so that its fault may be over.
         package var hasWaitedForLock = false
         /// Whether a run that yields its lock has seen the node down, so that a restart takes nothing out of service.
         package var isNodeDown = false
 
-        package init(isMissing: Bool, questions: [String]) {
-            (self.isMissing, self.questions) = (isMissing, questions)
+        package init(isMissing: Bool) {
+            self.isMissing = isMissing
         }
     }
 

@@ -41,6 +41,8 @@ package struct CommandReport: Hashable, Sendable {
     package var deferredBy: PauseCause?
     /// Whether a job waits for the hold of another run, which it does only for a limited time.
     package var isHeldByRun = false
+    /// Whether it was deferred for a risk to data, which an operator accepts by continuing the run.
+    package var isAboutRisk = false
     /// Whether a guard rail kept the command from being sent.
     package var isRefusedByGuardRail = false
     /// The nodes that it takes down and the run must see back, because they served until an earlier run left them down.

@@ -78,10 +78,31 @@ package enum ChannelConfiguration: Hashable, Sendable {
 
     /// Mail through one SMTP server.
     package struct SMTP: Hashable, Sendable {
+        /// A login with a token from OAuth's grant of client credentials.
+        package struct OAuth: Hashable, Sendable {
+            package let user: String
+            package let tokenURL: Secret<String>
+            package let clientID: String
+            package let clientSecret: Secret<String>
+            package let scope: String
+
+            package init(
+                user: String,
+                tokenURL: Secret<String>,
+                clientID: String,
+                clientSecret: Secret<String>,
+                scope: String
+            ) {
+                (self.user, self.tokenURL, self.scope) = (user, tokenURL, scope)
+                (self.clientID, self.clientSecret) = (clientID, clientSecret)
+            }
+        }
+
         /// `smtp://host:port` or `smtps://host:port`.
         package var server: String
         package var requireTLS: Encryption
         package var credentials: Credentials?
+        package var oauth: OAuth?
         /// An address, or `Name <address>`.
         ///
         /// Recipients have the same form.

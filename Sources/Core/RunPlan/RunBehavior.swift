@@ -55,6 +55,8 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
     case namesDownTargets
     /// After a delay, the run also checks fences, local stops, and the stops of nodes that were not serving.
     case rechecksEveryStop
+    /// After a delay, the run repeats the `probe` steps whose results a guard has read.
+    case repeatsProbesOfGuards
     /// A node also counts as serving if the monitors of the current configuration say so.
     case usesCorrectedMonitors
 
@@ -128,6 +130,8 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
     case reportsEmptyLoops
     /// A failure in `finally` can change the run's outcome.
     case reportsFailureInFinally
+    /// The report of a successful move does not list the mirror that it has stopped as left behind.
+    case omitsStandbyFromReport
     /// The report of a run's ending has the result of each node.
     case reportsNodeResults
     /// The leftovers include the services that no reload or restart has reached since an undo.
@@ -212,8 +216,10 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
         case .letsJobsMeetPlannedWork: (.fifth, .newest)
         case .namesDownTargets: (.fifth, .newest)
         case .namesTimeoutKey: (.fifth, .newest)
+        case .omitsStandbyFromReport: (.fifth, .newest)
         case .queuesRequests: (.fifth, .newest)
         case .rechecksEveryStop: (.fifth, .newest)
+        case .repeatsProbesOfGuards: (.fifth, .newest)
         case .showsLaterStepsToUndos: (.fifth, .newest)
         case .trimsOutputInArguments: (.fifth, .newest)
         case .unquotesOutputs: (.fifth, .newest)

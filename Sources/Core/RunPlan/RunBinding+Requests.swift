@@ -25,8 +25,19 @@ extension RunBinding {
     /// Returns the same request as a new run.
     package func restarted(as run: RunID, because reason: String) -> RunBinding {
         var binding = self
-        (binding.run, binding.restartReason) = (run, reason)
+        (binding.run, binding.restart) = (run, RequestRestart(run: self.run, reason: reason))
         return binding
+    }
+}
+
+/// The cancelled run of a request that has started again, and the reason, which its approvers are told.
+package struct RequestRestart: Hashable, Sendable, Codable {
+    package let run: RunID
+    package let reason: String
+
+    private enum CodingKeys: String, CodingKey {
+        case run = "run"
+        case reason = "reason"
     }
 }
 

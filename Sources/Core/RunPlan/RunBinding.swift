@@ -67,8 +67,8 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var forcedAt: Instant?
     /// The sorted nodes that the run's commands, waits and loops pass over, or `nil` if there are none.
     package var leftOut: [NodeName]?
-    /// Whether a schedule started the run; `nil` means `false`.
-    package var isScheduled: Bool?
+    /// Whether the run is a job, which a schedule or a webhook with `job: true` has started; `nil` means `false`.
+    package var isJob: Bool?
     /// Set if the evidence of its trigger has started it without an approval.
     package var onEvidence: EvidenceStart?
     /// The subject and the harm that a triggered run was started for, such as `web2 is down`.
@@ -81,8 +81,10 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var triggerFacts: [String: [String: Fact]]?
     /// The needs of its gates that the people configured at its start cannot meet, or `nil` if there are none.
     package var approverShortages: [ApproverShortage]?
-    /// The reason that a request has started again as this run, which its approvers are told; `nil` for any other run.
-    package var restartReason: String?
+    /// The reasons that its start needed an approval, which include any risk to data; `nil` if there were none.
+    package var startReasons: String?
+    /// `nil` unless an outdated request has started again as this run.
+    package var restart: RequestRestart?
 
     package init(
         run: RunID,
@@ -128,14 +130,15 @@ package struct RunBinding: Hashable, Sendable, Codable {
             isStepwise: self.isStepwise,
             forcedAt: self.forcedAt,
             leftOut: self.leftOut,
-            isScheduled: self.isScheduled,
+            isJob: self.isJob,
             onEvidence: self.onEvidence,
             headline: self.headline,
             revision: self.revision,
             monitorInterval: self.monitorInterval,
             triggerFacts: self.triggerFacts,
             approverShortages: self.approverShortages,
-            restartReason: self.restartReason
+            startReasons: self.startReasons,
+            restart: self.restart
         )
         let values = try JSONEncoding.encode(rest).members ?? []
         var members = values.map { (name: $0.name, bytes: $0.value.canonicalBytes) }
@@ -167,14 +170,15 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let isStepwise: Bool?
         let forcedAt: Instant?
         let leftOut: [NodeName]?
-        let isScheduled: Bool?
+        let isJob: Bool?
         let onEvidence: EvidenceStart?
         let headline: String?
         let revision: ProjectRevision?
         let monitorInterval: Milliseconds?
         let triggerFacts: [String: [String: Fact]]?
         let approverShortages: [ApproverShortage]?
-        let restartReason: String?
+        let startReasons: String?
+        let restart: RequestRestart?
 
         private enum CodingKeys: String, CodingKey {
             case run = "run"
@@ -190,14 +194,15 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case isStepwise = "isStepwise"
             case forcedAt = "forcedAt"
             case leftOut = "leftOut"
-            case isScheduled = "isScheduled"
+            case isJob = "isScheduled"
             case onEvidence = "onEvidence"
             case headline = "headline"
             case revision = "revision"
             case monitorInterval = "monitorInterval"
             case triggerFacts = "triggerFacts"
             case approverShortages = "approverShortages"
-            case restartReason = "restartReason"
+            case startReasons = "startReasons"
+            case restart = "restart"
         }
     }
 
@@ -225,14 +230,15 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case isStepwise = "isStepwise"
         case forcedAt = "forcedAt"
         case leftOut = "leftOut"
-        case isScheduled = "isScheduled"
+        case isJob = "isScheduled"
         case onEvidence = "onEvidence"
         case headline = "headline"
         case revision = "revision"
         case monitorInterval = "monitorInterval"
         case triggerFacts = "triggerFacts"
         case approverShortages = "approverShortages"
-        case restartReason = "restartReason"
+        case startReasons = "startReasons"
+        case restart = "restart"
     }
 }
 

@@ -15,8 +15,21 @@ final class VaultSession: Sendable {
         /// The secrets that the request held.
         let secrets: [Secret<String>]
 
+        /// Vault has no code for this, and its own client also reads the text.
+        var isSealed: Bool {
+            self.status == 503 && self.json["errors"]?[0]?.stringValue?.hasPrefix("Vault is sealed") == true
+        }
+
+        /// Whether the same request may succeed in a moment, as when a standby has not caught up (412).
+        var isTemporary: Bool {
+            [412, 429, 500, 502, 503, 504].contains(self.status) && !self.isSealed
+        }
+
         /// Returns the body of a successful reply.
         func body(_ purpose: String) throws(SourceFailure) -> JSON {
+            guard !self.isSealed else {
+                throw SourceFailure(.outage, "Vault is sealed (status 503); unseal it with 'vault operator unseal'")
+            }
             guard self.status == 200 else {
                 let errors = (self.json["errors"]?.arrayValue ?? []).compactMap(\.stringValue).joined(separator: ", ")
                 throw SourceFailure(
@@ -31,6 +44,8 @@ final class VaultSession: Sendable {
     }
 
     private static let lookUp = "auth/token/lookup-self"
+    /// The pauses before the repetitions of a request.
+    private static let retryPauses: [Duration] = [.milliseconds(250), .seconds(1)]
 
     private let settings: VaultSettings
     private let transfer: CurlTransfer
@@ -130,11 +145,17 @@ final class VaultSession: Sendable {
             timeout: self.settings.caching.timeout.duration,
             tls: self.settings.tls
         )
-        let response = try await self.transfer.ask("Vault", request)
-        return Reply(
-            status: response.status,
-            json: (try? JSON(parsing: response.body)) ?? .null,
-            secrets: secrets + (token.map { [$0] } ?? [])
-        )
+        var pauses = Self.retryPauses[...]
+        while true {
+            let response = try await self.transfer.ask("Vault", request)
+            let reply = Reply(
+                status: response.status,
+                json: (try? JSON(parsing: response.body)) ?? .null,
+                secrets: secrets + (token.map { [$0] } ?? [])
+            )
+            guard reply.isTemporary, let pause = pauses.popFirst(), (try? await Task.sleep(for: pause)) != nil else {
+                return reply
+            }
+        }
     }
 }

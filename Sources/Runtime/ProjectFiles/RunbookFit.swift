@@ -184,7 +184,7 @@ extension RunbookFile {
         let values = step?.mapping?.filter { $0.key.text != "id" }.map(\.value)
         let channels = self.root?["report_to"].map { [$0] }
         let parts = selection ?? values ?? channels ?? []
-        return parts.lazy.compactMap { part in part.first { $0.scalar?.text == word } }.first?.span
+        return parts.compactMap { part in part.first { $0.scalar?.text == word } }.first?.span
     }
 }
 

@@ -39,7 +39,7 @@ package enum WatchRules {
 
     /// Returns the first reason that the plan cannot be watched in one of these clusters.
     package static func obstacle(toWatching plan: Plan, in clusters: [SelfhealConfiguration]) -> String? {
-        clusters.lazy.compactMap { self.obstacle(toWatching: self.effective(plan, in: $0), $0) }.first
+        clusters.compactMap { self.obstacle(toWatching: self.effective(plan, in: $0), $0) }.first
     }
 
     private static func obstacle(toWatching plan: Plan, _ configuration: SelfhealConfiguration) -> String? {

@@ -46,7 +46,7 @@ extension Engine {
                 run.alert = alerts[summary.id]?.alert
                 if let alert = run.alert {
                     let plan = plans.first { $0.runbook == summary.runbook }
-                    run.isScheduled = alert.kind == .cron || plan?.isJob(for: alert) == true
+                    run.isJob = alert.kind == .cron || plan?.isJob(for: alert) == true
                 }
                 run.isForCondition = run.person == nil && alerts[summary.id] == nil
                 let given = (try? JSON(parsing: summary.parameters)) ?? .null

@@ -68,8 +68,6 @@ package final class Engine: Sendable {
     let heldRuns = Mutex<Set<RunID>>([])
     /// The time at which each run that a limit pauses may continue.
     let limitEnds = Mutex<[RunID: Instant]>([:])
-    /// The reason that a request was cancelled before its first change, until the daemon has started it again.
-    let outdatedRequests = Mutex<[RunID: String]>([:])
     /// The resolved triggers of the runs that wait for a lock, and so have no journal yet.
     let earlyResolutions = Mutex<[RunID: String]>([:])
     let encodingCache = EncodingCache()
@@ -255,6 +253,7 @@ package final class Engine: Sendable {
         return [
             clusters == RunClusters() ? nil : try StateKeys.clusters(ofRun: run).setting(clusters),
             try binding.retry.map { try StateKeys.retry(ofRun: $0.run.text).setting(run) },
+            try binding.restart.map { try StateKeys.restart(ofRun: $0.run.text).setting("") },
             try cause.map { try StateKeys.cause(ofRun: run).setting($0.prefix(Self.causeLimit).printableLines) },
         ].compactMap { $0 }
     }

@@ -46,7 +46,7 @@ extension SelfhealConfiguration {
             guard selectors[row.channel]?.selects(row, among: clusters) ?? true else {
                 return DeliveryAttempt(.skipped, remark: "not sent: the channel does not select it")
             }
-            return await directory.attempt(row, state: state)
+            return await directory.attempt(row, state: state, from: Deployment.name(of: self))
         }
     }
 

@@ -71,7 +71,7 @@ final class SimulatedRun {
         (run.remarks, run.parameters) = (self.remarks, binding.parameters)
         run.person = self.isManual ? binding.requestedBy : nil
         run.isForCondition = !self.isManual && self.alert == nil
-        run.isScheduled = self.alert?.kind == .cron
+        run.isJob = self.alert?.kind == .cron
         run.locks = binding.plan.locks.map(\.name)
         (run.isResumed, run.isWaiting) = (self.ended == nil, !self.machine.openGates.isEmpty)
         run.isAsked = self.machine.awaitsStartApproval
@@ -99,7 +99,7 @@ extension History {
         var binding = self.binding(of: launch.plan, launch.parameters, by: "selfheal")
         binding.incident = self.fault == .resolvesWhenRunSucceeds ? nil : launch.incident
         binding.headline = launch.headline
-        binding.isScheduled = launch.alert?.alert.kind == .cron ? true : nil
+        binding.isJob = launch.alert?.alert.kind == .cron ? true : nil
         if let accepted = launch.alert {
             self.alerts[Int(accepted.number)].isAnswered = true
         }

@@ -33,6 +33,18 @@ import RunVocabulary
         unsafe self.pointer = key
     }
 
+    /// Returns the cipher of a key in OpenSSH's format, unless libssh can read it; the others crash the library.
+    static func unreadableCipher(of text: [UInt8]) -> String? {
+        let lines = text.split { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
+        let body = lines.drop { !$0.contains("BEGIN OPENSSH PRIVATE KEY".utf8) }.dropFirst().joined()
+        // The cipher's name follows a fixed text and its own length, and ends before anything secret.
+        let header = Base64.bytes(String(decoding: body.prefix(68), as: UTF8.self)) ?? []
+        let magic = Array("openssh-key-v1\0\0\0\0".utf8)
+        guard header.count > magic.count, header.starts(with: magic) else { return nil }
+        let name = String(decoding: header.dropFirst(magic.count + 1).prefix(Int(header[magic.count])), as: UTF8.self)
+        return name == "none" || name.hasSuffix("-ctr") || name.hasSuffix("-cbc") ? nil : name.printable
+    }
+
     /// Makes libssh offer the certificate in place of the public key; call it before the key is shared.
     func attach(_ certificate: SSHCertificate) -> Bool {
         LibraryGate.enter()

@@ -3,6 +3,7 @@
 
 internal import CLinux
 internal import Glibc
+import RunVocabulary
 internal import Synchronization
 import SystemIO
 
@@ -111,6 +112,14 @@ final class PrivateKeyCache: Sendable {
         }
         guard length <= Self.byteLimit else {
             throw Self.unreadable(path, host, "is larger than \(Self.byteLimit) bytes, so it is not a key")
+        }
+        if let cipher = PrivateKey.unreadableCipher(of: text) {
+            let command = "ssh-keygen -p -Z aes256-ctr -f \(ShellWords.quote(path))"
+            throw Self.unreadable(
+                path,
+                host,
+                "is encrypted with \(cipher), which libssh cannot read; convert it: \(command)"
+            )
         }
         guard let key = PrivateKey(text, passphrase) else {
             let hint =

@@ -16,7 +16,7 @@ extension Simulation {
             let reports = nodes.map { ProbeReport(target: $0, facts: self.monitoredFacts(of: $0)) }
             self.queue.add(.checked(.observed(request, reports: reports, at: self.now)), at: self.now)
         case .probe(let request, let order) where self.machine?.checksObligations(with: request) == true:
-            let reports = self.reports(order.question, of: order.targets)
+            let reports = self.repeatedReports(request, order) ?? self.reports(order.question, of: order.targets)
             self.queue.add(.checked(.probed(request, reports: reports, at: self.now)), at: self.now)
         case .observe(let request, let nodes):
             let step = self.resultStep(for: request)

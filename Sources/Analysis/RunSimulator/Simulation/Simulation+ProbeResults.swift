@@ -58,6 +58,18 @@ extension Simulation {
         return reports
     }
 
+    /// Returns the earlier answer for a guard's repeated probe, unless the simulated cluster alone decides it.
+    func repeatedReports(_ request: RequestID, _ order: ProbeRequest) -> [ProbeReport]? {
+        guard let (step, reports) = self.machine?.repeatedProbe(in: request) else {
+            return nil
+        }
+        switch order.question {
+        case .tcp, .zookeeper, .kafka:
+            return self.scenario.probeResults.contains { $0.step.value == step.text } ? reports : nil
+        case .http, .ssh, .generic: return reports
+        }
+    }
+
     /// Returns the step whose `probe_results` apply to a request that has just been made.
     func resultStep(for request: RequestID) -> StepName? {
         self.scenario.probeResults.isEmpty ? nil : self.machine?.stepName(awaiting: request)

@@ -408,7 +408,7 @@ package struct Simulation {
             requestedBy: "selfheal"
         )
         binding.onEvidence = onEvidence
-        binding.isScheduled = self.scenario.start == .onTrigger && !plan.hasRepairTriggers ? true : nil
+        binding.isJob = self.scenario.start == .onTrigger && !plan.hasRepairTriggers ? true : nil
         binding.triggerFacts = triggerFacts
         binding.monitorInterval = self.scenario.monitors.every
         binding.incident = self.scenario.start == .onTrigger ? run.text : nil

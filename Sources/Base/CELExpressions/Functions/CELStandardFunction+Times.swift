@@ -19,11 +19,7 @@ extension CELStandardFunction {
             of: { $0 / 1_000_000 % 1_000 },
             { _, nanoseconds in nanoseconds / 1_000_000 }
         ),
-        getter("formatDate", .string) { time, _ in
-            let parts = [(time.date.year, 4), (Int64(time.date.month), 2), (Int64(time.date.day), 2)]
-            let texts = parts.map { String(repeating: "0", count: max(0, $1 - String($0).count)) + String($0) }
-            return .string(texts.joined(separator: "-"))
-        },
+        getter("formatDate", .string) { time, _ in .string(time.dateText) },
     ]
 
     private static func part(
@@ -80,17 +76,35 @@ extension CELStandardFunction {
 }
 
 extension CELExpression {
-    /// The time zones that it names in literals, other than UTC and fixed offsets.
-    package var namedZones: [(name: String, range: Range<Int>)] {
-        func zones(in node: CELNode) -> [(name: String, range: Range<Int>)] {
+    /// The zone argument of a getter.
+    package enum Zone: Hashable, Sendable {
+        /// A literal other than UTC and a fixed offset.
+        case named(String)
+        /// A field of a global name, such as `settings.zone`.
+        case field(root: String, name: String)
+        case computed
+    }
+
+    package var zones: [(zone: Zone, range: Range<Int>)] {
+        func zones(in node: CELNode) -> [(zone: Zone, range: Range<Int>)] {
             let inside = node.children.flatMap(zones)
-            guard case .call(let call) = node.kind, call.standard?.atOffset != nil, let zone = call.arguments.first,
-                case .literal(.string(let name)) = zone.kind, zoneOffset(named: name) == nil
+            guard case .call(let call) = node.kind, call.standard?.atOffset != nil, let zone = call.arguments.first
             else {
                 return inside
             }
-            return inside + [(name, zone.range)]
+            if case .literal(.string(let name)) = zone.kind {
+                return inside + (Self.needsRules(zone: name) ? [(.named(name), zone.range)] : [])
+            }
+            if case .select(let selection) = zone.kind, case .global(let root) = selection.operand.kind {
+                return inside + [(.field(root: root, name: selection.field), zone.range)]
+            }
+            return inside + [(.computed, zone.range)]
         }
         return zones(in: self.root)
+    }
+
+    /// Whether a zone is neither UTC nor a fixed offset.
+    package static func needsRules(zone name: String) -> Bool {
+        zoneOffset(named: name) == nil
     }
 }

@@ -68,7 +68,7 @@ struct FailoverCommandLine: AsyncParsableCommand {
             )
             throw ExitCode.askedWrongly
         }
-        let watched = configuration.watchedRunbooks.lazy.compactMap {
+        let watched = configuration.watchedRunbooks.compactMap {
             RunbookFile.load($0.value).variant(for: configuration).plan
         }
         let written =

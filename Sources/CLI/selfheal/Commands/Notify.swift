@@ -41,9 +41,10 @@ struct Notify: ParsableCommand {
 
         func run() async throws {
             let (configuration, incomplete) = try self.configuration.loadWithIncompleteChannels()
-            if let missing = incomplete.first(where: { $0.name == self.channel })?.missing {
-                let names = missing.joined(separator: ", ")
-                throw self.failure("it needs \(names); run this command with the daemon's user and environment")
+            if let channel = incomplete.first(where: { $0.name == self.channel }) {
+                let isExternal = channel.missing.allSatisfy { ExternalKey(name: $0) != nil } && !channel.reasons.isEmpty
+                let advice = isExternal ? channel.reasons[0] : "run this command with the daemon's user and environment"
+                throw self.failure("it needs \(channel.missing.joined(separator: ", ")); \(advice)")
             }
             guard let channel = configuration.channels.first(where: { $0.name == self.channel }) else {
                 let names = (configuration.channels.map(\.name) + incomplete.map(\.name)).sorted()

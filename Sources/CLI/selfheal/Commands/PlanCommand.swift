@@ -96,7 +96,7 @@ struct PlanCommand: AsyncParsableCommand {
         for lock in plan.hasComputedLocks ? binding.locks : [] {
             Terminal.output("lock \(lock.name.printable)")
         }
-        for setting in plan.settings ?? [] {
+        for setting in plan.settings ?? [] where !setting.value.text.isEmpty {
             Terminal.output("setting \(setting.name): \(setting.value.text)")
         }
         Terminal.output("")

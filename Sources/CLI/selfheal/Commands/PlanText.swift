@@ -6,8 +6,14 @@ import RunVocabulary
 
 /// The part of `plan`'s text that is the same with and without `--server`.
 extension PlanOutline {
+    /// A longer job is shown by its phases.
+    private static let jobLimit = 60
+
     /// Returns the job, followed by the steps that only a failure leads to, or with `listsAllSteps` by every step.
     func lines(listsAllSteps: Bool) -> [String] {
+        if !listsAllSteps, let phases = self.phases, (self.job?.count ?? 0) > Self.jobLimit {
+            return phases.map(\.printable) + ["", "For every step with its conditions, add --expressions."]
+        }
         var lines = self.description.map { [$0.asParagraphs, ""] } ?? []
         lines += (self.job ?? []).map(\.shown) + (self.ending.map { [$0] } ?? [])
         // A daemon of an earlier version sends no job.

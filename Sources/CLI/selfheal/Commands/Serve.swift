@@ -48,6 +48,9 @@ struct Serve: AsyncParsableCommand {
     )
     var logFile: String?
 
+    @Option(name: .customLong(CrashReport.option), help: .private)
+    var fatalSignal: String?
+
     /// Warns if the store lies behind a symbolic link that a deployment may point elsewhere, as git-sync does.
     private static func warnOfStore(of configuration: SelfhealConfiguration, behindLink directory: String) {
         var status = stat()
@@ -67,6 +70,12 @@ struct Serve: AsyncParsableCommand {
         let output = DaemonLog(format: self.format, file: self.logFile)
         let log = output.buffer
         let files = ServiceFiles(loader: self.configuration.loader, runbooks: self.files, log: output)
+        if let signal = self.fatalSignal {
+            var exit = DaemonExit(because: "it has received a fatal signal (\(signal))", hasStarted: true)
+            (exit.process, exit.command) = (getppid(), "journalctl -u selfheal")
+            return await Self.page(exit, under: files.configurationForPaging(after: nil))
+        }
+        CrashReport.install()
         let reloader = try await self.load(files, restoring: inherited.flatMap { FileSnapshot(bytes: $0) })
         let first = reloader.current.configuration
         let manager = SystemdNotifier(environment: Environment.all, process: getpid())
@@ -89,23 +98,27 @@ struct Serve: AsyncParsableCommand {
             }
         }
         let control: ControlService
+        var candidate: Candidate?
         do {
-            control =
-                first.storePostgres == nil
-                ? try ControlService(Engine.open(first))
-                : try await Candidate(
+            if first.storePostgres != nil {
+                candidate = try Candidate(
                     reloader: reloader,
                     hasRestarted: inherited != nil,
                     version: Selfheal.version,
                     logger: followerLogger,
                     manager: manager
                 )
-                .becomeLeader(restart: restart)
+            }
+            control = try await candidate?.becomeLeader(restart: restart) ?? ControlService(Engine.open(first))
         } catch {
+            let (reason, instance) = (EngineError(describing: error).message, candidate?.startedInstance)
             log.flush(within: .seconds(1))
-            Terminal.printMessage(EngineError(describing: error).message)
+            Terminal.printMessage(reason)
+            let exit = DaemonExit(because: reason, hasStarted: instance != nil, instance: instance)
+            await Self.page(exit, under: reloader.current.configuration)
             throw ExitCode.weFailed
         }
+        let instance = candidate?.startedInstance
         let engine = control.engine
         let (configuration, runbooks) = (reloader.current.configuration, reloader.current.runbooks)
         output.target.follow(engine.debugControls)
@@ -134,6 +147,12 @@ struct Serve: AsyncParsableCommand {
                     Terminal.printMessage(
                         "\(reason); the daemon is exiting, and the next 'selfheal serve' resumes its runs"
                     )
+                    let exit = DaemonExit(
+                        because: "it cannot write to the store: \(reason)",
+                        hasStarted: true,
+                        instance: instance
+                    )
+                    await Self.page(exit, under: engine.configuration)
                     log.flush(within: .seconds(1))
                     _exit(ExitCode.weFailed.rawValue)
                 },
@@ -148,13 +167,23 @@ struct Serve: AsyncParsableCommand {
         } catch let error as StoreError where (error.mayPass || error.isRefusedLogin) && engine.instances != nil {
             restart(error.message)
         } catch {
-            Terminal.printMessage(EngineError(describing: error).message)
-            if inherited != nil {
-                await daemon.pageExit(because: EngineError(describing: error).message)
-            }
+            let reason = EngineError(describing: error).message
+            Terminal.printMessage(reason)
+            let exit = DaemonExit(because: reason, hasStarted: inherited != nil, instance: instance)
+            await Self.page(exit, under: engine.configuration)
             log.flush(within: .seconds(1))
             await control.close()
             throw ExitCode.weFailed
+        }
+    }
+
+    /// Pages for an exit that no one has requested; every such exit comes here.
+    private static func page(_ exit: DaemonExit, under configuration: SelfhealConfiguration?) async {
+        guard let configuration else {
+            return
+        }
+        for failure in await exit.page(under: configuration) {
+            Terminal.printMessage(failure)
         }
     }
 
@@ -166,7 +195,9 @@ struct Serve: AsyncParsableCommand {
         do {
             return Reloader(files, files: try await files.loadFirst())
         } catch let failure as LoadFailure {
-            await files.pageFailedStart(failure)
+            var exit = DaemonExit(because: failure.reason, hasStarted: false)
+            exit.command = "selfheal config check"
+            await Self.page(exit, under: files.configurationForPaging(after: failure))
             self.printMissingSections()
             switch failure.kind {
             case .invalid: throw ExitCode.negativeResult

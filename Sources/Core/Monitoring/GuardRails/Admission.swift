@@ -28,6 +28,8 @@ package struct Admission: Sendable {
         package var assessed: NodeName?
         /// Whether its assessment matters only if it is down, so that a rolling restart needs none.
         package var assessesOnlyIfDown = false
+        /// Whether to read the failover's coordinator.
+        package var readsCoordinator = false
 
         package static let portProbe = ProbeRequest.Question.tcp(port: "broker")
 
@@ -50,6 +52,7 @@ package struct Admission: Sendable {
         /// The number of partitions that would refuse writes without each broker; no entry if that is unknown.
         package var partitionsKept: [NodeName: Int] = [:]
         package var assessment: KafkaAssessment?
+        package var coordinator: CoordinatorState?
 
         package init() {}
     }
@@ -82,6 +85,8 @@ package struct Admission: Sendable {
     package let isUnattended: Bool
     /// The nodes of other clusters that the inventory lacks, whose changes count against their own limits.
     package var nodesElsewhere: Set<NodeName> = []
+    /// `nil` unless the site has two mirrored clusters and a coordinator.
+    package var pair: MirroredPair?
     package var holdRules: HoldRules
     let panicThreshold: Int
     /// The effects of the actions that changed each target, including those in progress.
@@ -144,6 +149,7 @@ package struct Admission: Sendable {
         var checks = Checks()
         let peers = records.weakenedRoles(by: act, of: self.holdRules.binding).flatMap { [$0.node] + $0.others }
         checks.monitored = Set(peers).sorted().filter { self.inventory[$0]?.allMonitors.isEmpty == false }
+        checks.readsCoordinator = self.pair?.redirection(by: act) != nil
         checks.assessed = self.assessedNode(of: act)?.name
         checks.assessesOnlyIfDown =
             checks.assessed != nil && act.effectClass == .restarts && act.consent?.isMissing == false
@@ -211,9 +217,9 @@ package struct Admission: Sendable {
     /// Returns the report with which the run fails at an obstacle, or pauses for it.
     package func report(of obstacle: Rules.Obstacle, records: inout NodeClaims) -> CommandReport {
         guard let wait = obstacle.wait else {
-            return obstacle.isQuestion
-                ? CommandReport(deferredBy: obstacle.rule.pauseCause, reason: obstacle.reason)
-                : .refused(because: obstacle.reason)
+            var question = CommandReport(deferredBy: obstacle.rule.pauseCause, reason: obstacle.reason)
+            question.isAboutRisk = obstacle.rule.asksAboutRisk
+            return obstacle.isQuestion ? question : .refused(because: obstacle.reason)
         }
         let isMutual = wait.holder.map { records.wait(self.holdRules.binding.run, for: $0) } == true
         let remark = isMutual ? ", which in turn waits for this run, so one of them must be cancelled" : ""

@@ -12,10 +12,13 @@ struct CertainChanges {
     private(set) var changes: [(node: NodeName, effect: EffectClass)] = []
     private let binding: RunBinding
     private let steps: [PlanPreview.Step]
-    /// The step that is about to send the first change, and those around it; their `when` has passed.
+    /// The step that is about to send the first change, and those around it; their `when` has passed once.
     private let entered: [StepName]
+    /// The targets that the run has computed so far.
+    private let resolved: [StateID: [NodeName]]
 
-    init(of binding: RunBinding, from key: StepKey) {
+    init(of binding: RunBinding, from key: StepKey, resolved: [StateID: [NodeName]] = [:]) {
+        self.resolved = resolved
         (self.binding, self.steps, self.entered) = (binding, PlanPreview(of: binding).steps, key.names)
         // A retry leaves out what the earlier run has done.
         let hasEarlierChanges =
@@ -41,20 +44,20 @@ struct CertainChanges {
                 (next, others) = (passed.next, [guarding.otherwise, guarding.ifUnknown ?? .fail])
             } else if state.action.verb == "finish" || self.binding.plan.mayFinish(in: state) {
                 return
-            } else if state.when == nil || self.entered.contains(state.step) {
-                self.add(state, in: region, loops: loops)
+            } else if state.when == nil || loops.isEmpty && self.entered.contains(state.step) {
+                self.add(state, StateID(region: region, index: index), loops: loops)
             }
             guard others.allSatisfy({ $0 == next || states.fails(at: $0) }) else { return }
         }
     }
 
-    private mutating func add(_ state: PlanState, in region: RegionID, loops: [String: [NodeName]]) {
-        var known: [NodeName]?
-        if case .nodes(let nodes)? = self.steps.first(where: { $0.region == region && $0.state.step == state.step })?
-            .targets
-        {
-            known = nodes.filter { self.binding.leftOut?.contains($0) != true }
+    private mutating func add(_ state: PlanState, _ id: StateID, loops: [String: [NodeName]]) {
+        var known = self.entered.contains(state.step) ? self.resolved[id] : nil
+        let preview = self.steps.first { $0.region == id.region && $0.state.step == state.step }
+        if known == nil, case .nodes(let nodes)? = preview?.targets {
+            known = nodes
         }
+        known?.removeAll(where: (self.binding.leftOut ?? []).contains)
         switch state.action {
         case .run(let action) where action.fullEffect.isMutating:
             let variable = loops.first { [$0.key, "[\($0.key)]"].contains(action.targets?.nodes.text) }

@@ -28,12 +28,12 @@ package struct HoldRules: Sendable {
     }
 
     package var origin: Rules.Origin {
-        if !self.isTriggered { .manual } else if self.binding.isScheduled == true { .schedule } else { .repair }
+        if !self.isTriggered { .manual } else if self.binding.isJob == true { .job } else { .repair }
     }
 
     /// Whether it is a job, which waits for the holds of other runs also before its first change.
     package var waitsForRuns: Bool {
-        self.origin == .schedule && self.binding.follows(.letsJobsMeetPlannedWork)
+        self.origin == .job && self.binding.follows(.letsJobsMeetPlannedWork)
     }
 
     /// Returns the holds on the nodes that the run may change, each with one of those nodes.

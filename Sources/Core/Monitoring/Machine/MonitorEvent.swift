@@ -147,6 +147,8 @@ package struct Launch: Hashable, Sendable {
     package var onEvidence: RunBinding.EvidenceStart?
     /// `nil` unless a condition has fired.
     package var triggerFacts: [String: [String: Fact]]?
+    /// The reasons that it needs an approval.
+    package var startReasons: String?
 
     package init(
         plan: Plan,
@@ -324,7 +326,7 @@ package struct KnownRun: Hashable, Sendable {
     var question: OpenQuestion?
     /// Whether a condition started it, and not an alert or a schedule.
     package var isForCondition = false
-    package var isScheduled = false
+    package var isJob = false
     /// The operator who requested it, or `nil` if a trigger started it.
     package var person: PersonName?
     /// Whether it is a manual run that takes turns with the other requests of its runbook.
@@ -350,7 +352,7 @@ package struct KnownRun: Hashable, Sendable {
     }
 
     var origin: Rules.Origin {
-        if self.person != nil { .manual } else if self.isScheduled { .schedule } else { .repair }
+        if self.person != nil { .manual } else if self.isJob { .job } else { .repair }
     }
 
     /// Whether it has yielded a lock, and the lock's `sharing` lets another run take it.

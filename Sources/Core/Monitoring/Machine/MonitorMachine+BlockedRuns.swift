@@ -14,12 +14,12 @@ extension MonitorMachine {
     /// an offer that got no answer.
     mutating func restoreTrigger(ofBlocked id: RunID, for attempts: [Problem.Key], lastSeen: Instant? = nil) {
         guard let run = self.runs.last(where: { $0.run == id }),
-            run.origin == .repair || run.origin == .schedule && run.wasOnlyOffered,
+            run.origin == .repair || run.origin == .job && run.wasOnlyOffered,
             run.outcome == .cancelled
                 ? run.wasOnlyOffered && !run.remarks.isDenied && !run.isCauseOver : run.remarks.wasBlocked,
             let index = self.runbooks.firstIndex(where: { $0.name == run.runbook }),
             // A job's problem closes with a run that was only offered.
-            run.isScheduled
+            run.isJob
                 || attempts.first.flatMap({ self.problems.open[$0] }).map({ $0.endedRuns.count < Self.blockedRunLimit })
                     == true
         else {
@@ -34,7 +34,7 @@ extension MonitorMachine {
             )
             accepted.lastSeen = max(run.last, lastSeen ?? run.last)
             self.take([accepted])
-            if run.isScheduled {
+            if run.isJob {
                 self.alerts.moveToFront(alert, for: run.runbook)
             }
         } else {

@@ -84,7 +84,14 @@ extension MonitorMachine {
         )
         start.isJob = key.source == .schedule
         start.hasDownNode = self.problems.open[key].map(self.hasDownNode) == true
+        if let problem = self.problems.open[key], !problem.outageKeys.isEmpty {
+            start.history = self.problems.history(of: problem, cause: self.cause(of: problem))
+        }
         return start
+    }
+
+    private func cause(of attempt: Problem) -> String? {
+        self.survey.details(of: attempt.outageKeys.compactMap { self.problems.open[$0] }).cause
     }
 
     /// Whether a start waits only for other runs, or no longer than a report would.
@@ -196,7 +203,8 @@ extension MonitorMachine {
                 last,
                 runbook: runbook.name,
                 state: state,
-                troubles: self.troubles(of: runbook)
+                troubles: self.troubles(of: runbook),
+                cause: self.cause(of: problem)
             )
             self.problems.record(event, of: problem.key)
         }

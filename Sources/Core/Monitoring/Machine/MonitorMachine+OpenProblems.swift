@@ -30,6 +30,7 @@ extension MonitorMachine {
             let outages = problem.outage == nil ? parts[problem.key] ?? [] : [problem]
             let harms = outages.compactMap { sightings[$0.key] }.filter { $0.excuse == nil }.compactMap(\.harm)
             let isPaged = !harms.isEmpty && outages.contains { $0.outage?.isPaged == true }
+            let isOver = outages.allSatisfy { sightings[$0.key]?.isRecovering == true }
             let isCritical = isPaged || self.hasDownNode(problem) || harms.contains { $0 > .degraded }
             return self.progress(of: problem, sightings[problem.key], active).map { state, detail in
                 ProblemStatus(
@@ -45,7 +46,8 @@ extension MonitorMachine {
                         + (outages.lazy.filter { $0.key.source == .node }.compactMap { sightings[$0.key]?.lostService }
                             .first.map { "; \($0)" } ?? ""),
                     nodes: problem.nodes,
-                    state: isPaged ? .needsOperator : state,
+                    state: isPaged && !isOver || state == .delayed && harms.contains(.lostService)
+                        ? .needsOperator : state,
                     detail: detail,
                     run: problem.work.runs.last ?? problem.endedRuns.last?.run,
                     isClosable: problem.work.runs.isEmpty && !problem.isProbed,
@@ -105,11 +107,17 @@ extension MonitorMachine {
                 && problem.outage?.isPaged != true
             return isUnseen ? nil : (.pending, attempt)
         }
-        if let obstacle = problem.obstacle {
+        if let obstacle = problem.obstacle, obstacle.kind == .flapping {
             return (.needsOperator, obstacle.text)
         }
+        guard sighting.harm != nil, !sighting.isRecovering else {
+            return (.pending, "it seems to be over")
+        }
+        guard problem.obstacle == nil, sighting.harm != .lostService else {
+            return (.needsOperator, self.problems.reasonForNoRun(on: [problem], self.survey.details(of: [problem])))
+        }
         let left = self.problems.reportTime(of: problem, sighting).elapsed(since: self.now).rounded
-        return (.pending, sighting.harm == nil ? "it seems to be over" : "it is reported in \(left) unless it recovers")
+        return (.pending, "it is reported in \(left) unless it recovers")
     }
 
     /// Returns what is being done about a problem, or `nil` if it is not listed.

@@ -3,7 +3,7 @@
 
 import ProblemTracking
 import RunPlan
-import RunVocabulary
+package import RunVocabulary
 import WatchSettings
 
 /// Passes what the records of the nodes show to the problem machine, which decides when it pages.
@@ -101,11 +101,32 @@ extension MonitorMachine {
             return [:]
         }
         var sightings = self.survey.sightings(of: outages)
+        for (node, text) in self.spanningAttempts where sightings[Problem.Key(node: node)]?.excuse == nil {
+            sightings[Problem.Key(node: node)]?.attempt = text
+        }
         for (key, attempt) in self.attempts {
             sightings[key]?.attempt = attempt.text
             sightings[key]?.askingRun = attempt.asking
         }
         return sightings
+    }
+
+    /// Describes the pending trigger or the run for each failing node, for the monitors of the single clusters.
+    package var attemptsByNode: [NodeName: String] {
+        var texts: [NodeName: String] = [:]
+        for runbook in self.runbooks {
+            let asks = runbook.plan.autonomy == .approve
+            for node in runbook.scope where self.isFailing(node) && runbook.plan.autonomy != .observe {
+                guard let time = runbook.pendingUntil(for: node) else { continue }
+                let start = asks ? "approval for '\(runbook.name)' will be asked" : "'\(runbook.name)' will start"
+                let clock = CivilDateTime(seconds: (time + self.clockOffset).milliseconds / 1_000).timeText
+                texts[node] = "unless the outage ends, \(start) at \(clock) UTC"
+            }
+        }
+        for (key, attempt) in self.attempts where key.source == .node && self.isFailing(NodeName(key.subject)) {
+            texts[NodeName(key.subject)] = attempt.text
+        }
+        return texts
     }
 
     /// Describes the run that works on each outage, is about to, or has only just ended.

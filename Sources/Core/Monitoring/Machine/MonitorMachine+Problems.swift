@@ -147,13 +147,15 @@ extension MonitorMachine {
                 hung.count >= unseen
                 ? "hung (\(hung.abbreviatedList)). A service that they share"
                 : "unreachable. Selfheal's own network connection"
+            let failover = self.spanningAttempts.filter { self.inventory[$0.key] != nil }.values.min()
             self.problems.raise(
                 name,
                 .critical,
                 "\(unseen) of \(all) nodes are \(situation) may be the cause, so "
                     + (self.label == nil
                         ? "no run starts until more nodes respond."
-                        : "no run of this cluster alone starts until more nodes respond. A watched failover can still start.")
+                        : "no run of this cluster alone starts until more nodes respond. "
+                            + (failover.map { "Now: \($0)" } ?? "A watched failover can still start."))
             )
         } else if !isSuspect, isOpen, self.hasProbedAllNodes {
             let observation = "More than half of the nodes are reachable again"

@@ -20,7 +20,7 @@ extension MonitorMachine {
         var triggered = KnownRun(run: run, runbook: start.runbook, began: self.now)
         triggered.subject = start.subject
         triggered.isForCondition = beginning?.condition != nil
-        triggered.isScheduled = beginning?.isScheduled ?? false
+        triggered.isJob = beginning?.isJob ?? false
         triggered.alert = beginning?.alert?.alert
         triggered.locks = beginning?.locks ?? []
         triggered.isAsked = beginning?.isAsked ?? false

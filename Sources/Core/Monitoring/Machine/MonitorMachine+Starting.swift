@@ -218,7 +218,7 @@ extension MonitorMachine {
             locks: runbook.locks(given: parameters, in: self.inventory).map(\.name),
             question: asked,
             alert: waiting?.accepted,
-            isScheduled: waiting?.trigger.isJob == true
+            isJob: waiting?.trigger.isJob == true
         )
         let need = why.map { "; approval is needed first because \($0)" } ?? ""
         self.decide(runbook.decision(.started, at: self.now, reason + need), by: question)
@@ -233,9 +233,10 @@ extension MonitorMachine {
         launch.headline = self.problems.headline(of: key, self.sightings)
         launch.onEvidence = onEvidence
         launch.isJob = waiting?.trigger.isJob == true
-        let origin: Rules.Origin = waiting?.trigger.kind == .cron ? .schedule : .repair
+        let origin: Rules.Origin = waiting?.trigger.kind == .cron ? .job : .repair
         launch.leftOut = self.start(of: runbook, TriggeredStart.Cause(origin, given: parameters)).leftOut
         if case .condition(let firing) = asker {
+            launch.startReasons = asked?.reasons
             launch.triggerFacts = runbook.conditions.facts(of: firing.place)
         }
         self.effects.append(.start(launch))

@@ -52,7 +52,7 @@ extension MonitorMachine {
                 TriggeredStart.Coming(
                     runbook: start.runbook,
                     locks: beginning.isAsked ? [] : beginning.locks,
-                    origin: beginning.isScheduled ? .schedule : .repair,
+                    origin: beginning.isJob ? .job : .repair,
                     isWebhook: beginning.alert?.alert.kind == .webhook,
                     question: beginning.question
                 )

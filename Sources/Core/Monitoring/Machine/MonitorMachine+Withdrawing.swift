@@ -96,7 +96,7 @@ extension MonitorMachine {
 
     /// Returns what can be known of a question that a previous daemon has asked about a job or the built-in repair.
     private func inheritedQuestion(of run: KnownRun) -> OpenQuestion? {
-        if run.isScheduled, let alert = run.alert, let job = self.runbooks.first(where: { $0.name == run.runbook }) {
+        if run.isJob, let alert = run.alert, let job = self.runbooks.first(where: { $0.name == run.runbook }) {
             let accepted = AcceptedAlert(number: AcceptedAlert.unstored, runbook: job.name, alert: alert, at: run.began)
             return job.trigger(for: alert).map {
                 OpenQuestion(about: TriggeredStart.Cause(AlertQueue.Waiting(accepted: accepted, trigger: $0, of: job)))
@@ -109,7 +109,7 @@ extension MonitorMachine {
 
     private mutating func reasonToReplace(_ question: OpenQuestion, at index: Int) -> String? {
         guard let runbook = self.runbooks.first(where: { $0.name == self.runs[index].runbook }),
-            question.isForLimit || runbook.isServiceRepair || question.cause.origin == .schedule
+            question.isForLimit || runbook.isServiceRepair || question.cause.origin == .job
         else {
             return nil
         }
@@ -119,7 +119,7 @@ extension MonitorMachine {
         }
         var start = firing.map { self.start(of: runbook, for: $0) } ?? self.start(of: runbook, question.cause)
         start.runs.remove(at: index)
-        guard question.cause.origin != .schedule else {
+        guard question.cause.origin != .job else {
             return start.obstacle() == nil ? "the reason for its question has ended, so the job needs no approval" : nil
         }
         if ServiceRepair(start)?.isStop == true, start.objection != question.objection {
@@ -137,7 +137,7 @@ extension MonitorMachine {
     }
 
     mutating func record(_ event: IncidentEvent, of run: KnownRun) {
-        let source: NoticeSource = run.isScheduled ? .job : run.person == nil ? .outage : .manual
+        let source: NoticeSource = run.isJob ? .job : run.person == nil ? .outage : .manual
         self.problems.record(event, ofRun: run.run, run.runbook, from: source)
     }
 }

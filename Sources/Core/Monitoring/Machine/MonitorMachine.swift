@@ -39,6 +39,8 @@ package struct MonitorMachine: Hashable, Sendable {
     var jobWaits: [Int64: JobWait] = [:]
     var rounds: ProbeRoundCounter
     private var heartbeatAt: Instant?
+    /// The ``attemptsByNode`` of the monitor that has the runbooks across clusters.
+    package var spanningAttempts: [NodeName: String] = [:]
     private(set) var zones: [String: ZoneRules]
     var decisions: [String: Decision] = [:] {
         didSet { self.decided = self.runbooks.map { self.decisions[$0.name]?.kind } }
@@ -106,7 +108,7 @@ package struct MonitorMachine: Hashable, Sendable {
         let locks: [String]
         let question: OpenQuestion?
         let alert: AcceptedAlert?
-        let isScheduled: Bool
+        let isJob: Bool
 
         var isAsked: Bool { self.question != nil }
     }
@@ -221,6 +223,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.problems.settings.delay = settings.reportAfter
         self.problems.settings.deadline = max(settings.deadline, settings.reportAfter)
         self.problems.settings.isSpanning = self.isPassive
+        self.problems.settings.interval = settings.every
         self.problems.settings.settleTime = settings.settleTime(every: settings.every)
     }
 

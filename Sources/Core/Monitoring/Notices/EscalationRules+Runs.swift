@@ -24,7 +24,8 @@ extension EscalationRules {
         at moment: Instant
     ) -> Change? {
         switch effect {
-        case .openGate(let gate): .start(gate, self.pages(for: gate, openedAt: moment, in: binding))
+        case .openGate(let gate):
+            .start(gate, self.pages(for: gate, openedAt: moment, in: binding, asksOthers: remarks.asksOthers))
         case .note(.voteCounted(let step, let vote, _, _)): .stop(step, vote.person)
         case .closeGate(let step): .stop(step, nil)
         case .finish(let outcome, _) where remarks.isFailure(outcome) && !remarks.concernsOnlyItsStarter:
@@ -33,16 +34,35 @@ extension EscalationRules {
         }
     }
 
-    /// Returns the pages of a gate that opens at `moment`, up to its deadline.
-    private func pages(for gate: Gate, openedAt moment: Instant, in binding: RunBinding) -> [Page] {
-        guard !self.policies.isEmpty else {
-            return []
-        }
-        let approvers = self.directory.contacts.filter { contact in
+    private func approvers(of gate: Gate, in binding: RunBinding) -> [Contact] {
+        self.directory.contacts.filter { contact in
             // A question for any operator pages only the requester.
             (gate.from.isEmpty ? contact.name == binding.requestedBy : gate.from.contains(where: contact.fits))
                 && (contact.name != binding.requestedBy || binding.requesterMayApprove || gate.kind != .approval)
         }
+    }
+
+    /// Returns the own addresses of a gate's approvers.
+    func destinations(of gate: Gate, in binding: RunBinding) -> [Escalations.Destination] {
+        var level = EscalationPolicy.Level(after: .zero)
+        level.recipients = [.approvers]
+        return self.directory.destinations(of: level, approvers: self.approvers(of: gate, in: binding))
+    }
+
+    /// Returns the pages of a gate; with `asksOthers`, the approvers whom no policy pages at once get their own.
+    private func pages(for gate: Gate, openedAt moment: Instant, in binding: RunBinding, asksOthers: Bool) -> [Page] {
+        let pages = self.pages(for: gate, openedAt: moment, in: binding)
+        let paged = pages.filter(\.isFirst).map(\.destination.person)
+        let others = asksOthers ? self.destinations(of: gate, in: binding).filter { !paged.contains($0.person) } : []
+        return others.map(Page.init(toApprover:)) + pages
+    }
+
+    /// Returns the pages that the policies send for a gate that opens at `moment`, up to its deadline.
+    private func pages(for gate: Gate, openedAt moment: Instant, in binding: RunBinding) -> [Page] {
+        guard !self.policies.isEmpty else {
+            return []
+        }
+        let approvers = self.approvers(of: gate, in: binding)
         let policies = self.policies.filter { $0.covers(.approval, .init(of: binding)) }
         let delay = self.delay(of: gate, openedAt: moment, in: binding)
         let explicit = Set(policies.filter { $0.selector.sources != nil }.map(\.name))

@@ -30,7 +30,7 @@ extension NoticeRoutes {
             var message = self.page(.failed(run, outcome), of: run, at: moment)
             var key = Self.pageKey(id, nil, nil)
             // The failures of a job share their rows, so that a further one neither restarts the levels nor undoes an `ack`.
-            if run.binding.isScheduled == true {
+            if run.binding.isJob == true {
                 (message.id, key) = ("\(message.incident)-failed", Self.jobKey(of: message.incident))
             }
             changes.added += pages.map { $0.row(of: message, key: key, cluster: home, from: moment) }

@@ -68,10 +68,17 @@ extension NoticeRoutes {
         case .authored(let notice), .reported(_, let notice):
             (message.id, message.step) = (notice.id.text, notice.step?.text)
             message.purpose = message.purpose ?? (self.escalation.mustWake(notice.channels) ? .requested : nil)
-            run.add(message, to: notice.channels, &changes)
+            // The channels that are paged for an outage must learn why its repair has failed.
+            let isFailedRepair = message.purpose == .failure && NoticeSource(of: run.binding) == .outage
+            let others = isFailedRepair ? watching.filter { !notice.channels.contains($0) } : []
+            run.add(message, to: notice.channels + others, &changes)
         case .asked(_, let gate):
             let delay = self.escalation.delay(of: gate, openedAt: moment, in: run.binding)
             message.isQuiet = delay == .zero ? nil : true
+            if run.remarks.asksOthers, self.escalation.destinations(of: gate, in: run.binding).isEmpty {
+                // An update of the open alert would wake no one who could call these approvers.
+                message.worsening = "question for \(gate.from.map(\.text).joined(separator: ", "))"
+            }
             let rows = run.add(message, to: gate.channels, key: run.key(ofGate: gate.step), &changes)
             let isUrgent =
                 !run.isManual || run.remarks.hasSentChange || plan.severity == .critical || daemon?.hasOutage == true

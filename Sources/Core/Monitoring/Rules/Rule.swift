@@ -14,6 +14,8 @@ protocol Rule: Sendable {
     var text: String { get }
     /// The cause with which its question about a command pauses the run.
     var pauseCause: PauseCause { get }
+    /// Whether that question states a risk to data, which then becomes one of the run's accepted risks.
+    var asksAboutRisk: Bool { get }
 
     func answer(to start: TriggeredStart) -> Rules.Answer
     func answer(to start: RunStart) -> Rules.Answer
@@ -25,6 +27,7 @@ protocol Rule: Sendable {
 extension Rule {
     var otherNames: [String] { [] }
     var pauseCause: PauseCause { .changed }
+    var asksAboutRisk: Bool { false }
 
     func answer(to start: TriggeredStart) -> Rules.Answer { .pass }
     func answer(to start: RunStart) -> Rules.Answer { .pass }

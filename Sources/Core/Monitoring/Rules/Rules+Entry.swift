@@ -10,7 +10,7 @@ extension Rules {
     package enum Origin: Sendable, CaseIterable {
         case manual
         /// A job, which a schedule or a webhook with `job: true` starts.
-        case schedule
+        case job
         /// A condition, an alert or any other webhook.
         case repair
     }
@@ -50,11 +50,11 @@ extension Rules {
 
     package struct Entry: Sendable {
         let rule: any Rule
-        private let scopes: (manual: Scope, schedule: Scope, repair: Scope)
+        private let scopes: (manual: Scope, job: Scope, repair: Scope)
         let stages: [Stage]
 
-        init(_ rule: any Rule, _ manual: Scope, _ schedule: Scope, _ repair: Scope, _ stages: [Stage]) {
-            (self.rule, self.scopes, self.stages) = (rule, (manual, schedule, repair), stages)
+        init(_ rule: any Rule, _ manual: Scope, _ job: Scope, _ repair: Scope, _ stages: [Stage]) {
+            (self.rule, self.scopes, self.stages) = (rule, (manual, job, repair), stages)
         }
 
         package var name: String { self.rule.name }
@@ -64,7 +64,7 @@ extension Rules {
         package func scope(for origin: Origin) -> Scope {
             switch origin {
             case .manual: self.scopes.manual
-            case .schedule: self.scopes.schedule
+            case .job: self.scopes.job
             case .repair: self.scopes.repair
             }
         }

@@ -37,6 +37,7 @@ package enum Rules {
         Entry(Evidence(),              .no,       .yes,                          .yes,   [.command]),
         Entry(Reassessment(),          .yes,      .yes,                          .yes,   [.command]),
         Entry(DataRisk(),              .yes,      .yes,                          .yes,   [.command]),
+        Entry(SingleWriter(),          .yes,      .yes,                          .yes,   [.command]),
         Entry(Quorum(),                .yes,      .yes,                          .yes,   [.command]),
         Entry(Peers(),                 .no,       .alone,                        .alone, [.command]),
         Entry(EarlierDrain(),          .yes,      .yes,                          .yes,   [.command]),

@@ -30,7 +30,9 @@ extension ProblemMachine {
             notice.severity == .warning && first.obstacle?.kind != .flapping && !outages.isEmpty
             && outages.allSatisfy { $0.outage?.harm == .down }
         let earlier = self.escalating[first.incident]?.compactMap { self.open[$0]?.pages.escalation?.rank }.min()
-        let news = outages.filter { $0.outage?.isNews(notice.severity) == true }
+        let news = outages.compactMap { problem in
+            problem.outage.flatMap { $0.isNews(notice.severity) && (!$0.sharesAlert || $0.exceedsPage) ? problem : nil }
+        }
         guard !notice.isQuiet, notice.severity.rank < earlier ?? Severity.info.rank || !news.isEmpty else {
             return
         }

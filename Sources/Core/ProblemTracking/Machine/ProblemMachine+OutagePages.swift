@@ -20,33 +20,22 @@ extension ProblemMachine {
         }
         let span = self.now.elapsed(since: first.since).rounded
         let situation = Self.sentences(about: group, lasting: span, details).joined(separator: ". ")
-        let last = self.open.values.filter { $0.incident == first.incident }.flatMap(\.endedRuns).max {
-            ($0.at, $0.run) < ($1.at, $1.run)
-        }
-        var errors = [details.cause].compactMap { $0 }.filter { !situation.contains($0.trimmingPrefix("Cause: ")) }
-        if var last {
-            last.error = errors.isEmpty ? last.error : nil
-            errors.append("Earlier, \(last.text)")
-        }
-        var parts = Briefing(situation, error: errors.joined(separator: ". "))
         // The repair of any node may restore a service that only a symptom shows to be lost.
         let isLost = group.contains { $0.outage?.finding != nil && $0.outage?.harm == .lostService }
         let keys = group.map(\.key) + (isLost ? self.keys(of: .node) : [])
         let working = keys.lazy.compactMap { sightings[$0] }.first { $0.attempt != nil && $0.excuse == nil }
-        let reason: String
-        if let attempt = working?.attempt {
-            reason = attempt
-            parts.action = "Now: \(reason)"
-        } else {
-            reason = self.reasonForNoRun(on: group, details.inaction)
-            let isBlind = group.allSatisfy { $0.outage?.subject == .blindness }
-            parts.action =
-                isBlind
-                ? "Until this is fixed, \(reason)" : "Nothing is healing \(group.count == 1 ? "it" : "them"): \(reason)"
-        }
+        let isBlind = group.allSatisfy { $0.outage?.subject == .blindness }
+        let lead = isBlind ? "Until this is fixed," : "Nothing is healing \(group.count == 1 ? "it" : "them"):"
+        let action = working?.attempt.map { "Now: \($0)" } ?? "\(lead) \(self.reasonForNoRun(on: group, details))"
+        let parts = self.history(of: first, cause: details.cause).briefing(
+            situation,
+            action: action,
+            orElse: "selfheal status"
+        )
         let isOverdue = working == nil || first.clockStart + self.settings.deadline <= self.now
         for problem in group {
-            self.obstruct(problem.key, .unhandled, reason)
+            // The reason is derived whenever it is read.
+            self.obstruct(problem.key, .unhandled, "")
             self.record(.outage(parts, severity, isOverdue: isOverdue), of: problem.key)
             self.open[problem.key]?.pages.unsent?.askingRun = working?.askingRun
         }
@@ -88,8 +77,8 @@ extension ProblemMachine {
         return sentences
     }
 
-    private func reasonForNoRun(on group: [Problem], _ inaction: OutageDetails.Inaction) -> String {
-        switch inaction {
+    package func reasonForNoRun(on group: [Problem], _ details: OutageDetails) -> String {
+        switch details.inaction {
         case .waiting(let reason): return reason
         case .unhandled(let reason):
             let nodes = Set(group.filter { $0.key.source == .node }.flatMap(\.nodes))

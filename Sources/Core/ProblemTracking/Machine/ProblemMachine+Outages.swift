@@ -47,6 +47,10 @@ extension ProblemMachine {
         let attempts = self.attemptsByTarget[node.name, default: []].compactMap { self.open[$0] }
             .filter { !isExcused && !$0.nodes.contains(node.name) && since <= $0.since + Self.groupingWindow }
             .sorted { $0.key.text < $1.key.text }
+        // The probes find the nodes of one outage one after another, however long that takes for all of them.
+        let sibling = self.latestFailure.flatMap { self.open[$0] }.flatMap {
+            !isExcused && $0.outage?.isExcused == false && since <= $0.since + self.settings.interval ? $0 : nil
+        }
         if let first = attempts.first, !first.isReported, !self.isEscalating(first.incident) {
             self.currentIncident(of: Problem.Key(.node, ""), orElse: first.incident)
         }
@@ -56,8 +60,12 @@ extension ProblemMachine {
             severity,
             summary,
             since: since,
-            incident: attempts.first?.incident
+            incident: attempts.first?.incident ?? sibling?.incident
         )
+        if let sibling, self.open[key]?.incident == sibling.incident, self.isEscalating(sibling.incident) {
+            self.open[key]?.outage?.sharesAlert = true
+        }
+        self.latestFailure = isExcused ? self.latestFailure : key
         self.open[key]?.nodes = [node.name]
         for attempt in attempts {
             self.open[attempt.key]?.nodes = (attempt.nodes + [node.name]).sorted()

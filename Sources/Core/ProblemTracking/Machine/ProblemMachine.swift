@@ -26,6 +26,8 @@ package struct ProblemMachine: Hashable, Sendable {
         package var isSpanning = false
         /// How long the probes need to show the effect of a run.
         package var settleTime = Milliseconds.zero
+        /// The interval of the monitors.
+        package var interval = Milliseconds.zero
     }
 
     /// Problems of one kind that begin within this time share an incident.
@@ -54,6 +56,8 @@ package struct ProblemMachine: Hashable, Sendable {
     var usedIncidents: Set<String> = []
     /// The latest incident of each source and runbook.
     private var latest: [Problem.Key: Incident] = [:]
+    /// The node that has failed last without an excuse.
+    var latestFailure: Problem.Key?
     /// No problem needs a check before this time.
     var wakeAt: Instant?
 

@@ -16,6 +16,8 @@ package enum IncidentEvent {
         let trigger: String
         package var isJob = false
         package var hasDownNode = false
+        /// The cause of its outage and the last run for it, or `nil` if it is about no outage.
+        package var history: IncidentHistory?
 
         package init(of runbook: String, _ severity: Severity, troubles: String, trigger: String) {
             (self.runbook, self.severity, self.troubles, self.trigger) = (runbook, severity, troubles, trigger)
@@ -48,7 +50,7 @@ package enum IncidentEvent {
     case inDoubt(RunID, Briefing)
     case interrupted(RunID, reason: String)
     /// A run has ended, and its trigger is still in this state.
-    case unhelped(Work.EndedRun, runbook: String, state: String, troubles: String)
+    case unhelped(Work.EndedRun, runbook: String, state: String, troubles: String, cause: String? = nil)
 
     // Runs, as their journals show them
 

@@ -67,10 +67,10 @@ extension IncidentNotice {
             self.init(.critical, parts.text, .failure)
         case .interrupted(let run, let reason):
             self.init(.critical, Briefing("Run \(run) was interrupted and needs an operator: \(reason)").text, .failure)
-        case .unhelped(let last, let runbook, let state, let troubles):
+        case .unhelped(let last, let runbook, let state, let troubles, let cause):
             let parts = Briefing(
                 "\(troubles)Run \(last.run) of '\(runbook)' ended as \(last.outcome.rawValue), but \(state)",
-                error: last.error,
+                error: last.error ?? cause,
                 action: "The runbook will not start again until the trigger has cleared",
                 command: last.run.showCommand
             )
@@ -78,7 +78,7 @@ extension IncidentNotice {
         case .refused(let run, let reason):
             self.init(failureOf: run, Briefing("\(run.name) did not start, and no action was taken: \(reason)").text)
         case .authored(let notice): self.init(notice.severity, notice.message, .requested)
-        case .reported(let run, let notice) where run.remarks.isDenied && notice.severity == .critical:
+        case .reported(let run, let notice) where run.remarks.isDenied && notice.severity != .info:
             self.init(.info, notice.message.replacing("Failed at ", with: "Stopped at ", maxReplacements: 1))
             self.isQuiet = true
         case .reported(let run, let notice) where notice.severity == .critical:
@@ -114,7 +114,11 @@ extension IncidentNotice {
 
     private init(failureOf run: RunIncident, _ text: String) {
         self.init(.critical, text, .failure)
-        let out = run.remarks.nodesOut.sorted()
+        guard !run.remarks.isSucceeding else {
+            self.title = "\(run.binding.plan.runbook) has succeeded, and needs a follow-up"
+            return
+        }
+        let out = run.remarks.nodesOut.filter { !run.binding.isStandby($0) }.sorted()
         let harm = out.isEmpty ? nil : "\(out.abbreviatedList) may be out of service"
         self.title =
             ((run.binding.headline ?? harm).map { "\($0); " } ?? "") + "\(run.binding.plan.runbook) needs an operator"
@@ -126,8 +130,8 @@ extension IncidentNotice {
             "\(run.name) \(isNew ? "is paused" : "has been paused for \(span.rounded)"): \(report.text)",
             command: report.remedy(for: run.binding.run)
         )
-        let isHarmless = report.stopped.isEmpty && !ProblemPhrase.dataRisk.occurs(in: report.text)
-        let isJobsTurn = isNew && run.binding.isScheduled == true && report.isRoutine
+        let isHarmless = report.stopped.isEmpty && !report.pauses.contains(where: \.isAboutRisk)
+        let isJobsTurn = isNew && run.binding.isJob == true && report.isRoutine
         self.init(isHarmless ? (isJobsTurn ? .info : .warning) : .critical, parts.text, isNew ? .failure : .requested)
         self.isQuiet = isNew && (run.isManual || report.isHarmlessWait || report.pauses.last?.cause == .freeze)
     }
@@ -140,7 +144,12 @@ extension IncidentEvent.Start {
     }
 
     fileprivate func text(_ action: String) -> String {
-        Briefing("\(self.troubles)Trigger: \(self.trigger)", action: "'\(self.runbook)' \(action)").text
+        let action = "'\(self.runbook)' \(action)"
+        guard let history = self.history else {
+            return Briefing("\(self.troubles)Trigger: \(self.trigger)", action: action).text
+        }
+        let situation = self.troubles.isEmpty ? "Trigger: \(self.trigger)" : self.troubles
+        return history.briefing(situation, action: action, orElse: "selfheal why \(self.runbook)").text
     }
 }
 

@@ -73,6 +73,8 @@ package struct Outage: Hashable, Sendable {
     var isUnplanned = false
     /// Whether it has lost its service after a run or a notification of its incident.
     var hasWorsened = false
+    /// Whether it began together with outages that have already been reported.
+    var sharesAlert = false
     /// The subject and the harm in a few words, and the service that is lost with it.
     var headline: String
     var lostService: String?

@@ -32,6 +32,12 @@ package struct RunRemarks: Hashable, Sendable {
     private var hasPaged = false
     /// Whether only the cleanup remains.
     private var isFinishing = false
+    /// Whether its `finish` has the outcome `succeeded`.
+    private(set) var isSucceeding = false
+    /// Whether its latest question is for a role or a person that its earlier ones were not for.
+    package private(set) var asksOthers = false
+    /// The approvers of each of its questions.
+    private var approvers: [StepKey: [Approver]] = [:]
     /// Whether one of its questions has closed.
     package private(set) var hasClosedGate = false
     /// Whether a `notify` step has delivered a notice since the last step that did any work.
@@ -84,7 +90,11 @@ package struct RunRemarks: Hashable, Sendable {
         case .notify(let notice) where notice.severity != .info:
             self.lastPage = notice.message
             self.hasPaged = self.hasPaged || !notice.reportsEnding
-        case .openGate: (self.hasAsked, self.denial) = (true, nil)
+        case .openGate(let gate):
+            (self.hasAsked, self.denial) = (true, nil)
+            let earlier = self.approvers.filter { $0.key != gate.step }.values.joined()
+            self.asksOthers = !earlier.isEmpty && !gate.from.allSatisfy(earlier.contains)
+            self.approvers = self.approvers.filter { $0.value != gate.from }.merging([gate.step: gate.from]) { $1 }
         case .closeGate: self.hasClosedGate = true
         case .finish(let outcome, let reason):
             let text = String(reason.prefix(Self.textLimit))
@@ -101,8 +111,13 @@ package struct RunRemarks: Hashable, Sendable {
         case .summary(let summary):
             self.leftBehind = summary.leftovers.isEmpty ? self.leftBehind : summary.leftovers.text
             (self.results, self.statuses) = (summary.text, Set(summary.results.map(\.status)))
-        case .cleanupStopped(_, let reason, _): (self.stoppedCleanup, self.hasNotified) = (reason, true)
-        case .entered(let step, "finish", _): self.isFinishing = self.isFinishing || step.list.isEmpty
+        case .cleanupStopped(_, let reason, _):
+            (self.stoppedCleanup, self.hasNotified, self.isSucceeding) = (reason, true, false)
+        case .entered(let step, "finish", let label):
+            self.isFinishing = self.isFinishing || step.list.isEmpty
+            if step.list.isEmpty, case .finish(let outcome, _)? = label?.state.action {
+                self.isSucceeding = outcome == .succeeded
+            }
         case .entered(_, let verb, _):
             self.hasNotified = false
             if !self.isFinishing, verb != "notify", !PlanAction.evaluatingVerbs.contains(verb) {

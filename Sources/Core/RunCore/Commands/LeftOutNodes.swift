@@ -26,7 +26,7 @@ extension RunContext {
 
     /// Fails a job's step whose targets were all stopped on purpose, because the job would succeed without doing its work.
     func failure(ofLeavingOutAll nodes: [NodeName]) -> StepCompletion? {
-        guard self.binding.isScheduled == true, self.plan.skipsHeld != true,
+        guard self.binding.isJob == true, self.plan.skipsHeld != true,
             self.binding.follows(.letsJobsMeetPlannedWork)
         else {
             return nil

@@ -47,7 +47,8 @@ extension TargetCommandMachine {
             context.acceptedDepartures.formUnion(self.lastAct?.value.namedNodes ?? [])
         }
         context.acceptsEarlierDrains = context.acceptsEarlierDrains || cause == .drain && isAgreed
-        if context.endedPause?.value.isAbandoned == true, [.hold, .question, .drain].contains(cause),
+        if context.endedPause?.value.isAbandoned == true,
+            [.hold, .question, .drain].contains(cause) || self.report?.value.isAboutRisk == true,
             case .notSent(let reason)? = self.report?.value.ending
         {
             // A cancel does not stop a cleanup or `finally`, which would pause again.

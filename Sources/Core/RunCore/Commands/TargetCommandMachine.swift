@@ -340,7 +340,8 @@ struct TargetCommandMachine: Hashable, Sendable {
         act.hasVerify = step.planned.acting?.verify != nil
         act.affectsMachine = step.planned.state.action.affectsMachine
         act.deletedPaths = step.planned.state.action.guess?.paths ?? []
-        act.acceptedDepartures = context.acceptedDepartures
+        act.resolvedTargets = context.hasChanged ? [:] : context.resolvedTargets
+        (act.acceptedDepartures, act.acceptedRisks) = (context.acceptedDepartures, context.acceptedRisks)
         act.subjects = self.target == nil && step.planned.isMutating ? context.subjects : []
         // A node that the run already has out costs nothing more.
         let removed = act.traffic.drained + (act.effectClass.takesDown ? self.target.map { [$0] } ?? act.subjects : [])
@@ -454,6 +455,7 @@ struct TargetCommandMachine: Hashable, Sendable {
                 context.track(.notSent(to: self.target, step))
             }
             var pause = Pause(report.deferredBy ?? .freeze, reason: reason)
+            pause.isAboutRisk = report.isAboutRisk
             pause.expiresAt = report.isHeldByRun ? context.endOfJobWait : nil
             context.add(pause)
             self.move(to: .paused(asking: nil), step, &context)

@@ -169,6 +169,15 @@ extension ProbeSpecification {
     }
 }
 
+extension Verify {
+    /// Returns the names that `expect` sees with this answer.
+    func names(for reports: [ProbeReport], on targets: [NodeName], _ context: RunContext) -> NamedValues {
+        let results = self.probe.results(from: reports, for: targets, context)
+        let target = targets.first.map { NodeValue.value(of: $0, in: context) } ?? .null
+        return ["result": results.first ?? .null, "results": .list(results), "target": target]
+    }
+}
+
 extension PlanState {
     /// The expressions that are evaluated on entry and need fresh facts.
     var preparedExpressions: [Expression] {

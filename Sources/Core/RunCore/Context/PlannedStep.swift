@@ -95,6 +95,11 @@ final class PlannedStep: Hashable, Sendable {
         return other.effect
     }
 
+    /// The service that its command controls, if it names one.
+    var service: String? {
+        if case .run(let action) = self.state.action, case .service(let name, _) = action.command { name } else { nil }
+    }
+
     var isRequest: Bool {
         if case .request = self.state.action { true } else { false }
     }

@@ -57,8 +57,12 @@ struct RunContext: Hashable, Sendable {
     var thirdRulesState: CopyOnWriteBox<ThirdRules.State>?
     /// Whether a change may have reached its target.
     var hasChanged = false
+    /// The targets and the loops' nodes as their steps resolved them; only recorded until the first change.
+    private(set) var resolvedTargets: [StateID: [NodeName]] = [:]
     /// The nodes that an operator lets the run change although they have left the inventory.
     var acceptedDepartures: Set<NodeName> = []
+    /// The risks to data that an approver or an operator has accepted.
+    var acceptedRisks: Set<String> = []
     /// Whether an operator lets the run take out the last node of a role beside those that are left drained.
     var acceptsEarlierDrains = false
     /// The steps whose deletion has reached a node's data through a symbolic link.
@@ -128,6 +132,12 @@ struct RunContext: Hashable, Sendable {
 
     func isEmpty(_ region: RegionID) -> Bool {
         self.pinned.isEmpty(region)
+    }
+
+    mutating func record(targets: @autoclosure () -> [NodeName], of step: StateID) {
+        if !self.hasChanged, !self.isTerse {
+            self.resolvedTargets[step] = targets().filter { !$0.isPlaceholder }
+        }
     }
 
     // MARK: Doubt
@@ -256,7 +266,7 @@ struct RunContext: Hashable, Sendable {
 
     /// Records facts as observed at the current time.
     mutating func observe(_ reports: [ProbeReport]) {
-        self.observe(reports, asked: self.touched.question(at: self.now))
+        self.observe(reports, asked: self.moment)
     }
 
     /// Records the answer to a probe request.
@@ -286,6 +296,15 @@ struct RunContext: Hashable, Sendable {
             let value = NodeValue.value(ofNodeAt: place, in: self.pinned.binding.inventory.nodes, seen: seen)
             self.observations[place] = Observation(seen: seen, asked: asked, value: value)
         }
+    }
+
+    /// The present, for a later ``hasChanged(since:)``.
+    var moment: FactFreshness.Question {
+        self.touched.question(at: self.now)
+    }
+
+    func hasChanged(since moment: FactFreshness.Question) -> Bool {
+        self.touched.hasChanged(since: moment)
     }
 
     /// Marks all facts as stale, because we have changed the cluster.

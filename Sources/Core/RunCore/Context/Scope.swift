@@ -202,6 +202,8 @@ final class StepRecord: Hashable, Sendable {
     let isSingle: Bool
     /// The ``DeclaredFields``.
     let declared: [CELRecord.Field]
+    /// Set for a `probe` step of a run that repeats the probes of its guards.
+    let reading: CopyOnWriteBox<ProbeReading>?
     /// The step's name in the reason that it has no results.
     private let shownName: String
     /// The fields whose values a dry run does not know.
@@ -215,7 +217,7 @@ final class StepRecord: Hashable, Sendable {
         declared: [CELRecord.Field],
         undecided: [String] = []
     ) {
-        self.undecided = undecided
+        (self.undecided, self.reading) = (undecided, completion.reading)
         self.declared = declared
         (self.name, self.shownName) = (name, shownName)
         self.outcome = completion.outcome
@@ -251,7 +253,7 @@ final class StepRecord: Hashable, Sendable {
         self.branches = branches
         self.isSingle = false
         self.declared = declared
-        self.undecided = []
+        (self.undecided, self.reading) = ([], nil)
     }
 
     /// Returns a copy in which these fields are undecided.

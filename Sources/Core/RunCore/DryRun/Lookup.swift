@@ -35,17 +35,15 @@ package struct Lookup: Hashable, Sendable {
             return nil
         }
         let context = self.context.value
-        let results = probe.results(from: reports, for: self.order.targets, context)
         if case .wait(let action) = self.step.state.action {
-            let results = self.step.addingOutputs(to: results)
+            let results = self.step.addingOutputs(to: probe.results(from: reports, for: self.order.targets, context))
             return Self.text(of: action.verdict(on: results, context)) {
                 context.explanation(ofFalse: action.until, on: results)
             }
         }
-        let target = self.order.targets.first.map { NodeValue.value(of: $0, in: context) } ?? .null
-        let names: NamedValues = ["result": results.first ?? .null, "results": .list(results), "target": target]
         return self.step.acting?.verify.flatMap { verify in
-            Self.text(of: context.verdict(on: verify.expect, with: names)) {
+            let names = verify.names(for: reports, on: self.order.targets, context)
+            return Self.text(of: context.verdict(on: verify.expect, with: names)) {
                 context.explanation(ofFalse: verify.expect, with: names)
             }
         }
@@ -53,12 +51,7 @@ package struct Lookup: Hashable, Sendable {
 
     /// Returns the record that the step would have with this answer.
     func record(with reports: [ProbeReport]) -> StepRecord {
-        let (state, context) = (self.step.state, self.context.value)
-        var completion = StepCompletion(.succeeded)
-        let results = state.action.probe?.results(from: reports, for: self.order.targets, context) ?? []
-        completion.results = self.step.addingOutputs(to: results)
-        let declared = DeclaredFields.fields(of: state, after: completion, in: context.binding)
-        return StepRecord(of: state.step, shownAs: self.step.name, completion, isSingle: false, declared: declared)
+        self.step.record(of: self.order, answeredBy: reports, self.context.value)
     }
 
     /// Returns `nil` if the condition also reads something that the dry run has not executed.

@@ -81,8 +81,14 @@ package struct EndingSummary: Hashable, Sendable {
 extension RunContext {
     /// Returns the summary for the run's own effects; under older rules they have no results.
     func reportedSummary(after outcome: RunOutcome) -> EndingSummary {
-        self.binding.follows(.reportsNodeResults) && self.obligations != nil
-            ? self.summary(after: outcome) : EndingSummary(results: [], leftovers: self.leftovers(after: outcome))
+        guard self.binding.follows(.reportsNodeResults), self.obligations != nil else {
+            return EndingSummary(results: [], leftovers: self.leftovers(after: outcome))
+        }
+        var summary = self.summary(after: outcome)
+        if !outcome.isEarly, self.binding.follows(.omitsStandbyFromReport) {
+            summary.leftovers.stopped.removeAll { $0.isCertain && self.binding.isStandby($0.node) }
+        }
+        return summary
     }
 
     func summary(after outcome: RunOutcome) -> EndingSummary {

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunPlan
+import RunPlan
 package import RunVocabulary
 
 /// The changes that a run has made and not reversed.
@@ -37,15 +37,12 @@ package struct Leftovers: Hashable, Sendable {
     /// Returns ``lines`` without the steps that have stopped or drained these nodes.
     func lines(withoutStepsOn nodes: Set<NodeName?>) -> [String] {
         let steps = [("not cleaned up", self.cleanup), ("not undone", self.notUndone)].filter { !$0.1.isEmpty }
-        var lines = Self.limited(
-            self.stopped.map { $0.text(naming: self.names[$0.step], isBrief: nodes.contains($0.node)) }
-        )
-        lines += Self.limited(
-            self.drained.map { $0.text(naming: self.names[$0.step], isBrief: nodes.contains($0.node)) }
-        )
-        lines += Self.limited(self.down.map { "\($0) no longer serves" })
-        lines += Self.limited(self.emptiedRoles.map { "no node of the role '\($0)' is in service" })
-        return lines + Self.limited(self.stale)
+        func text(_ absence: Absence) -> String {
+            absence.text(naming: self.names[absence.step], isBrief: nodes.contains(absence.node))
+        }
+        let down = self.down.map { "\($0) no longer serves" }
+        let roles = self.emptiedRoles.map { "no node of the role '\($0)' is in service" }
+        return [self.stopped.map(text), self.drained.map(text), down, roles, self.stale].flatMap(Self.limited)
             + steps.map { "\($0.0): \(Self.limited($0.1.map { self.names[$0] ?? $0.text }).joined(separator: ", "))" }
     }
 
@@ -99,12 +96,10 @@ extension RunContext {
         leftovers.drained = self.ledger.drains.filter { listed.insert($0.node).inserted }
         let keys =
             leftovers.stopped.map(\.step) + leftovers.drained.map(\.step) + leftovers.notUndone + leftovers.cleanup
-        for key in keys where self.iteration(of: key) != nil {
-            let isUndo = self.hidesIDs && key.isUndo
-            leftovers.names[key] = (isUndo ? "the undo of " : "") + self.name(of: key)
-        }
-        for key in keys where leftovers.names[key] == nil {
-            leftovers.names[key] = self.leftoverName(of: key)
+        for key in keys {
+            let lead = self.hidesIDs && key.isUndo ? "the undo of " : ""
+            leftovers.names[key] =
+                self.iteration(of: key) == nil ? self.leftoverName(of: key) : lead + self.name(of: key)
         }
         return leftovers
     }
@@ -124,26 +119,26 @@ extension RunContext {
     /// A run that has stopped a node and failed to start it again has not succeeded, whatever route it took.
     mutating func conclude(_ verdict: RunOutcome) -> RunOutcome {
         var outcome = verdict
+        func escalate(at step: StepKey, _ reason: String) {
+            (outcome, self.reason) = (.escalated, reason)
+            self.note(.cleanupStopped(step, reason: reason, channels: self.plan.failureChannels))
+        }
         if !verdict.isEarly, !self.ledger.stoppedNodes.isEmpty {
             self.track(.succeeding)
             let failed = self.ledger.stops.filter { $0.state == .startFailed }
             if let first = failed.first, self.binding.follows(.escalatesFailedStart) {
-                outcome = .escalated
-                self.reason = Leftovers.limited(failed.map { $0.text(naming: self.leftoverName(of: $0.step)) })
-                    .joined(separator: "; ")
-                self.note(.cleanupStopped(first.step, reason: self.reason, channels: self.plan.failureChannels))
+                let texts = failed.map { $0.text(naming: self.leftoverName(of: $0.step)) }
+                escalate(at: first.step, Leftovers.limited(texts).joined(separator: "; "))
             }
         }
         if case (let step, let reason)?? = self.consult({ $0.close(as: outcome, &$1) }) {
-            (outcome, self.reason, self.failedStep) = (.escalated, reason, step.text)
-            self.note(.cleanupStopped(step, reason: reason, channels: self.plan.failureChannels))
+            self.failedStep = step.text
+            escalate(at: step, reason)
         }
         if !outcome.isEarly, let first = self.inheritedCleanups.first {
             // A fresh condition or list has led the retry past the step.
-            outcome = .escalated
             let name = self.leftoverName(of: first) ?? "'\(first)'"
-            self.reason = "the retry did not reach the cleanup of \(name), which the earlier run left undone"
-            self.note(.cleanupStopped(first, reason: self.reason, channels: self.plan.failureChannels))
+            escalate(at: first, "the retry did not reach the cleanup of \(name), which the earlier run left undone")
         }
         if !outcome.isEarly, let refusal = self.progress?.questions.refusal {
             (outcome, self.reason) = (.failed, refusal)
@@ -169,12 +164,5 @@ extension RunContext {
         if !remark.isEmpty {
             self.reason = self.reason.isEmpty ? remark : "\(self.reason) (\(remark))"
         }
-    }
-}
-
-extension Plan {
-    /// The channels that the runbook notifies of failures.
-    package var failureChannels: [String] {
-        StoppedCleanup.channels(of: self.runbookRegions, in: self)
     }
 }

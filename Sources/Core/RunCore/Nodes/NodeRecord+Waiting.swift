@@ -101,25 +101,3 @@ extension NodeRecord {
         self.state = now < self.deadline ? .awaited : .overdue
     }
 }
-
-extension ProbeReport {
-    /// The verdict of a node's monitors.
-    enum Health: Hashable, Sendable {
-        case serving
-        case down
-        case unknown
-    }
-
-    var health: Health {
-        switch self.facts["serving"] {
-        case .bool(true): .serving
-        case .bool(false): .down
-        default: .unknown
-        }
-    }
-
-    /// The reason that the node is not serving.
-    var problem: String {
-        if let text = self.facts["problem"]?.text, !text.isEmpty { text } else { "it is not serving" }
-    }
-}

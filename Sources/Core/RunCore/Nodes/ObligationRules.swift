@@ -17,7 +17,7 @@ enum RunProgress {
     case approved(after: Milliseconds)
     case manualStepEnded
     case paused(PauseCause)
-    case lifted(PauseCause, reason: String)
+    case lifted(PauseCause)
     /// An attempt is about to be sent, or a retry adopts it from the earlier run.
     case sending(Action, StepMachine)
     /// No attempt has reached the target.

@@ -34,6 +34,7 @@ extension Obligations {
         }
         self.rounds.want(nodes)
         return Check(
+            lane: change.lane,
             round: nodes.isEmpty && premises.isEmpty ? 0 : self.rounds.next,
             isPartial: isPartial,
             isRepeated: isRepeated,
@@ -101,16 +102,16 @@ extension Obligations {
         switch event {
         case .observed(let request, let reports, _) where request == self.rounds.request:
             context.discardAnswer(to: request)
-            self.premises.judge(reports, of: self.rounds.current, verifying: nil, &context)
-            self.rounds.askForReplicas(of: self.judge(monitors: reports, &context))
-            self.continueRound(&context)
+            self.premises.judge(reports, of: self.rounds.current, about: nil, &context)
+            let brokers = self.judge(monitors: reports, &context)
+            self.hasNews = self.rounds.askNext(brokers: brokers, &context) ? self.hasNews : !self.checks.isEmpty
         case .probed(let request, let reports, _) where request == self.rounds.request:
-            if let premise = self.rounds.verifiedPremise {
-                self.premises.judge(reports, of: self.rounds.current, verifying: premise, &context)
+            if let premise = self.rounds.premise {
+                self.premises.judge(reports, of: self.rounds.current, about: premise.number, &context)
             } else {
                 self.judge(replicas: reports, &context)
             }
-            self.continueRound(&context)
+            self.hasNews = self.rounds.askNext(&context) ? self.hasNews : !self.checks.isEmpty
         case .probed(_, let reports, _):
             for report in reports {
                 if let node = report.target, report.health != .unknown,
@@ -180,12 +181,6 @@ extension Obligations {
                 node.state = node.state == .unconfirmed ? .awaited : .unverifiable
                 (node.oldProcess, node.hasPassedCheck, node.deadline) = (.gone, false, now + NodeRecord.patience)
             }
-        }
-    }
-
-    private mutating func continueRound(_ context: inout RunContext) {
-        if !self.rounds.askNext(&context) {
-            self.hasNews = !self.checks.isEmpty
         }
     }
 

@@ -33,7 +33,7 @@ extension Obligations {
         case .approved: self.premises.dropEvidence()
         case .manualStepEnded: self.premises.dropGuards()
         case .paused: break
-        case .lifted(let cause, let reason): self.lift(cause, reason, &context)
+        case .lifted(let cause): self.lift(cause, &context)
         case .sending(let act, let step):
             if let change = Change(on: act.target, by: step, context) {
                 self.checks[change.lane] = nil
@@ -85,9 +85,9 @@ extension Obligations {
         }
     }
 
-    private mutating func lift(_ cause: PauseCause, _ reason: String, _ context: inout RunContext) {
+    private mutating func lift(_ cause: PauseCause, _ context: inout RunContext) {
         if cause == .changed {
-            self.premises.acceptLapses(shownAs: reason, &context)
+            self.premises.acceptLapses(&context)
         } else if cause == .unconfirmed, case .open(let nodes, _, _) = self.question {
             self.letStayDown(nodes, context)
             self.confirm(nodes.filter { context.ledger[$0].isQuestion }, &context)
@@ -123,11 +123,8 @@ extension Obligations {
         guard outcome == .succeeded else {
             let stopped = change.restored.filter { context.ledger[$0].stops.contains { $0.state == .startFailed } }
             let drained = change.traffic.returned.filter { !context.ledger[$0].drains.isEmpty }
-            return self.failToReverse(
-                stopped + drained,
-                because: "\(context.name(of: step.key)) did not succeed",
-                &context
-            )
+            let reason = "\(context.name(of: step.key)) did not succeed"
+            return self.failToReverse(stopped + drained, because: reason, &context)
         }
         if let act = lane.lastAct?.value {
             self.recordStartCommand(act, &context)

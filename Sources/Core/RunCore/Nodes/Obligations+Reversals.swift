@@ -125,13 +125,12 @@ extension Obligations {
         for node in nodes where self.reversals.trials[node.possibleReversal] == nil {
             self.reversals.trials[node.possibleReversal] = context.now + NodeRecord.settlingTime
         }
-        let lane = change?.lane ?? Self.ending
         guard let last = nodes.max(by: { $0.takedown.round < $1.takedown.round }),
             let role = self.role(emptiedWith: last, and: change?.removed ?? [], context)
         else {
             let settling = nodes.filter(self.isOnTrial).map(\.name)
             let reason = "checking whether the last change brings \(settling.abbreviatedList) back"
-            return settling.isEmpty ? nil : self.wait(reason, in: &check, at: lane, &context)
+            return settling.isEmpty ? nil : self.wait(reason, in: &check, &context)
         }
         // The node gets as long as after a restart.
         self.reversals.trials[last.possibleReversal].map {
@@ -143,12 +142,8 @@ extension Obligations {
         guard !self.isOnTrial(last), !isBusy else {
             check.awaited = [last.name]
             let advice = "If it is meant to stay down: selfheal resume \(context.binding.run) --skip"
-            return self.wait(
-                "\(last.name) must be back first, or \(problem). \(advice)",
-                in: &check,
-                at: lane,
-                &context
-            )
+            let reason = "\(last.name) must be back first, or \(problem). \(advice)"
+            return self.wait(reason, in: &check, &context)
         }
         guard self.question != .unanswered, !context.wasCancelled else {
             self.failToReverse(names, because: "no step has brought it back, and \(problem)", &context)

@@ -47,12 +47,8 @@ extension Obligations {
             let (verb, pronoun) = down.count == 1 ? ("is", "it") : ("are", "them")
             let options = Leftovers.limited(down.map { "--exclude \($0)" }).joined(separator: " ")
             let advice = "To leave \(pronoun) out, cancel this run, and start it again with \(options)"
-            context.note(
-                .warning(
-                    change.lane.step,
-                    "\(down.abbreviatedList) \(verb) not serving before the first change. \(advice)"
-                )
-            )
+            let text = "\(down.abbreviatedList) \(verb) not serving before the first change. \(advice)"
+            context.note(.warning(change.lane.step, text))
         }
         // What a later node owes is decided at its turn, because the steps before it may be meant to affect it.
         for node in nodes where node.before == .serving && node.state == .untouched && !own.contains(node.name) {

@@ -18,6 +18,7 @@ package import RunVocabulary
 struct Obligations: ObligationRules {
     /// The progress of one clearance.
     struct Check: Hashable, Sendable {
+        var lane = Obligations.ending
         /// The round whose answer it needs.
         var round: Int
         /// Whether it has waited since that round, which must then be repeated.
@@ -91,7 +92,7 @@ struct Obligations: ObligationRules {
                     if case .downBeforehand = $0.work?.withholding { false } else { true }
                 }
                 if case let peers = self.peers(of: change, among: missing, in: context.ledger), !peers.isEmpty {
-                    return self.clearance(awaiting: peers, in: &check, at: change.lane, &context)
+                    return self.expect(peers, in: &check, &context)
                 }
             }
             if self.premises.doubt != nil, !change.isCompletion {
@@ -100,7 +101,7 @@ struct Obligations: ObligationRules {
                 self.record(.notSent(to: target, step), &context)
                 self.premises.doubt?.beginWait(context)
                 let reason = "the daemon is checking whether the trigger still fires"
-                return self.wait(reason, in: &check, at: change.lane, &context)
+                return self.wait(reason, in: &check, &context)
             }
             // One lost probe must not excuse a node.
             let hasLostProbe = context.ledger.machines(of: change.removed).contains { $0.before == .unknown }
@@ -119,7 +120,7 @@ struct Obligations: ObligationRules {
     }
 
     func question(before act: inout Action, of step: StepMachine, _ context: inout RunContext) -> Pause? {
-        act.consent = [.starts, .restarts].contains(act.effectClass) ? self.premises.consent(context) : nil
+        act.consent = [.starts, .restarts].contains(act.effectClass) ? self.premises.consent : nil
         // A Kafka server that does not serve yet may be recovering its logs.
         if let node = act.target.flatMap({ context.inventory[$0] }), !node.isKafkaServer, context.plan.yieldsLocks {
             act.consent?.isNodeDown = context.ledger[node.name].before == .down
@@ -165,7 +166,7 @@ struct Obligations: ObligationRules {
                 outcome.isEarly ? $0.state == .awaited : $0.state != .unconfirmed
             }
             if !missing.isEmpty {
-                return self.clearance(awaiting: missing, in: &check, at: Self.ending, &context)
+                return self.expect(missing, in: &check, &context)
             }
             guard check.hasWaited, !outcome.isEarly else {
                 return .clear
@@ -191,10 +192,9 @@ struct Obligations: ObligationRules {
         }
     }
 
-    private mutating func clearance(
-        awaiting missing: [NodeRecord],
+    private mutating func expect(
+        _ missing: [NodeRecord],
         in check: inout Check,
-        at lane: FactFreshness.Lane,
         _ context: inout RunContext
     ) -> Clearance {
         let names = missing.map(\.name)
@@ -222,7 +222,7 @@ struct Obligations: ObligationRules {
                     }
                 }
             }
-            return self.wait(reason, in: &check, at: lane, &context)
+            return self.wait(reason, in: &check, &context)
         }
         let complaint = self.complaint(about: missing, context)
         guard missing.allSatisfy(\.isQuestion), self.question != .unanswered, !context.wasCancelled else {
@@ -239,14 +239,9 @@ struct Obligations: ObligationRules {
         )
     }
 
-    func wait(
-        _ reason: String,
-        in check: inout Check,
-        at lane: FactFreshness.Lane,
-        _ context: inout RunContext
-    ) -> Clearance {
+    func wait(_ reason: String, in check: inout Check, _ context: inout RunContext) -> Clearance {
         if !check.hasWaited {
-            context.note(.waiting(lane.step, lane.target, reason: reason))
+            context.note(.waiting(check.lane.step, check.lane.target, reason: reason))
         }
         check.hasWaited = true
         return .wait

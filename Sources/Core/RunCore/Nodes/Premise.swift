@@ -9,12 +9,12 @@ import RunVocabulary
 /// Something that was true once, and must still be true for a delayed change.
 struct Premise: Hashable, Sendable {
     enum Subject: Hashable, Sendable {
-        /// An `ensure` over the facts of nodes holds.
+        /// An `ensure` holds, with the facts of its nodes or with the results of its ``reading``.
         case passed(name: String, Expression, scopes: [Scope])
         /// A node that the run has stopped is not serving, and does not answer again.
         case stop(NodeName)
         /// The `verify` of a fence, or of a stop that no monitor sees, still passes.
-        case verified(name: String, Verify, ProbeRequest, scopes: [Scope])
+        case verified(name: String, Verify, scopes: [Scope])
         /// The run's trigger still fires.
         case trigger
         /// No pause or outage has outdated the evidence on which the run began without an approval.
@@ -29,6 +29,9 @@ struct Premise: Hashable, Sendable {
     var facts: [ProbeReport] = []
     /// The time of that, or `nil` if the run has been paused or interrupted since.
     var checkedAt: Instant?
+    /// The probe that checks it, or `nil` if the monitors do.
+    var probe: ProbeRequest?
+    var reading: ProbeReading?
     /// The nodes whose facts the run itself may have altered since; they cannot make it false.
     var altered: Set<NodeName?> = []
     /// The nodes of a guard that the run has since taken down, started or promoted; they keep their earlier facts for good.
@@ -50,10 +53,6 @@ struct Premise: Hashable, Sendable {
     var nodes: [NodeName?] { self.facts.map(\.target) }
     var probedNodes: [NodeName] { self.nodes.filter { !self.exempt.contains($0) }.compactMap { $0 } }
 
-    var isVerified: Bool {
-        if case .verified = self.subject { true } else { false }
-    }
-
     var isGuard: Bool {
         if case .passed = self.subject { true } else { false }
     }
@@ -62,7 +61,8 @@ struct Premise: Hashable, Sendable {
     func nodes(alteredBy change: Change) -> [NodeName?] {
         let concerned = self.isGuard || self.isLoose ? change.concerned : Set(change.restored)
         let isEverywhere =
-            self.isGuard && change.effect != .changes || (self.isGuard || self.isLoose) && concerned.isEmpty
+            self.reading != nil || self.isGuard && change.effect != .changes
+            || (self.isGuard || self.isLoose) && concerned.isEmpty
         return self.nodes.filter { node in isEverywhere || node.map(concerned.contains) ?? true }
     }
 
@@ -120,7 +120,7 @@ struct Premise: Hashable, Sendable {
         case .passed(let name, let expression, let scopes):
             var context = context.withoutObservations
             context.scopes = scopes
-            context.observe(facts)
+            if let reading = self.reading { reading.show(facts, in: &context) } else { context.observe(facts) }
             switch context.verdict(on: expression) {
             case .holds: return nil
             case .fails: return "the check '\(name)' now fails: \(context.explanation(ofFalse: expression))"
@@ -132,19 +132,14 @@ struct Premise: Hashable, Sendable {
                 return "\(node), which it stopped, answers again"
             }
             return facts.first?.health == .serving ? "\(node), which it stopped, is serving again" : nil
-        case .verified(let name, let verify, let order, let scopes):
+        case .verified(let name, let verify, let scopes):
             var context = context
             context.scopes = scopes
-            let results = verify.probe.results(from: facts, for: order.targets, context)
-            let target = order.targets.first.map { NodeValue.value(of: $0, in: context) } ?? .null
-            let names: NamedValues = ["result": results.first ?? .null, "results": .list(results), "target": target]
-            switch context.verdict(on: verify.expect, with: names) {
-            // A host that does not answer takes no writes either.
-            case .holds, .unknown: return nil
-            case .fails:
-                let place = order.targets.map { " on \($0)" }.joined()
-                return "'\(name)'\(place) no longer holds: \(context.explanation(ofFalse: verify.expect, with: names))"
-            }
+            let names = verify.names(for: facts, on: self.probedNodes, context)
+            let place = self.probedNodes.map { " on \($0)" }.joined()
+            // An unknown result passes, because a host that does not answer takes no writes either.
+            return context.verdict(on: verify.expect, with: names) != .fails
+                ? nil : "'\(name)'\(place) no longer holds: \(context.explanation(ofFalse: verify.expect, with: names))"
         case .trigger, .evidence: return nil
         }
     }

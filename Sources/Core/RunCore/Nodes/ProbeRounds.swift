@@ -17,17 +17,12 @@ struct ProbeRounds: Hashable, Sendable {
     /// The time of the next round for the nodes that are polled; `nil` if there are none, or a round is open.
     private(set) var pollAt: Instant?
     private var wanted: Set<NodeName> = []
-    /// The `verify` probes for the next round, by the number of their premise.
-    private var wantedProofs: [Int: ProbeRequest] = [:]
-    /// The probes that follow the monitors in the open round, the next one last.
-    private var pending: [Probe] = []
-    /// The premise whose probe is pending, or `nil` if it is one of the monitors or the replicas.
-    private(set) var verifiedPremise: Int?
-
-    private struct Probe: Hashable, Sendable {
-        let order: ProbeRequest
-        let premise: Int?
-    }
+    /// The premises with their own probes that the next round checks, by their numbers.
+    private var wantedPremises: [Int: Premise] = [:]
+    /// Those that follow the monitors in the open round, the next one last.
+    private var pending: [Premise] = []
+    /// The premise whose probe is open, or `nil` if that is one of the monitors or the replicas.
+    private(set) var premise: Premise?
 
     /// The number of the round that is open.
     var current: Int { self.next - 1 }
@@ -40,11 +35,8 @@ struct ProbeRounds: Hashable, Sendable {
     /// Adds the probes that check some premises to the next round.
     mutating func want(_ premises: [Premise]) {
         for premise in premises {
-            if case .verified(_, _, let order, _) = premise.subject {
-                self.wantedProofs[premise.number] = order
-            } else {
-                self.want(premise.probedNodes)
-            }
+            self.wantedPremises[premise.number] = premise.probe == nil ? nil : premise
+            self.want(premise.probe == nil ? premise.probedNodes : [])
         }
     }
 
@@ -54,15 +46,15 @@ struct ProbeRounds: Hashable, Sendable {
             return
         }
         let due = self.pollAt ?? context.now + interval
-        guard !self.wanted.isEmpty || !self.wantedProofs.isEmpty || !polled.isEmpty && due <= context.now else {
+        guard !self.wanted.isEmpty || !self.wantedPremises.isEmpty || !polled.isEmpty && due <= context.now else {
             self.pollAt = polled.isEmpty ? nil : due
             return
         }
         let nodes = self.wanted.union(polled).sorted()
-        self.pending = self.wantedProofs.sorted { $0.key > $1.key }.map { Probe(order: $1, premise: $0) }
-        (self.pollAt, self.wanted, self.wantedProofs, self.next) = (nil, [], [:], self.next + 1)
+        self.pending = self.wantedPremises.values.sorted { $0.number > $1.number }
+        (self.pollAt, self.wanted, self.wantedPremises, self.next) = (nil, [], [:], self.next + 1)
         guard !nodes.isEmpty else {
-            _ = self.askNext(&context)
+            self.askNext(&context)
             return
         }
         let request = context.nextRequest()
@@ -70,25 +62,28 @@ struct ProbeRounds: Hashable, Sendable {
         self.request = request
     }
 
-    /// Has the open round ask brokers for their replicas next.
-    mutating func askForReplicas(of brokers: [NodeName]) {
-        let order = ProbeRequest(question: .kafka([.metadata, .replication]), targets: brokers, timeout: .seconds(10))
-        self.pending += brokers.isEmpty ? [] : [Probe(order: order, premise: nil)]
-    }
-
     /// Sends the next probe of the open round, or closes the round and returns `false`.
-    mutating func askNext(_ context: inout RunContext) -> Bool {
-        guard let probe = self.pending.popLast() else {
+    ///
+    /// The replicas of `brokers` are read first.
+    @discardableResult
+    mutating func askNext(brokers: [NodeName] = [], _ context: inout RunContext) -> Bool {
+        let replicas = ProbeRequest(
+            question: .kafka([.metadata, .replication]),
+            targets: brokers,
+            timeout: .seconds(10)
+        )
+        self.premise = brokers.isEmpty ? self.pending.popLast() : nil
+        guard let order = brokers.isEmpty ? self.premise?.probe : replicas else {
             self.close()
             return false
         }
         let request = context.nextRequest()
-        context.ask(for: .probe(request, probe.order))
-        (self.request, self.verifiedPremise) = (request, probe.premise)
+        context.ask(for: .probe(request, order))
+        self.request = request
         return true
     }
 
     mutating func close() {
-        (self.answered, self.request, self.pending, self.verifiedPremise) = (self.current, nil, [], nil)
+        (self.answered, self.request, self.pending, self.premise) = (self.current, nil, [], nil)
     }
 }

@@ -62,15 +62,8 @@ extension RunContext {
         where !self.ledger[node].stops.contains(where: {
             $0.state != .returning && ($0.service == service || effect == .wipes)
         }) {
-            self.add(
-                Absence(
-                    node: node,
-                    step: step.key,
-                    effect: effect,
-                    service: service,
-                    mayLast: self.mayLeaveStopped(node)
-                )
-            )
+            let mayLast = self.mayLeaveStopped(node)
+            self.add(Absence(node: node, step: step.key, effect: effect, service: service, mayLast: mayLast))
         }
     }
 
@@ -195,12 +188,5 @@ extension RunContext {
 extension RunMachine {
     package var drainedNodes: [Absence] {
         self.knowledge.ledger.drains
-    }
-}
-
-extension PlannedStep {
-    /// The service that its command controls, if it names one.
-    var service: String? {
-        if case .run(let action) = self.state.action, case .service(let name, _) = action.command { name } else { nil }
     }
 }

@@ -18,8 +18,6 @@ struct RunPremises: Hashable, Sendable {
     private var count = 0
     /// The changes that have been sent and have not ended.
     var changesInProgress: [FactFreshness.Lane: Change] = [:]
-    /// The latest reasons to pause that an operator has accepted.
-    private var accepted: [String] = []
     private var hasWaitedForLock = false
     /// Whether a premise may be dormant and not yet probed, so that other events need not look for one.
     private var hasChanges = false
@@ -34,10 +32,15 @@ struct RunPremises: Hashable, Sendable {
         self.count += 1
         premise.number = self.count
         if case .stop(let node) = premise.subject {
-            context.ledger.change(node) { $0.stopCheck = premise }
-        } else {
-            self.ofRun.append(premise)
+            return context.ledger.change(node) { $0.stopCheck = premise }
         }
+        let alike = self.ofRun.indices.filter {
+            self.ofRun[$0].isGuard == premise.isGuard && !self.ofRun[$0].facts.isEmpty
+        }
+        if alike.count >= Self.guardLimit {
+            self.ofRun.remove(at: alike[0])
+        }
+        self.ofRun.append(premise)
     }
 
     /// Changes each premise; `body` removes one by setting it to `nil`.
@@ -68,18 +71,14 @@ struct RunPremises: Hashable, Sendable {
     }
 
     mutating func add(guard expression: Expression, of step: StepMachine, _ context: inout RunContext) {
-        let facts = context.facts(readBy: expression)
-        guard !facts.isEmpty else {
-            return
-        }
-        self.makeRoom(among: \.isGuard)
         let subject = Premise.Subject.passed(name: step.planned.state.words, expression, scopes: context.scopes)
-        self.add(Premise(subject: subject, step: step.key, facts: facts, checkedAt: context.now), &context)
-    }
-
-    private mutating func makeRoom(among isCounted: (Premise) -> Bool) {
-        if self.ofRun.count(where: isCounted) >= Self.guardLimit, let oldest = self.ofRun.firstIndex(where: isCounted) {
-            self.ofRun.remove(at: oldest)
+        for reading in [nil] + context.currentReadings(of: expression) {
+            var premise = Premise(subject: subject, step: step.key, probe: reading?.order, reading: reading)
+            premise.facts = reading?.reports ?? context.facts(readBy: expression)
+            premise.checkedAt = reading?.answered.at ?? context.now
+            if !premise.facts.isEmpty {
+                self.add(premise, &context)
+            }
         }
     }
 
@@ -99,10 +98,8 @@ struct RunPremises: Hashable, Sendable {
             let isOnlyService = isCertain && !services.isEmpty && services.allSatisfy { $0 == step.planned.service }
             if isOnlyService || context.ledger[node.name].stopCheck == nil && (isCertain || checksAll) {
                 var stop = Premise(subject: .stop(node.name), facts: [ProbeReport(target: node.name, facts: [:])])
-                (stop.checkedAt, stop.altered, stop.isLoose) = (
-                    context.now, isOnlyService ? [] : [node.name], !isCertain
-                )
-                stop.isDormant = !isCertain
+                (stop.checkedAt, stop.altered) = (context.now, isOnlyService ? [] : [node.name])
+                (stop.isLoose, stop.isDormant) = (!isCertain, !isCertain)
                 self.add(stop, &context)
             }
         }
@@ -116,12 +113,11 @@ struct RunPremises: Hashable, Sendable {
                 context
             )
         {
-            var fence = Premise(
-                subject: .verified(name: step.planned.state.words, verify, order, scopes: context.scopes)
+            var fence = Premise(subject: .verified(name: step.planned.state.words, verify, scopes: context.scopes))
+            (fence.facts, fence.checkedAt, fence.probe) = (
+                [ProbeReport(target: target, facts: [:])], context.now, order
             )
-            (fence.facts, fence.checkedAt) = ([ProbeReport(target: target, facts: [:])], context.now)
             (fence.altered, fence.isLoose, fence.isDormant) = ([target], true, true)
-            self.makeRoom(among: \.isVerified)
             self.add(fence, &context)
         }
     }
@@ -139,16 +135,15 @@ struct RunPremises: Hashable, Sendable {
                 guard context.binding.follows(.keepsGuards), !kept.step.isInIteration(before: change.lane.step) else {
                     return
                 }
-                kept.exempt.formUnion(
-                    Set(kept.nodes).intersection(
-                        context.inventory.nodes(sharingFateWith: change.affected) as [NodeName?]
-                    )
-                )
+                let related = context.inventory.nodes(sharingFateWith: change.affected)
+                kept.exempt.formUnion(kept.nodes.filter { $0.map(related.contains) ?? false })
                 kept.isDormant = true
-                guard !kept.probedNodes.isEmpty else { return }
+                // The results of one probe are compared with each other, so that none of them can be left out.
+                guard kept.reading == nil ? !kept.probedNodes.isEmpty : kept.exempt.isEmpty else { return }
+            case .passed: kept.isDormant = kept.isDormant || kept.reading != nil
             case .stop(let node) where kept.isLoose ? change.restored.contains(node) : !context.ledger[node].isKeptDown:
                 return
-            case .passed, .stop, .verified, .evidence: break
+            case .stop, .verified, .evidence: break
             }
             kept.alter(kept.nodes(alteredBy: change))
             premise = kept
@@ -173,8 +168,7 @@ struct RunPremises: Hashable, Sendable {
     }
 
     /// Records that an operator goes on although some premises no longer hold.
-    mutating func acceptLapses(shownAs reason: String, _ context: inout RunContext) {
-        self.accepted = self.accepted.suffix(Self.lapseLimit) + [reason]
+    mutating func acceptLapses(_ context: inout RunContext) {
         self.update(&context) { premise, _ in premise = premise?.lapse == nil ? premise : nil }
         self.dropEvidence()
     }
@@ -218,19 +212,16 @@ struct RunPremises: Hashable, Sendable {
 
     // MARK: Checking
 
-    func consent(_ context: RunContext) -> Action.Consent {
-        var consent = Action.Consent(
-            isMissing: self.ofRun.contains { $0.subject == .evidence },
-            questions: context.grants.map(\.value.gate.message) + self.accepted
-        )
+    var consent: Action.Consent {
+        var consent = Action.Consent(isMissing: self.ofRun.contains { $0.subject == .evidence })
         consent.hasWaitedForLock = self.hasWaitedForLock
         return consent
     }
 
     /// Returns the premises that a round must check for a change.
     mutating func request(for change: Change, in round: Int, _ context: inout RunContext) -> [Premise] {
-        self.request(in: round, &context) { [time = self.lastChangeAt] in $0.isDue(for: change, lastChangeAt: time, $1)
-        }
+        let time = self.lastChangeAt
+        return self.request(in: round, &context) { $0.isDue(for: change, lastChangeAt: time, $1) }
     }
 
     /// Returns the premises to probe so that the run can tell a later lapse from its own work.
@@ -238,9 +229,8 @@ struct RunPremises: Hashable, Sendable {
     /// It probes all as it begins to wait for an operator. A new stop is probed at once, and so is a guard once the
     /// takedowns of other nodes are over, or provisionally before a promotion.
     mutating func requestAltered(in round: Int, awaitsOperator: Bool, _ context: inout RunContext) -> [Premise] {
-        let (checksAll, beginsToWait) = (
-            context.binding.follows(.rechecksEveryStop), awaitsOperator && !self.awaitsOperator
-        )
+        let checksAll = context.binding.follows(.rechecksEveryStop)
+        let beginsToWait = awaitsOperator && !self.awaitsOperator
         self.awaitsOperator = awaitsOperator
         guard awaitsOperator || checksAll && self.hasChanges else {
             return []
@@ -250,7 +240,7 @@ struct RunPremises: Hashable, Sendable {
         self.update(&context) { premise, _ in
             guard var own = premise else { return }
             let isSettled = awaitsOperator || isCalm && own.exempt.isEmpty
-            if own.isGuard,
+            if own.isGuard, own.reading == nil,
                 own.isProvisional ? isSettled && own.checkedAt != nil : own.isDormant && isEarly && !isSettled
             {
                 (own.isProvisional, own.isDormant) = (!isSettled, true)
@@ -263,14 +253,15 @@ struct RunPremises: Hashable, Sendable {
         self.hasChanges =
             !isCalm
             && self.ofRun.contains {
-                $0.isGuard
+                $0.isGuard && $0.reading == nil
                     && ($0.isProvisional
                         || $0.isDormant && $0.round == nil && ($0.exempt.isEmpty || self.precedesPromotion))
             }
         return self.request(in: round, &context) { premise, _ in
             let isUnseen = !premise.altered.isEmpty || checksAll && premise.facts.allSatisfy(\.facts.isEmpty)
             let isUrgent = !premise.isGuard || isCalm && premise.exempt.isEmpty || premise.isProvisional && isEarly
-            return isUnseen && premise.round == nil && (awaitsOperator || premise.isDormant && isUrgent)
+            return isUnseen && premise.round == nil
+                && (awaitsOperator || premise.isDormant && isUrgent && premise.reading == nil)
         }
     }
 
@@ -289,13 +280,12 @@ struct RunPremises: Hashable, Sendable {
         return all
     }
 
-    /// Takes the answer of the monitors, or that of the probe of one verified premise.
-    mutating func judge(_ reports: [ProbeReport], of round: Int, verifying number: Int?, _ context: inout RunContext) {
-        let (byNode, changes) = (
-            Dictionary(reports.map { ($0.target, $0) }) { $1 }, Array(self.changesInProgress.values)
-        )
+    /// Takes the answer of the monitors, or that of the probe of one premise.
+    mutating func judge(_ reports: [ProbeReport], of round: Int, about number: Int?, _ context: inout RunContext) {
+        let byNode = Dictionary(reports.map { ($0.target, $0) }) { $1 }
+        let changes = Array(self.changesInProgress.values)
         self.update(&context) { premise, context in
-            if let own = premise, number == (own.isVerified ? own.number : nil) {
+            if let own = premise, number == own.probe.map({ _ in own.number }) {
                 premise?.judge(byNode, of: round, during: changes, context)
             }
         }
@@ -329,8 +319,7 @@ extension Inventory {
     /// Returns the nodes on the machines of some nodes, and the voters of their quorums.
     fileprivate func nodes(sharingFateWith names: [NodeName]) -> [NodeName] {
         let nodes = names.flatMap(self.nodes(onMachineOf:))
-        return (nodes + nodes.flatMap { node in self.quorums(of: node).flatMap(self.cluster(of: node).voters) }).map(
-            \.name
-        )
+        let voters = nodes.flatMap { node in self.quorums(of: node).flatMap(self.cluster(of: node).voters) }
+        return (nodes + voters).map(\.name)
     }
 }

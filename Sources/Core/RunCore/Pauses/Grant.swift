@@ -45,6 +45,9 @@ extension RunContext {
             return
         }
         let inputs = gate.agreed.map { "\($0.name)=\($0.value.text)" }
+        if self.obligations != nil {
+            self.acceptRisks(of: gate.gate, asking: action.message)
+        }
         self.grants.removeAll { $0.value.state == step.id }
         self.grants.append(
             CopyOnWriteBox(

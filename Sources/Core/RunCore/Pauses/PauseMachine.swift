@@ -114,7 +114,8 @@ struct PauseMachine: Hashable, Sendable {
             if pause.isAboutOneCommand {
                 self.answer = kind
             }
-            context.track(.lifted(pause.cause, reason: pause.reason))
+            context.acceptedRisks.formUnion(pause.isAboutRisk && kind == .resume ? pause.reason.findings : [])
+            context.track(.lifted(pause.cause))
         }
         self.pauses.removeAll { kind.lifts($0.cause) }
         self.note(.repeated, &context)

@@ -27,8 +27,8 @@ struct ThirdRules: ObligationRules {
         case .manualStepEnded: context.third.standing.dropGuards()
         case .paused(.request), .paused(.freeze), .paused(.hold), .paused(.restore):
             context.third.standing.delay(isPause: true)
-        case .lifted(.changed, _): context.third.standing.accept()
-        case .lifted(.unconfirmed, _): context.confirmRestarts()
+        case .lifted(.changed): context.third.standing.accept()
+        case .lifted(.unconfirmed): context.confirmRestarts()
         case .sending(let act, let step): context.takeDown(act.target, by: step)
         case .notSent(let target, let step): context.leaveAlone(target, by: step)
         case .ran(let act, let report, let step):

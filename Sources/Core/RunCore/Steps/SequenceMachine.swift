@@ -401,6 +401,7 @@ struct StepCompletion: Hashable, Sendable {
     var values: NamedValues = [:]
     /// Set if the step is a gate that was approved, or a manual step that was done.
     var approval: CopyOnWriteBox<Approval>?
+    var reading: CopyOnWriteBox<ProbeReading>?
     /// The outcome of the called runbook.
     var runOutcome: RunOutcome?
     /// The outputs of the called runbook.

@@ -27,7 +27,7 @@ extension StepMachine {
         let isWhole = self.state.region == Plan.main
         let idle = reach.idleSteps(among: touches, context)
         let scope = reach.text(touches.filter { !idle.contains($0.state) }, isWhole: isWhole)
-        let restart = context.binding.restartReason.map { "This request has started again, because \($0).\n" } ?? ""
+        let restart = context.binding.restart.map { "This request has started again, because \($0.reason).\n" } ?? ""
         let message = restart + context.text(of: action.message) + inputs.paragraph + scope
         let gate = Gate(
             step: self.key,

@@ -52,6 +52,9 @@ extension StepMachine {
         completion.results = self.planned.addingOutputs(
             to: action.probe.results(from: reports, for: order.targets, context)
         )
+        if context.obligations != nil, context.binding.follows(.repeatsProbesOfGuards) {
+            completion.reading = CopyOnWriteBox(ProbeReading(of: self.planned, order: order, reports: reports, context))
+        }
         return completion
     }
 
@@ -109,6 +112,7 @@ extension StepMachine {
             } catch {
                 return StepCompletion(.refused, reason: error.reason(in: context))
             }
+            context.record(targets: nodes, of: self.state)
             // An undo halts at its first failure, so the nodes that were down come last.
             let down = context.changes.undoing == nil ? [] : nodes.filter(context.wasDown)
             var command = CommandMachine(

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunPlan
+package import RunPlan
 import RunVocabulary
 
 /// Describes a `finally` list that a failed step has ended early.
@@ -94,4 +94,11 @@ extension RunContext {
 
     /// The most failed cleanups that a reason describes.
     private static let namedCleanupLimit = 5
+}
+
+extension Plan {
+    /// The channels that the runbook notifies of failures.
+    package var failureChannels: [String] {
+        StoppedCleanup.channels(of: self.runbookRegions, in: self)
+    }
 }

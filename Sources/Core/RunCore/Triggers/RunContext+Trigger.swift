@@ -18,7 +18,7 @@ extension RunContext {
 
     /// Whether a trigger other than a schedule has started it.
     var isRepair: Bool {
-        self.isTriggered && !(self.binding.isScheduled ?? false)
+        self.isTriggered && !(self.binding.isJob ?? false)
     }
 }
 

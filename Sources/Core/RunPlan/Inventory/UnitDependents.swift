@@ -30,6 +30,24 @@ package struct UnitDependents: Sendable {
         done
         """#
 
+    /// Prints the units that conflict with its arguments or with the units that their start pulls in.
+    package static let conflictsScript = #"""
+        set -f
+        seen=' ' count=0
+        while [ $# -gt 0 ]; do
+            unit=$1 pulled= conflicts= state=
+            shift
+            case $seen in *" $unit "*) continue ;; esac
+            seen="$seen$unit " count=$((count + 1))
+            [ "$count" -le \#(unitLimit) ] || exit 1
+            for word in $(systemctl show --property=ActiveState,Requires,BindsTo,Wants,Conflicts,ConflictedBy -- "$unit" 2>/dev/null); do
+                case $word in *=*) key=${word%%=*} word=${word#*=} ;; esac
+                case $key in ActiveState) state=$word ;; Conflict*) conflicts="$conflicts $word" ;; *) pulled="$pulled $word" ;; esac
+            done
+            case $state in inactive | failed) set -- "$@" $pulled; printf '%s\n' $conflicts ;; esac
+        done
+        """#
+
     /// The arguments of ``script``.
     package let units: [String]
     /// The nodes of the machine that have other units.

@@ -3,6 +3,7 @@
 
 import CELExpressions
 import RunPlan
+import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
@@ -25,16 +26,54 @@ extension RunbookCompiler {
         )
     }
 
-    /// Adds the rules of the zones that an expression names to the plan, so that a run does not depend on a machine's files.
-    mutating func addZones(of cel: CELExpression, _ span: (Range<Int>) -> SourceSpan) {
+    mutating func collectZones(of cel: CELExpression, _ span: (Range<Int>) -> SourceSpan) {
         guard cel.text.holds(".get") || cel.text.holds(".formatDate") else {
             return
         }
-        for (name, range) in cel.namedZones where self.zones[name] == nil {
-            self.zones[name] = self.loader.zone(named: name)
-            if !self.loader.knowsZone(name) {
-                self.report(.unknownZone(name, at: span(range)))
+        self.zoneArguments += cel.zones.map { ($0.zone, span($0.range)) }
+    }
+
+    /// Adds the rules of the zones to the plan, so that a run does not depend on a machine's files.
+    mutating func addZones(to plan: inout Plan) {
+        for (zone, span) in self.zoneArguments {
+            let (names, areAll) = plan.names(of: zone)
+            for name in names where CELExpression.needsRules(zone: name) && self.zones[name] == nil {
+                self.zones[name] = self.loader.zone(named: name)
+                if !self.loader.knowsZone(name) {
+                    self.report(.unknownZone(name, at: span))
+                }
             }
+            if !areAll {
+                self.report(
+                    .advice(
+                        Diagnostic.Code(484),
+                        "a zone that is computed during the run can only be an offset, or a name that the runbook has",
+                        at: span,
+                        help:
+                            "write the name here or in a setting, or list the names as the values of an enum parameter"
+                    )
+                )
+            }
+        }
+        plan.zones = self.zones.isEmpty ? nil : self.zones.values.sorted { $0.name < $1.name }
+    }
+}
+
+extension Plan {
+    /// Returns the values that a zone argument is known to have, and whether it can have no others.
+    fileprivate func names(of zone: CELExpression.Zone) -> (names: [String], areAll: Bool) {
+        switch zone {
+        case .named(let name): return ([name], true)
+        case .field("settings", let name):
+            return ((self.settings ?? []).filter { $0.name == name }.map(\.value.text), true)
+        case .field("parameters", let name):
+            let parameter = self.parameters.first { $0.name == name }
+            if case .choice(let values)? = parameter?.kind {
+                return (values, true)
+            }
+            let given = [parameter?.defaultValue?.text].compactMap { $0 }.filter { !$0.isEmpty }
+            return (given, parameter?.isFixed ?? false)
+        case .field, .computed: return ([], false)
         }
     }
 }

@@ -35,6 +35,7 @@ package struct RunbookCompiler {
     var callersJobDeadline: Milliseconds?
     /// The time zones that expressions name, with those of the called runbooks.
     var zones: [String: PlanZone] = [:]
+    var zoneArguments: [(zone: CELExpression.Zone, span: SourceSpan)] = []
     let path: String
     let loader: RunbookLoader
     /// The files that are being compiled, this one last.
@@ -181,7 +182,7 @@ package struct RunbookCompiler {
         let endings = [plan.onFailure, plan.finally].compactMap { $0 }
         plan.assumptions = syntax.assumptions.map { self.assumptions($0, endings: endings) }
         plan.regions = self.regions
-        plan.zones = self.zones.isEmpty ? nil : self.zones.values.sorted { $0.name < $1.name }
+        self.addZones(to: &plan)
         self.addToolSettings(to: &plan)
         plan.clusters = self.clusterNames.isEmpty ? nil : self.clusterNames
         for lock in self.calledLocks
@@ -430,7 +431,7 @@ package struct RunbookCompiler {
         if problems.isEmpty {
             self.checkWords(cel, scope) { syntax.span(of: $0) }
             self.checkTextOrder(cel, scope) { syntax.span(of: $0) }
-            self.addZones(of: cel) { syntax.span(of: $0) }
+            self.collectZones(of: cel) { syntax.span(of: $0) }
         }
         if !scope.hasSymptoms, let call = Expression(cel, place: Place(syntax.span)).symptomCall {
             self.report(.symptomOutsideTrigger(call.name, at: syntax.span(of: call.range)))
@@ -470,7 +471,7 @@ package struct RunbookCompiler {
             if problems.isEmpty {
                 self.checkWords(expression, scope, span)
                 self.checkTextOrder(expression, scope, span)
-                self.addZones(of: expression, span)
+                self.collectZones(of: expression, span)
                 self.checkLists(interpolation, of: type, in: syntax, as: use)
             }
             for problem in problems {

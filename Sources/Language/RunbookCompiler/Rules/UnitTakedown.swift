@@ -12,6 +12,8 @@ package struct UnitTakedown: Sendable {
 
     /// Their names, without `.service`.
     package private(set) var units: [String] = []
+    /// The units that it starts or restarts, which stops those that conflict with them.
+    package private(set) var startedUnits: [String] = []
     /// Whether it also has units whose names only the running script knows.
     package private(set) var hasUnknownUnits = false
     package private(set) var effect = EffectClass.restarts
@@ -38,12 +40,18 @@ package struct UnitTakedown: Sendable {
             }
             if ["systemctl", "service"].contains(program),
                 let known = KnownCommand(program: program, words.dropFirst()),
-                known.effect.takesDown, !known.affectsMachine,
+                known.effect.takesDown || known.effect == .starts, !known.affectsMachine,
                 !words.contains(where: { Self.otherManagers.contains(where: $0.text.hasPrefix) })
             {
                 let operands = words.dropFirst().map(\.text).prefix { !KnownCommand.isRedirection($0) }
                     .filter { !$0.hasPrefix("-") && $0 != known.argument }
-                self.add(units: operands.flatMap(self.expansions))
+                let names = operands.flatMap(self.expansions)
+                self.startedUnits += known.effect == .stops ? [] : Self.literals(among: names)
+                if known.effect.takesDown {
+                    self.units += Self.literals(among: names)
+                    self.hasUnknownUnits =
+                        self.hasUnknownUnits || names.isEmpty || Self.literals(among: names).count < names.count
+                }
                 self.effect = known.effect == .stops ? .stops : self.effect
             } else if depth > 0 {
                 self.add(KnownCommand.nestedCommands(by: program, words.dropFirst()), depth: depth - 1)
@@ -51,10 +59,9 @@ package struct UnitTakedown: Sendable {
         }
     }
 
-    private mutating func add(units names: [String]) {
-        let literal = names.filter { $0.allSatisfy { $0.isLetter || $0.isNumber || "-_@.:".contains($0) } }
-        self.units += literal.map { $0.hasSuffix(".service") ? String($0.dropLast(".service".count)) : $0 }
-        self.hasUnknownUnits = self.hasUnknownUnits || names.isEmpty || literal.count < names.count
+    private static func literals(among names: [String]) -> [String] {
+        names.filter { $0.allSatisfy { $0.isLetter || $0.isNumber || "-_@.:".contains($0) } }
+            .map { $0.hasSuffix(".service") ? String($0.dropLast(".service".count)) : $0 }
     }
 
     private mutating func addAssignments(in command: [ShellWord]) {

@@ -103,7 +103,9 @@ extension ConfigurationReader {
         let from = reader.requiredText("from").flatMap(self.mailAddress)
         let recipients = self.recipients(&reader)
         let encryption = reader.word("tls", ChannelConfiguration.Encryption.self)
-        let credentials = self.credentials(&reader)
+        let usesOAuth = reader.keySpan("oauth") != nil
+        let credentials = usesOAuth ? nil : self.credentials(&reader)
+        let oauth = usesOAuth ? self.oauth(&reader) : nil
         let authorities = reader.text("ca_file").map { self.directories.resolve($0) }
         let hello = reader.text("hello")
         if let hello, !Characters.isHost(hello.value) || hello.value.contains("%") {
@@ -114,21 +116,45 @@ extension ConfigurationReader {
             return nil
         }
         let isEncrypted = server.scheme == .smtps || (encryption?.value ?? .required) == .required
-        if credentials != nil, !isEncrypted, !server.isOnThisMachine {
+        if credentials != nil || usesOAuth, !isEncrypted, !server.isOnThisMachine {
             self.sink.report(.passwordInTheOpen(at: encryption?.span ?? reader.span))
         }
-        return .smtp(
-            ChannelConfiguration.SMTP(
-                server: server.text,
-                requireTLS: encryption?.value ?? (server.isOnThisMachine ? .opportunistic : .required),
-                credentials: credentials,
-                from: from,
-                to: recipients,
-                trustedAuthorities: authorities,
-                hello: hello?.value,
-                proxy: proxy
-            )
+        var settings = ChannelConfiguration.SMTP(
+            server: server.text,
+            requireTLS: encryption?.value ?? (server.isOnThisMachine ? .opportunistic : .required),
+            credentials: credentials,
+            from: from,
+            to: recipients,
+            trustedAuthorities: authorities,
+            hello: hello?.value,
+            proxy: proxy
         )
+        settings.oauth = oauth
+        return .smtp(settings)
+    }
+
+    private func oauth(_ mail: inout MappingReader) -> ChannelConfiguration.SMTP.OAuth? {
+        _ = mail.require("user", because: "add the mailbox that sends, as in user: alerts@example.com")
+        let user = mail.text("user")
+        if mail.take("password") != nil, let span = mail.keySpan("password") {
+            self.sink.report(.badChannelSetting("password", "is not used with 'oauth'", at: span, help: "remove it"))
+        }
+        var settings: ChannelConfiguration.SMTP.OAuth?
+        mail.section("oauth") { section, _ in
+            let url = self.webAddress(&section, "token_url", isSecret: false)
+            let (id, secret) = (section.text("client_id"), self.secret("client_secret", &section))
+            let scope: String = section.text("scope")?.value ?? section.table.defaultValue(of: "scope")
+            if let user, let url, let id, let secret {
+                settings = .init(
+                    user: user.value,
+                    tokenURL: url,
+                    clientID: id.value,
+                    clientSecret: secret.value,
+                    scope: scope
+                )
+            }
+        }
+        return settings
     }
 
     private func recipients(_ reader: inout MappingReader) -> [String] {
@@ -367,8 +393,23 @@ extension KeyTable {
             Key("to", .texts, aliases: ["to_emails"], "The recipients. Without them, the channel only pages people."),
             .caFile,
             Key("hello", .text, "The name sent with EHLO. Defaults to this machine's host name."),
+            Key(
+                "oauth",
+                .table(.mailOAuth),
+                "Logs 'user' in with a token instead of a password, as Microsoft 365 needs."
+            ),
         ],
         rules: [.atLeastOne(["server", "host"])]
+    )
+
+    fileprivate static let mailOAuth = KeyTable(
+        "mail_oauth",
+        [
+            Key("token_url", .text, required: true, "The endpoint that grants tokens for client credentials."),
+            Key("client_id", .text, required: true, "The application's id."),
+            Key("client_secret", .text, required: true, "Its secret, as ${NAME} or ${file:PATH}."),
+            Key("scope", .text, default: "https://outlook.office365.com/.default", "The scope of the token."),
+        ]
     )
 
     fileprivate static let post = KeyTable(

@@ -151,6 +151,8 @@ package struct PlanOutline: Hashable, Sendable, Codable {
     package var job: [JobEntry]?
     /// The way in which that job ends.
     package var ending: String?
+    /// The lines of an outline by phases, or `nil` if the runbook has too few for one.
+    package var phases: [String]?
 
     package init(
         runbook: String,
@@ -175,6 +177,7 @@ package struct PlanOutline: Hashable, Sendable, Codable {
         case description = "description"
         case hosts = "hosts"
         case confirmation = "confirmation"
+        case phases = "phases"
     }
 }
 

@@ -48,6 +48,7 @@ extension PlanOutline {
         self.confirmation = binding.digest
         let report = await DryRun.offline(binding, width: room)
         self.ending = report.ending
+        self.phases = PhaseOutline(of: binding.plan, sending: report.entries.compactMap(\.action))?.lines
         self.job = report.entries.map { entry in
             var view = JobEntry(
                 kind: entry.kind.rawValue,

@@ -57,15 +57,12 @@ package struct Candidate: Sendable {
     ///
     /// `restart` is called with the reason when the instance must stop leading, and must not return.
     package func becomeLeader(restart: @escaping @Sendable (_ reason: String) -> Void) async throws -> ControlService {
-        do {
-            return try await self.lead(under: self.follow { restart($0.description) }, restart: restart)
-        } catch {
-            // An operator sees a first start fail, but not a later exit.
-            if self.hasRestarted || self.election.view.leader != nil {
-                await self.pages.pageExit(because: EngineError(describing: error).message)
-            }
-            throw error
-        }
+        try await self.lead(under: self.follow { restart($0.description) }, restart: restart)
+    }
+
+    /// The name of this instance, once it has taken part in an election or has restarted itself.
+    package var startedInstance: String? {
+        self.hasRestarted || self.election.view.leader != nil ? self.election.view.own : nil
     }
 
     private func lead(under lease: Lease, restart: (_ reason: String) -> Void) async throws -> ControlService {

@@ -7,11 +7,13 @@ import Leadership
 import Logging
 import RunVocabulary
 import SelfhealConfiguration
+import SelfhealEngine
 
 /// Logs what a follower learns, and pages operators when no instance may be healing.
 struct ElectionReporter {
     /// The time between two reads of the secrets in Vault and Consul while the store fails.
     private static let refreshPause = Duration.seconds(10)
+    private static let nameAttempts = 3
 
     private let own: String
     private let configuration: @Sendable () -> SelfhealConfiguration
@@ -57,6 +59,13 @@ struct ElectionReporter {
         self.log(.info, "leader_changed", self.leader.map { "the leader is \($0)" } ?? "there is no leader")
         guard let leader = self.leader else {
             return
+        }
+        _ = Task { [configuration = self.configuration()] in
+            // A first leader has yet to give the store its name.
+            for _ in 0..<Self.nameAttempts {
+                guard await !Deployment.read(from: StoreState(configuration: configuration)) else { return }
+                try await Task.sleep(for: Self.refreshPause, clock: .continuous)
+            }
         }
         // A new leader resolves the others itself, once it has written to the store.
         for kind in leader == self.own ? [DirectPages.Kind.takeover] : [.takeover, .stall, .exit] {

@@ -6,6 +6,7 @@ import Failover
 import LiveProbes
 import Logging
 import Monitoring
+import ProblemTracking
 import ProjectFiles
 import RunPlan
 import RunStorage
@@ -69,12 +70,15 @@ extension Daemon {
         }
     }
 
+    private var movePlans: [Plan] {
+        self.monitors.flatMap(\.current.loaded).map(\.plan).filter(\.assessesFailover)
+    }
+
     private func measurePair() async {
         var watch = PairWatch()
         while !Task.isCancelled {
             let configuration = self.engine.configuration
-            let plan = self.monitors.lazy.flatMap(\.current.loaded).map(\.plan).first(where: \.assessesFailover)
-            if let plan, configuration.hasBuiltInFailover {
+            if let plan = self.movePlans.first, configuration.hasBuiltInFailover {
                 await self.checkPair(
                     RunbookFit.binding(of: plan, requestedBy: Engine.daemonName, configuration),
                     &watch
@@ -138,6 +142,7 @@ extension Daemon {
                     self.raise(DaemonProblem.uncopiedRecords, .warning, losses.map(\.text).joined(separator: "\n"))
                 }
             }
+            await self.closeFollowUps(on: site)
             await self.publish(found, to: site, &watch)
             let canary = found.loss == nil ? nil : await site.testWrites(to: direction.target)
             let isSettling = watch.movedAt.map { self.now.elapsed(since: $0) < site.settings.staleAfter } == true
@@ -153,6 +158,21 @@ extension Daemon {
                 among: [.unknown],
                 &watch
             )
+        }
+    }
+
+    /// Closes the problems that the runs of a failover have left before the last successful planned move.
+    private func closeFollowUps(on site: FailoverSite) async {
+        let failovers = self.movePlans.filter(\.isForMassFailure).map(\.runbook)
+        for monitor in self.monitors {
+            let problems = monitor.health.now.problems.filter {
+                $0.key.source == .run && failovers.contains($0.key.runbook ?? "") && $0.isClosable
+            }
+            guard !problems.isEmpty, let (cluster, time) = try? await site.lastSwitchover() else { continue }
+            for problem in problems where problem.since < time {
+                let reason = "a planned move has made \(cluster) active, and it is mirrored again"
+                _ = await monitor.close(problem: problem.id, by: Engine.daemonName, because: reason)
+            }
         }
     }
 

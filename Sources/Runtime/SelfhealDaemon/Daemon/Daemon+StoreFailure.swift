@@ -11,6 +11,7 @@ import WatchSettings
 /// Handles a store that fails or hangs, in which case the daemon could monitor but never act.
 extension Daemon {
     private static let stallCheckInterval = Milliseconds(500)
+    private static let stableTime = Milliseconds.seconds(20)
 
     /// The reason that the store counts as hung, or `nil`.
     var stallProblem: String? {
@@ -22,7 +23,6 @@ extension Daemon {
     /// Pages while a write hangs; it uses nothing that waits for the store.
     func watchStore() async {
         self.pages.resolve(.start, "The daemon has started.")
-        self.pages.resolve(.exit, "The daemon has restarted.")
         var known: (write: Int?, since: Instant, checks: Int) = (nil, self.now, 0)
         while await self.dependencies.healthClock.sleep(for: Self.stallCheckInterval) {
             let write = self.engine.currentStoreWrite
@@ -49,14 +49,16 @@ extension Daemon {
         }
     }
 
-    /// Pages that the daemon is about to exit; its next start resolves the page.
-    package func pageExit(because reason: String) async {
-        await self.pages.pageExit(because: reason)
+    /// Resolves the page of an earlier exit once this daemon has kept running, so that a crash loop pages once.
+    func resolveEarlierExit() async {
+        if await self.dependencies.healthClock.sleep(for: Self.stableTime), self.engine.storeFailure == nil {
+            self.pages.resolve(.exit, "The daemon has restarted.")
+        }
     }
 
     /// Returns whether the store has failed.
     ///
-    /// If so, it notifies operators and exits, because the store accepts no writes until it is reopened.
+    /// If so, it gives up, because the store accepts no writes until it is reopened.
     func exitIfStoreFailed() async -> Bool {
         guard let reason = self.engine.storeFailure else {
             return false
@@ -64,16 +66,12 @@ extension Daemon {
         self.health.update { $0.failure = reason }
         guard !self.engine.hasLostSharedStore else {
             // The daemon restarts as a follower, which pages if the outage lasts.
-            self.dependencies.giveUp(reason)
+            await self.dependencies.giveUp(reason)
             return true
         }
-        let text = "The daemon is exiting, because it cannot write to the store: \(reason)"
-        self.log(.error, "store", text)
-        self.pages.mark(.exit)
-        self.logQueued(self.pages.notice(.exit, text))
-        await self.engine.announce(self.pages.notice(.exit, text))
+        self.log(.error, "store", "The daemon is exiting, because it cannot write to the store: \(reason)")
         await self.engine.finishDeliveries(within: DirectPages.exitTimeout)
-        self.dependencies.giveUp(reason)
+        await self.dependencies.giveUp(reason)
         return true
     }
 }

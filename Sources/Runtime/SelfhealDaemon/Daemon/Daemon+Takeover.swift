@@ -44,7 +44,7 @@ extension Daemon {
     }
 
     private var probingProblem: String? {
-        self.monitors.lazy.map(\.health.now).compactMap { reading in
+        self.monitors.map(\.health.now).compactMap { reading in
             reading.hasProbedAllSinceStart ? reading.connectivityProblem : "some nodes have not been probed"
         }
         .first

@@ -47,7 +47,7 @@ package struct Daemon: Sendable {
         /// A replacement for the engine's probe runner, for benchmarks.
         package var monitors: (any ProbeRunner)?
         /// Exits the process after a store failure, so that the next process reopens the store.
-        package var giveUp: @Sendable (_ reason: String) -> Void
+        package var giveUp: @Sendable (_ reason: String) async -> Void
         /// The instances that share the store, if this daemon is their leader; its term must be the store's.
         package var instances: (@Sendable () -> InstanceView)?
         /// The program's version, for `selfheal debug`.
@@ -71,7 +71,7 @@ package struct Daemon: Sendable {
             backups: BackupInputs? = nil,
             discovery: DiscoveryStatus? = nil,
             monitors: (any ProbeRunner)? = nil,
-            giveUp: @escaping @Sendable (_ reason: String) -> Void = { _ in },
+            giveUp: @escaping @Sendable (_ reason: String) async -> Void = { _ in },
             instances: (@Sendable () -> InstanceView)? = nil,
             version: String = "unknown",
             shedLog: @escaping @Sendable () -> Void = {}
@@ -180,11 +180,12 @@ package struct Daemon: Sendable {
 
     /// The reason that the daemon is unhealthy, or `nil`.
     var healthProblem: String? {
-        self.health.now.failure ?? self.stallProblem ?? self.monitors.lazy.compactMap(\.healthProblem).first
+        self.health.now.failure ?? self.stallProblem ?? self.monitors.compactMap(\.healthProblem).first
     }
 
     /// Monitors the clusters until the task is cancelled.
     package func run() async throws {
+        try await self.engine.adoptDeployment()
         try await self.engine.pruneAlerts(olderThan: Self.alertMemory)
         await self.engine.recordConfiguration()
         try await self.control.applyRemovals()
@@ -213,6 +214,7 @@ package struct Daemon: Sendable {
             }
             work.addTask { await self.clearPastProblems() }
             work.addTask { await self.watchStore() }
+            work.addTask { await self.resolveEarlierExit() }
             work.addTask { await self.watchInstances() }
             work.addTask { await self.pingHeartbeatURL() }
             work.addTask { await self.tick() }
@@ -273,6 +275,9 @@ package struct Daemon: Sendable {
                 }
                 if monitors.count > 1 {
                     monitor.inbox.yield(.lockConflicts(await monitor.lockConflicts()))
+                }
+                if let spanning = monitors.last, spanning.scope == .spanning, monitor.scope != .spanning {
+                    monitor.inbox.yield(.spanningAttempts(spanning.health.now.attempts))
                 }
                 monitor.inbox.yield(.event(.clockReached(at: self.now)))
             }

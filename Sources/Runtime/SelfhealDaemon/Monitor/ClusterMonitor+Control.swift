@@ -21,8 +21,8 @@ extension ClusterMonitor: AttachedMonitor {
         await self.request(orIfStopped: []) { .triggers($0) }
     }
 
-    func fates(of webhook: Alert) async -> [String] {
-        await self.request(orIfStopped: []) { .fates(ofWebhook: webhook, $0) }
+    func answers(to webhook: Alert) async -> [String] {
+        await self.request(orIfStopped: []) { .answers(toWebhook: webhook, $0) }
     }
 
     func admit(_ run: RunID) async -> String? {

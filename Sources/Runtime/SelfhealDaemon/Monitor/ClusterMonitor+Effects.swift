@@ -27,7 +27,13 @@ extension ClusterMonitor {
             if let manualRun = self.manualRuns.take(run) {
                 work.addTask { await self.execute(manualRun) }
             }
-        case .decline(let run, let reason): self.manualRuns.take(run)?.decline(reason)
+        case .decline(let run, let reason):
+            let manualRun = self.manualRuns.take(run)
+            manualRun?.decline(reason)
+            if let earlier = manualRun?.binding.restart?.run {
+                self.log(.warning, "start_failed", "the request of run \(earlier) cannot start again: \(reason)")
+                work.addTask { try? await self.engine.abandonRestart(of: earlier) }
+            }
         case .accept(let runRequests):
             // Update this before handling anything else, so that pending occurrences do not count as handled.
             self.health.update { reading in

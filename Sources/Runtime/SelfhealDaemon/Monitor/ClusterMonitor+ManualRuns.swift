@@ -72,6 +72,14 @@ extension ClusterMonitor {
         }
     }
 
+    /// Submits the outdated requests that the previous daemon has cancelled and not started again.
+    func restartOutdatedRequests(except resumed: [RunSummary]) async {
+        for run in (try? await self.engine.cancelledRequests(in: self.scope)) ?? []
+        where !resumed.contains(where: { $0.id == run.text }) {
+            await self.restartIfOutdated(run)
+        }
+    }
+
     /// Submits a request again if it was cancelled because another run has changed its nodes, and returns whether it was.
     @discardableResult
     func restartIfOutdated(_ run: RunID, follower: RunFollower? = nil) async -> Bool {
@@ -93,7 +101,7 @@ extension ManualRun {
             self.binding.run,
             runbook: self.binding.plan.runbook,
             by: self.binding.requestedBy,
-            isAnyway: self.isAnyway || self.binding.restartReason != nil,
+            isAnyway: self.isAnyway || self.binding.restart != nil,
             locks: self.binding.locks.map(\.name),
             parameters: self.binding.parameters,
             incident: self.binding.retry?.incident,

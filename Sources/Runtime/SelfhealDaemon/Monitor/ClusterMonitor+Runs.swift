@@ -33,9 +33,9 @@ extension ClusterMonitor {
         draft.incident = launch.incident
         draft.headline = launch.headline
         draft.revision = self.current.all.first { $0.plan.runbook == name }?.revision
-        draft.isScheduled = launch.isJob ? true : nil
+        draft.isJob = launch.isJob ? true : nil
         draft.onEvidence = launch.onEvidence
-        draft.triggerFacts = launch.triggerFacts
+        (draft.triggerFacts, draft.startReasons) = (launch.triggerFacts, launch.startReasons)
         let choices = HoldChoices(
             skipsHeld: launch.onEvidence != nil && launch.plan.isForMassFailure,
             excluded: launch.leftOut.map(\.text)

@@ -24,7 +24,7 @@ struct ClusterMonitor: Reporter {
         case event(MonitorEvent)
         case why(String?, CheckedContinuation<String?, Never>)
         case triggers(CheckedContinuation<[TriggerStatus], Never>)
-        case fates(ofWebhook: Alert, CheckedContinuation<[String], Never>)
+        case answers(toWebhook: Alert, CheckedContinuation<[String], Never>)
         /// A run's start is being approved.
         ///
         /// The reply is the reason that it cannot start, if any.
@@ -44,6 +44,7 @@ struct ClusterMonitor: Reporter {
         case reload
         /// The reason that each runbook's locks are unavailable.
         case lockConflicts([String: String])
+        case spanningAttempts([NodeName: String])
     }
 
     /// The inbox size, which is far above what the probe and run limits allow in flight.
@@ -124,6 +125,7 @@ struct ClusterMonitor: Reporter {
     /// Handles the inbox until the task is cancelled.
     func run(_ restored: MonitorMachine, resuming unfinished: [RunSummary]) async {
         var machine = restored
+        await self.restartOutdatedRequests(except: unfinished)
         await withDiscardingTaskGroup { work in
             for summary in unfinished where summary.state != RunState.stopped.rawValue {
                 self.log(
@@ -153,6 +155,9 @@ struct ClusterMonitor: Reporter {
                 let hasUpdate = effects.contains { if case .record = $0 { true } else { false } }
                 if pace.isDue(hasUpdate: hasUpdate, isTick: isTick, at: self.now) {
                     listProblems()
+                }
+                if isTick, self.scope == .spanning {
+                    self.health.update { [attempts = machine.attemptsByNode] in $0.attempts = attempts }
                 }
                 for effect in effects {
                     self.perform(effect, probeSources, &work)
@@ -202,11 +207,12 @@ struct ClusterMonitor: Reporter {
                     asker.resume(returning: result.refusal)
                 case .barrier(let asker): asker.resume(returning: nil)
                 case .lockConflicts(let conflicts): machine.lockConflicts = conflicts
+                case .spanningAttempts(let attempts): machine.spanningAttempts = attempts
                 case .doubted(let run): work.addTask { await self.notifyOfDoubts(of: run) }
                 case .diagnose(let binding): work.addTask(priority: .utility) { await self.diagnose(binding) }
                 case .admit(let run, let asker): asker.resume(returning: machine.admit(run))
                 case .triggers(let asker): asker.resume(returning: machine.triggerStatuses)
-                case .fates(let webhook, let asker): asker.resume(returning: machine.fates(of: webhook))
+                case .answers(let webhook, let asker): asker.resume(returning: machine.answers(to: webhook))
                 case .why(let runbook, let asker):
                     asker.resume(returning: machine.explanation(of: runbook, at: self.now))
                 }

@@ -15,6 +15,8 @@ final class MonitorHealth: Sendable {
         /// The time at which the last round of probes completed.
         var lastRound: Instant?
         var problems: [ProblemStatus] = []
+        /// The work on each failing node; only the monitor across clusters sets it.
+        var attempts: [NodeName: String] = [:]
         var waitingAlerts = 0
         var crowdedRunbooks: [String] = []
         /// The reason that our own connectivity is suspect, or `nil`.

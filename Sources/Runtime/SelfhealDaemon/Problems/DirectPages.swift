@@ -15,7 +15,7 @@ import WatchSettings
 
 /// Sends the pages that cannot go through the store, because it fails or this instance is not the leader.
 ///
-/// An empty file in the local directory marks each open page, so that the next process can resolve it.
+/// A ``LocalMarker`` has the deployment and the cause of each open page, so that the next process can resolve it.
 final class DirectPages: Sendable {
     enum Kind: String, CaseIterable {
         /// The instance cannot reach the shared store.
@@ -25,15 +25,15 @@ final class DirectPages: Sendable {
         /// A write to the store hangs.
         case stall = "store-stall"
         case exit
-        /// The files of a starting daemon have errors.
+        /// A daemon has ended before it monitored anything.
         case start
     }
 
     private struct State {
         /// The pages that this process has sent and not resolved.
         var open: Set<Kind> = []
-        /// The pages that an earlier process has left open.
-        var inherited: Set<Kind>
+        /// The deployments in the keys of those and of the pages that an earlier process has left open.
+        var keys: [Kind: String]
         /// The last delivery of each kind, for which the next one waits.
         var deliveries: [Kind: Task<Void, Never>] = [:]
     }
@@ -51,55 +51,69 @@ final class DirectPages: Sendable {
     init(of instance: String?, logger: Logger, configuration: @escaping @Sendable () -> SelfhealConfiguration) {
         let directory = configuration().storeDirectory
         (self.instance, self.directory, self.configuration, self.logger) = (instance, directory, configuration, logger)
-        let inherited = Kind.allCases.filter { access(Self.marker(of: $0, in: directory), F_OK) == 0 }
-        self.state = Mutex(State(inherited: Set(inherited)))
+        _ = Deployment.name(of: configuration())
+        let keys = Kind.allCases.map { ($0, Self.marker(of: $0, in: directory).value?.deployment) }
+        self.state = Mutex(State(keys: Dictionary(uniqueKeysWithValues: keys).compactMapValues { $0 }))
     }
 
     /// Sends a page unless it is open, and returns whether it did.
     @discardableResult
     func open(_ kind: Kind, _ text: String) -> Bool {
+        let deployment = Deployment.name(of: self.configuration())
         guard self.state.withLock({ $0.open.insert(kind).inserted }) else {
             return false
         }
-        self.send(self.notice(kind, text), as: kind, isResolution: false)
+        let earlier = self.state.withLock { $0.keys.updateValue(deployment, forKey: kind) }
+        if let earlier, earlier != deployment {
+            self.send(self.notice(kind, "A new page replaces it.", severity: .info), as: kind, resolving: earlier)
+        }
+        self.send(self.notice(kind, text), as: kind, resolving: nil)
         // The directory may be on the volume that hangs.
-        _ = BackgroundThread.start(name: "page marker") { self.mark(kind) }
+        _ = BackgroundThread.start(name: "page marker") { Self.marker(of: kind, in: self.directory).set(deployment) }
         return true
     }
 
     /// Resolves a page if it is open.
     func resolve(_ kind: Kind, _ text: String) {
-        if self.state.withLock({ [$0.open.remove(kind), $0.inherited.remove(kind)] != [nil, nil] }) {
-            self.send(self.notice(kind, text, severity: .info), as: kind, isResolution: true)
+        let deployment = self.state.withLock { state in
+            state.open.remove(kind)
+            return state.keys.removeValue(forKey: kind)
+        }
+        if let deployment {
+            self.send(self.notice(kind, text, severity: .info), as: kind, resolving: deployment)
         }
     }
 
-    /// Pages that the process is about to exit, and waits for the delivery.
-    func pageExit(because reason: String) async {
-        self.mark(.exit)
-        self.open(.exit, "\(self.instance.map { "Instance \($0)" } ?? "The daemon") is exiting: \(reason)")
-        if let delivery = self.state.withLock({ $0.deliveries[.exit] }) {
-            await Self.finish(delivery)
-        }
-    }
-
-    /// Pages that a daemon cannot start, once until one has started, and returns the failures of the channels.
-    static func pageFailedStart(because reason: String, under configuration: SelfhealConfiguration) async -> [String] {
-        let directory = configuration.storeDirectory
+    /// Pages that `serve` ends although no one has asked it to, and returns the failures of the channels.
+    ///
+    /// The same cause pages once until a daemon has run again. A process beside a running daemon pages no one.
+    static func page(_ exit: DaemonExit, under configuration: SelfhealConfiguration) async -> [String] {
         let channels = configuration.watch.channels.filter(configuration.channels.map(\.name).contains)
-        guard !channels.isEmpty, access(self.marker(of: .start, in: directory), F_OK) != 0,
-            !StoreState(configuration: configuration).isHeldByDaemon
-        else {
+        let store = StoreState(configuration: configuration)
+        guard !channels.isEmpty, !store.isHeldByDaemon || store.engine == exit.process else {
             return []
         }
-        let text = "The daemon cannot start: \(reason). For all errors, run 'selfheal config check'."
-        let notice = IncidentNotice(severity: .critical, runbook: nil, message: text, incident: Kind.start.rawValue)
-        let delivery = Task { await configuration.sendDirectly(notice, on: channels, isResolution: false) }
+        let kind: Kind = exit.hasStarted ? .exit : .start
+        let marker = self.marker(of: kind, in: configuration.storeDirectory)
+        let (deployment, earlier) = (Deployment.name(of: configuration), marker.value)
+        // Process ids, times and counts differ between the exits of one cause.
+        let cause = ContentDigest(of: Array(exit.reason.filter { !$0.isNumber }.utf8)).hexadecimal.prefix(8)
+        guard earlier?.hasSuffix(" \(cause)") != true else {
+            return []
+        }
+        let delivery = Task {
+            if let opener = earlier?.deployment, opener != deployment {
+                let notice = self.notice(kind, of: exit.instance, "A new page replaces it.", .info)
+                _ = await configuration.sendDirectly(notice, on: channels, isResolution: true, under: opener.keyName)
+            }
+            let notice = self.notice(kind, of: exit.instance, exit.text, .critical)
+            return await configuration.sendDirectly(notice, on: channels, isResolution: false)
+        }
         let failures = await self.finish(delivery)
         if failures.count < channels.count {
-            try? NewFile.createDirectory(TextFile.directory(of: directory))
-            mkdir(directory, 0o700)
-            self.mark(.start, in: directory)
+            try? NewFile.createDirectory(TextFile.directory(of: configuration.storeDirectory))
+            mkdir(configuration.storeDirectory, 0o700)
+            marker.set("\(deployment) \(cause)")
         }
         return failures
     }
@@ -114,46 +128,52 @@ final class DirectPages: Sendable {
         return await delivery.value
     }
 
-    func notice(_ kind: Kind, _ text: String, severity: Severity = .critical) -> IncidentNotice {
+    private func notice(_ kind: Kind, _ text: String, severity: Severity = .critical) -> IncidentNotice {
+        Self.notice(kind, of: self.instance, text, severity)
+    }
+
+    private static func notice(
+        _ kind: Kind,
+        of instance: String?,
+        _ text: String,
+        _ severity: Severity
+    ) -> IncidentNotice {
         // A daemon that cannot start does not know its instance.
-        let incident = (kind == .start ? nil : self.instance).map { "\(kind.rawValue)-\($0)" } ?? kind.rawValue
+        let incident = (kind == .start ? nil : instance).map { "\(kind.rawValue)-\($0)" } ?? kind.rawValue
         return IncidentNotice(severity: severity, runbook: nil, message: text, incident: incident)
     }
 
-    /// Makes the next process resolve a page; an empty file can usually be created even on a full disk.
-    func mark(_ kind: Kind) {
-        Self.mark(kind, in: self.directory)
+    private static func marker(of kind: Kind, in directory: String) -> LocalMarker {
+        LocalMarker("paged-\(kind.rawValue)", beside: directory)
     }
 
-    private static func mark(_ kind: Kind, in directory: String) {
-        let file = Glibc.open(
-            self.marker(of: kind, in: directory),
-            O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC,
-            0o600
-        )
-        if file >= 0 {
-            close(file)
-        }
-    }
-
-    private static func marker(of kind: Kind, in directory: String) -> String {
-        "\(directory)/paged-\(kind.rawValue)"
-    }
-
-    private func send(_ notice: IncidentNotice, as kind: Kind, isResolution: Bool) {
+    /// Sends a page, or the resolution of the page that a deployment has opened.
+    private func send(_ notice: IncidentNotice, as kind: Kind, resolving opener: String?) {
+        let isResolution = opener != nil
         let configuration = self.configuration()
         let channels = kind == .takeover ? configuration.takeoverChannels : configuration.watch.channels
         self.state.withLock { state in
             state.deliveries[kind] = Task { [earlier = state.deliveries[kind]] in
                 await earlier?.value
-                let failures = await configuration.sendDirectly(notice, on: channels, isResolution: isResolution)
+                let failures = await configuration.sendDirectly(
+                    notice,
+                    on: channels,
+                    isResolution: isResolution,
+                    under: opener?.keyName
+                )
                 for failure in failures {
                     self.logger.log(.error, event: "notice_failed", failure, fields: [])
                 }
                 if isResolution, failures.isEmpty, !self.state.withLock({ $0.open.contains(kind) }) {
-                    unlink(Self.marker(of: kind, in: self.directory))
+                    Self.marker(of: kind, in: self.directory).remove()
                 }
             }
         }
     }
+}
+
+extension String {
+    /// The first word of a page's marker, which is empty if an earlier version has left it.
+    fileprivate var deployment: String { String(self.prefix { $0 != " " }) }
+    fileprivate var keyName: String? { self.isEmpty ? nil : self }
 }

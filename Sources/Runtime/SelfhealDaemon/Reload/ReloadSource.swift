@@ -51,7 +51,7 @@ package struct LoadFailure: Error {
 
     package let kind: Kind
     /// The first error, with its file.
-    let reason: String
+    package let reason: String
     /// The access that the refused files grant, or `nil` if that is unknown.
     var access: AccessRules?
     var inputs = FileSnapshot.Inputs()

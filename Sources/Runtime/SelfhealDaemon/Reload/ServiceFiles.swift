@@ -10,7 +10,7 @@ package import ProjectFiles
 import RunPlan
 import RunVocabulary
 import RunbookSource
-import SelfhealConfiguration
+package import SelfhealConfiguration
 import Synchronization
 
 /// The daemon's input files: the configuration and the runbooks that it may start.
@@ -145,7 +145,7 @@ package final class ServiceFiles: ReloadSource {
     }
 
     private var busyMark: String? {
-        self.state.withLock { $0.marks }.keys.lazy.compactMap { ChangeMark.checkout(of: $0)?.busyMark }.first
+        self.state.withLock { $0.marks }.keys.compactMap { ChangeMark.checkout(of: $0)?.busyMark }.first
     }
 
     /// Postpones a reload while git changes a checkout, and refuses it if that takes too long.
@@ -313,20 +313,16 @@ package final class ServiceFiles: ReloadSource {
         }
     }
 
-    /// Pages that the daemon cannot start, through the channels of the refused files that have no errors.
-    package func pageFailedStart(_ failure: LoadFailure) async {
+    /// Returns as much of the configuration as has no errors, from the files of a failed load or else from the disk.
+    package func configurationForPaging(after failure: LoadFailure?) -> SelfhealConfiguration? {
         let loader = ConfigurationLoader(
             path: self.loader.path,
             sources: self.loader.sources,
             discovery: self.loader.discovery
         ) { _ in }
-        let loaded = InputReader(replaying: failure.inputs).configuration(from: loader, isForPaging: true)
-        guard let configuration = loaded?.configuration ?? loaded?.partial else {
-            return
-        }
-        for problem in await DirectPages.pageFailedStart(because: failure.reason, under: configuration) {
-            self.loader.report(problem)
-        }
+        let reader = failure.map { InputReader(replaying: $0.inputs) } ?? InputReader { _ in }
+        let loaded = reader.configuration(from: loader, isForPaging: true)
+        return loaded?.configuration ?? loaded?.partial
     }
 
     private func remember(_ loaded: LoadedConfiguration, _ configuration: SelfhealConfiguration) {

@@ -22,7 +22,7 @@ extension HTTPRoutes {
         /// The answer after a failure of the store.
         var failure: HTTPAnswer?
         /// One line for each runbook that a new webhook triggers: started, waiting or refused.
-        var fates: [String] = []
+        var answers: [String] = []
     }
 
     /// Accepts the readable alerts of an authenticated message in Alertmanager's format.
@@ -71,7 +71,7 @@ extension HTTPRoutes {
             self.recordUnmatched(webhook)
         }
         for monitor in self.monitors where totals.accepted > 0 {
-            totals.fates += await monitor.fates(of: webhook)
+            totals.answers += await monitor.answers(to: webhook)
         }
         return self.answer(request, with: totals)
     }
@@ -133,7 +133,7 @@ extension HTTPRoutes {
         return HTTPAnswer(
             200,
             "accepted \(totals.accepted), duplicate \(totals.duplicate), resolved \(totals.resolved)\(others)\n"
-                + totals.fates.map { $0 + "\n" }.joined()
+                + totals.answers.map { $0 + "\n" }.joined()
         )
     }
 

@@ -66,14 +66,18 @@ package struct DryRun {
         probeRunner.failover = FailoverContext(of: self.binding, self.configuration, reading: read)
         let clock = SystemWallClock()
         let secrets = RunSecrets(of: self.binding, parameters: [:], configured: configured)
-        let checks = AdmissionProbes(probeRunner, in: inventory, timeout: self.configuration.watch.timeout)
+        var checks = AdmissionProbes(probeRunner, in: inventory, timeout: self.configuration.watch.timeout)
+        // A move would have taken its lock by then.
+        checks.coordinator = { [probeRunner, isMove = self.binding.plan.takesFailoverLock] in
+            isMove ? .ownMove : await probeRunner.coordinatorState(in: inventory)
+        }
         var driver = DryRunDriver(self.binding, report: report, probes: probeRunner, clock: clock, show: show)
         driver.secrets = secrets
         driver.lookups = DryRunLookups(probes: probeRunner, clock: clock, inventory: inventory, secrets: secrets)
         driver.guardRails = await DryRunGuardRails(self.binding, self.store, probes: checks, now: clock.now)
         if self.binding.plan.hasSchedule {
             var scheduled = self.binding
-            (scheduled.isScheduled, scheduled.forcedAt) = (true, nil)
+            (scheduled.isJob, scheduled.forcedAt) = (true, nil)
             driver.scheduleRails = await DryRunGuardRails(scheduled, self.store, probes: checks, now: clock.now)
         }
         driver.files = FilePreview(probes: probeRunner, inventory: inventory, secrets: secrets)

@@ -43,11 +43,12 @@ struct DryRunGuardRails {
         let (configuration, watch) = (store.configuration, store.configuration.watch)
         self.admission = Admission(
             binding,
-            isUnattended: binding.isScheduled == true,
+            isUnattended: binding.isJob == true,
             panicThreshold: watch.panicThreshold
         )
         self.settings = watch
         self.admission.nodesElsewhere = Set(configuration.nodes(outside: binding.inventory).map(\.name))
+        self.admission.pair = configuration.mirroredPair(for: binding)
         self.freezes = await store.freezes()
         self.records = await store.nodeRecords()
         self.clusters = RunClusters(of: binding)
@@ -101,7 +102,7 @@ struct DryRunGuardRails {
         let isKnown = act.target?.isPlaceholder != true
         let links = LinkedData(inventory: self.admission.inventory, probes: self.probes.runner)
         var act = await self.dependents.completing(links.completing(act))
-        act.consent = Action.Consent(isMissing: false, questions: [])
+        act.consent = Action.Consent(isMissing: false)
         var rails = self
         let verdict = isKnown ? await rails.admit(act) : .undetermined
         if isCertain, isKnown {

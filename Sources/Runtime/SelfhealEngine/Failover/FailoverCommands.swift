@@ -29,6 +29,10 @@ struct FailoverLock: ActionStage {
 
     var key: StateKey<String> { StateKeys.failoverLock(of: self.binding.run) }
 
+    var wasTaken: Bool {
+        get async { (try? await self.store.value(for: self.key)) != nil }
+    }
+
     func site(timeout: Milliseconds) throws(FailoverProblem) -> FailoverSite {
         try FailoverSite(self.runner, in: self.binding.inventory, timeout: timeout)
     }

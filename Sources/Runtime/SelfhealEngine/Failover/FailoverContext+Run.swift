@@ -38,6 +38,7 @@ extension FailoverContext {
             }
         }
         self.inheritsLock = binding.failoverLockHolder != binding.run
+        self.measuresFences = configuration.hasBuiltInFailover && !binding.plan.takesFailoverLock
         self.usesSitePrograms = configuration.usesSitePrograms
         self.measurement = { source in
             await read(StateKeys.measurement(of: source).name).flatMap {
@@ -61,6 +62,16 @@ extension StateKeys {
     /// Set from the moment that a run has taken the failover lock until it has released it.
     static func failoverLock(of run: RunID) -> StateKey<String> {
         StateKey(text: "failover lock of \(run)")
+    }
+}
+
+extension Plan {
+    /// Whether it is a move, which has its own checks.
+    var takesFailoverLock: Bool {
+        self.states.contains { _, state in
+            guard case .run(let action) = state.action, case .command(let words) = action.command else { return false }
+            return words.map(\.text).starts(with: FailoverCommand.prefix + ["lock"])
+        }
     }
 }
 

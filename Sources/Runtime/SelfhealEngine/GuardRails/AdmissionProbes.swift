@@ -19,12 +19,14 @@ package struct AdmissionProbes: Sendable {
     /// The number of partitions that would refuse writes without a broker, or `nil` if that is unknown.
     let partitionsKept: @Sendable (Node) async -> Int?
     var assessment: @Sendable (Node) async -> KafkaAssessment? = { _ in nil }
+    var coordinator: @Sendable () async -> CoordinatorState? = { nil }
 
     package func run(_ checks: Admission.Checks) async -> Admission.Observations {
         var observations = Admission.Observations()
         guard !checks.isEmpty else {
             return observations
         }
+        observations.coordinator = checks.readsCoordinator ? await self.coordinator() : nil
         if let node = checks.assessed.flatMap({ self.inventory[$0] }) {
             let isNeeded = checks.assessesOnlyIfDown ? await self.isDown(node) : true
             observations.assessment = isNeeded ? await self.assessment(node) : nil

@@ -30,12 +30,20 @@ extension Engine {
         )
         admission.holdRules = binding.holdRules
         admission.nodesElsewhere = Set(self.configuration.nodes(outside: binding.inventory).map(\.name))
+        admission.pair = self.configuration.mirroredPair(for: binding)
+        let runner = self.probeRunner(for: binding)
+        var probes = AdmissionProbes(runner, in: binding.inventory, timeout: watch.timeout)
+        probes.coordinator = {
+            // A move that has lost its lock is refused by its own check.
+            await FailoverLock(of: binding, runner: runner, store: self.store)?.wasTaken == true
+                ? .ownMove : runner.coordinatorState(in: binding.inventory)
+        }
         try await self.completeRecords(for: admission.limits(watch.touch))
         self.holds.records.add(changes.lastChanges(of: binding))
         return AdmissionGuard(
             admission,
             records: self.holds.records,
-            probes: AdmissionProbes(self.probeRunner(for: binding), in: binding.inventory, timeout: watch.timeout),
+            probes: probes,
             limits: { self.configuration.watch.touch },
             freeze: { try await self.freezes.current().blocking(clusters.homes(changedBy: $0, in: binding.inventory)) },
             connectivityProblem: { [monitor = self.monitor(clusters.scope)] in await monitor?.connectivityProblem() },

@@ -64,7 +64,11 @@ final class RequestTurn: LockWaiter {
         guard let reason = await check.value else {
             return await next(call)
         }
-        self.engine.outdatedRequests.withLock { $0[self.binding.run] = reason }
+        do {
+            try await self.engine.store.set(StateKeys.restart(ofRun: self.binding.run.text), to: reason)
+        } catch {
+            return CommandReport(deferredBy: .obsolete, reason: "\(reason); start the request again (\(error))")
+        }
         return CommandReport(deferredBy: .obsolete, reason: "\(reason), so the request starts again as a new run")
     }
 }
@@ -114,12 +118,25 @@ extension Engine {
 
     /// Returns the new run of a request that was cancelled as outdated, with the text of its runbook.
     package func restart(of run: RunID, as id: () -> RunID) async -> (binding: RunBinding, source: String)? {
-        guard let reason = self.outdatedRequests.withLock({ $0.removeValue(forKey: run) }),
+        guard let reason = try? await self.store.value(for: StateKeys.restart(ofRun: run.text)),
             let row = try? await self.store.run(run.text), row.summary.outcome == RunOutcome.cancelled.rawValue,
             let binding = try? await self.store.binding(of: run)
         else {
             return nil
         }
         return (binding.restarted(as: id(), because: reason), row.source)
+    }
+
+    /// Returns the cancelled manual runs, oldest first, of which an earlier daemon may not have started all again.
+    package func cancelledRequests(in scope: MonitorScope) async throws -> [RunID] {
+        let runs = try await self.store.runs(.latest(JournalLimits.runsPerListing)).filter {
+            $0.outcome == RunOutcome.cancelled.rawValue && $0.requestedBy != Self.daemonName.text
+        }
+        return try await self.runs(runs, of: scope).reversed().map { RunID($0.id) }
+    }
+
+    /// Records that an outdated request does not start again.
+    package func abandonRestart(of run: RunID) async throws {
+        try await self.store.set(StateKeys.restart(ofRun: run.text), to: nil)
     }
 }

@@ -4,7 +4,7 @@
 package import ControlAPI
 package import Monitoring
 import Outbox
-package import ProblemTracking
+import ProblemTracking
 import RunPlan
 package import RunStorage
 package import RunVocabulary
@@ -39,13 +39,6 @@ extension Engine {
 
     func notices(of run: RunIncident, source: (any RunNoticeSource)? = nil) -> RunNotices {
         RunNotices(of: run, configuration: { self.configuration }, dispatcher: self.outbox, source: source)
-    }
-
-    /// Queues a notice that concerns no run for `watch.channels`, and returns once it is durable.
-    ///
-    /// If the store has failed, the notice is sent without being stored.
-    package func announce(_ notice: IncidentNotice) async {
-        await self.outbox.submit(OutboxChanges(added: self.noticeRoutes.rows(of: notice, at: self.clock.now)))
     }
 
     /// Waits for the first results of the due notifications, and returns the number still queued on each channel.

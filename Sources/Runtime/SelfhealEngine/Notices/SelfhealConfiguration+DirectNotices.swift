@@ -6,6 +6,7 @@ import Monitoring
 import Notifications
 import Outbox
 package import ProblemTracking
+import RunPlan
 package import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
@@ -22,10 +23,13 @@ extension SelfhealConfiguration {
     }
 
     /// Sends a notice on each channel, and returns a description of each failure.
+    ///
+    /// For a resolution, `deployment` is the name in the key of its alert, or `nil` if an earlier version has opened that.
     package func sendDirectly(
         _ notice: IncidentNotice,
         on names: [String],
         isResolution: Bool,
+        under deployment: String? = nil,
         clock: any WallClock = SystemWallClock()
     ) async -> [String] {
         let transfer = CurlTransfer()
@@ -34,11 +38,13 @@ extension SelfhealConfiguration {
         var failures: [String] = []
         do {
             let channels = try self.outboxChannels(over: transfer)
+            let paged = SentMessages(pagedBy: deployment).state
             await withTaskGroup(of: String?.self) { [message] group in
                 for name in names {
-                    group.addTask {
-                        await Self.send(OutboxRow(message, to: name, origin: .daemon), through: channels, clock: clock)
-                    }
+                    let kind = self.channels.first { $0.name == name }?.kind
+                    let state: String? = if isResolution, case .pagerDuty? = kind { paged } else { nil }
+                    let row = OutboxRow(message, to: name, origin: .daemon)
+                    group.addTask { await Self.send(row, state, through: channels, clock: clock) }
                 }
                 for await case let failure? in group {
                     failures.append(failure)
@@ -53,12 +59,13 @@ extension SelfhealConfiguration {
 
     private static func send(
         _ row: OutboxRow,
+        _ state: String?,
         through channels: OutboxDispatcher.Channels,
         clock: any WallClock
     ) async -> String? {
         var pauses = self.directPauses[...]
         while true {
-            switch await channels.attempt(row, nil).outcome {
+            switch await channels.attempt(row, state).outcome {
             case .accepted, .skipped: return nil
             case .rejected(let problem): return "channel '\(row.channel)' rejected a page: \(problem)"
             case .failed(let problem), .limited(let problem, _):

@@ -39,6 +39,8 @@ struct DependentUnits: ActionStage {
         }
         var act = act
         act.dependents = await self.nodes(dependingOn: takedown.units, on: target)
+        let displaced = await self.nodes(conflictingWith: takedown.startedUnits, on: target)
+        act.dependents += displaced.filter { !act.dependents.contains($0) }
         if takedown.hasUnknownUnits {
             let all = UnitDependents(of: ["*"], on: target, in: self.binding.inventory)?.possibleNodes ?? []
             act.dependents = all.filter { $0 != target || act.dependents.contains($0) }
@@ -54,12 +56,28 @@ struct DependentUnits: ActionStage {
         guard let query = UnitDependents(of: units, on: target, in: self.binding.inventory) else {
             return []
         }
-        let words = ["sh", "-c", UnitDependents.script, "dependents"] + query.units
+        return await self.output(of: UnitDependents.script, query.units, on: target)
+            .map { query.found(in: $0).map(\.node) } ?? query.possibleNodes
+    }
+
+    /// Returns the nodes that systemd would stop to start some units; a host that does not answer starts nothing.
+    private func nodes(conflictingWith units: [String], on target: NodeName) async -> [NodeName] {
+        guard let query = UnitDependents(of: units, on: target, in: self.binding.inventory),
+            let conflicts = await self.output(of: UnitDependents.conflictsScript, query.units, on: target),
+            case let names = Set(conflicts.split(whereSeparator: \.isNewline).map(String.init)).sorted(), !names.isEmpty
+        else {
+            return []
+        }
+        return await self.output(of: UnitDependents.script, names, on: target)
+            .map { query.found(in: $0).map(\.node) } ?? query.possibleNodes
+    }
+
+    private func output(of script: String, _ units: [String], on target: NodeName) async -> String? {
+        let words = ["sh", "-c", script, "dependents"] + units
         var request = ProbeRequest(question: .ssh(words), targets: [target], timeout: Self.timeout)
         request.become = BecomeChoice.none
         let facts = await self.probes.probe(request, in: self.binding.inventory).first?.facts ?? [:]
-        return facts["exit_status"] == .int(0)
-            ? query.found(in: facts["stdout"]?.text ?? "").map(\.node) : query.possibleNodes
+        return facts["exit_status"] == .int(0) ? facts["stdout"]?.text ?? "" : nil
     }
 
     private func takedown(by act: Action) -> UnitTakedown? {

@@ -49,7 +49,7 @@ struct KafkaCommands: ActionStage {
         act.command = .arguments(
             [Self.program, words[1], words[2], "--\(KafkaCommandHandover.flag)"] + words.dropFirst(3)
         )
-        let broker = words.lazy.compactMap { inventory[NodeName($0)] }.first
+        let broker = words.compactMap { inventory[NodeName($0)] }.first
         let password = (broker.map(inventory.cluster) ?? inventory).kafka?.login?.password
         if case .variable(let name) = password, let value = getenv(name) {
             act.setting.environment.append(Action.Variable(name: name, value: String(cString: value)))

@@ -88,7 +88,7 @@ extension Engine {
         let unfinished = Set(stored?.problems.flatMap(\.work.runs) ?? [])
         let ended = stored?.problems.flatMap(\.endedRuns) ?? []
         let (now, window) = (self.clock.now, self.configuration.watch.breakerWindow)
-        let counted = runs.filter { !$0.isScheduled && $0.outcome?.isEarly == true && now < ($0.ended ?? now) + window }
+        let counted = runs.filter { !$0.isJob && $0.outcome?.isEarly == true && now < ($0.ended ?? now) + window }
         let needed = unfinished.union(counted.suffix(Self.countedRunLimit).map(\.run)).union(
             ended.filter { !$0.hasActed && $0.outcome.isEarly }.map(\.run)
         )

@@ -54,6 +54,11 @@ package enum StateKeys {
         StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(retry)", prefix: "retry"))
     }
 
+    /// The reason that a request must start again, until it has; no host has this name, and the key is pruned with the run.
+    static func restart(ofRun run: String) -> StateKey<String> {
+        StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(restart)", prefix: "restart"))
+    }
+
     /// The diagnosis of a triggered run; no host has this name, and the key is pruned with the run.
     static func diagnosis(ofRun run: String) -> StateKey<Diagnosis> {
         StateKey(rebuildableJSON: self.shortened(StoreSetting.prefix(ofRun: run) + "(diagnosis)", prefix: "diagnosis"))

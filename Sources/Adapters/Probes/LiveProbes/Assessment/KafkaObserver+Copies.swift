@@ -37,7 +37,7 @@ extension KafkaObserver {
             let probe = try? self.runner.probe(of: node, asking: [.metadata], in: self.inventory, timeout)
             return await probe?.partitionSizes(using: self.runner.prober)
         }
-        let filled = Set(sizes.lazy.compactMap { $0 }.joined().filter { $0.value > 0 }.map(\.key))
+        let filled = Set(sizes.compactMap { $0 }.joined().filter { $0.value > 0 }.map(\.key))
         memory.update(self.key) { seen in
             seen.records.readAt = now
             for case (let id?, let own?) in zip(running.map { servers[$0].id }, sizes) {

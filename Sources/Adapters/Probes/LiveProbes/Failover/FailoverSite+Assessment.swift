@@ -54,6 +54,10 @@ extension FailoverSite {
         try await self.coordinator.datacenter(in: "active")
     }
 
+    package func lockHolder() async throws(FailoverProblem) -> String? {
+        try await self.coordinator.read("lock")?.value.printable
+    }
+
     /// Whether the mirror in this direction runs all the time; see ``Assessment/isMirrored``.
     package func isMirrored(_ direction: Direction) async -> Bool {
         (try? await self.coordinator.handover(to: direction.source))?.isMirrored

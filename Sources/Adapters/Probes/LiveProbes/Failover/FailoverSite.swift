@@ -18,6 +18,8 @@ package struct FailoverContext: Sendable {
     package var inheritsLock = false
     /// Whether the site fails over with its own programs, and so has no coordinator to ask.
     package var usesSitePrograms = false
+    /// Whether a fence is judged by the cluster's records, as it is at a site with a coordinator and outside a move.
+    package var measuresFences = false
     /// Returns the daemon's last measurement of a cluster.
     package var measurement: @Sendable (_ source: String) async -> Measurement? = { _ in nil }
     /// Returns the approvers that the runbook needs and that cannot sign in, such as `role:cto`.
@@ -48,7 +50,7 @@ package struct FailoverProblem: Error {
 package struct FailoverSite: Sendable {
     let runner: LiveProbeRunner
     let inventory: Inventory
-    let context: FailoverContext
+    var context: FailoverContext
     package let settings: FailoverSettings
     var timeout: Milliseconds
     /// How long a coordinator that cannot be read is tried again.

@@ -21,6 +21,8 @@ extension LiveProbeRunner {
             var facts: [String: Fact]
             if call.descriptor == .takeover {
                 facts = try await site.takeover(direction)
+            } else if call["purpose"] == "writes" {
+                facts = await site.writes(to: direction.source)
             } else if call["purpose"] == "addresses" {
                 facts = try await site.addresses(direction)
             } else {

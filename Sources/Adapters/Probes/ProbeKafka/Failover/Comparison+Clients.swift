@@ -71,7 +71,7 @@ extension Comparison {
             }
             if let before = self.previous?.topics[name], let earlier = before.passive {
                 let growth = passive.growth(since: earlier)
-                var records = growth.values.reduce(0) { $0 + Int64($1.count) }
+                var records = passive.offsets(since: earlier)
                 let pairs = zip(before.partitions, topic.partitions)
                 let copied = pairs.reduce(0) { $0 + max($1.1.position - $1.0.position, 0) }
                 let isShared = passive.isShared || earlier.isShared

@@ -52,7 +52,7 @@ extension Rules {
                 inventory: binding.inventory,
                 settings: settings
             ),
-            cause: TriggeredStart.Cause(.schedule, given: [:]),
+            cause: TriggeredStart.Cause(.job, given: [:]),
             now: moment,
             settings: settings,
             inventory: binding.inventory,

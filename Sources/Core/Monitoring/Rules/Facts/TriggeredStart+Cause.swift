@@ -52,7 +52,7 @@ extension TriggeredStart {
             self.subject = waiting.concern
             self.given = waiting.values.mapValues(Fact.string)
             self.identity = waiting.values
-            self.origin = trigger.isJob ? .schedule : .repair
+            self.origin = trigger.isJob ? .job : .repair
             self.isWebhook = trigger.kind == .webhook
             self.cooldown = trigger.cooldown
             self.limit = trigger.limit

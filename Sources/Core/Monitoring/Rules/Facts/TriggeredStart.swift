@@ -67,7 +67,7 @@ struct TriggeredStart {
     }
 
     var leftOut: [NodeName] {
-        guard !self.holds.isEmpty, self.cause.origin == .schedule else {
+        guard !self.holds.isEmpty, self.cause.origin == .job else {
             return self.holds.isEmpty ? [] : self.lentNodes
         }
         return self.cause.isWebhook ? [] : self.wholeBinding.stoppedTargets(under: self.holds, at: self.now)
@@ -108,7 +108,7 @@ struct TriggeredStart {
         if self.settings.limitsOnJobs.contains(limit) {
             return self
         }
-        return self.cause.origin == .schedule ? nil : self.counting([.repair]).separating(by: limit)
+        return self.cause.origin == .job ? nil : self.counting([.repair]).separating(by: limit)
     }
 
     /// Returns the start for a limit that counts webhooks apart as long as it has its default.

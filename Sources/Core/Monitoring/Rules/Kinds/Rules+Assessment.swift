@@ -73,12 +73,13 @@ extension Rules {
         let text =
             "A run pauses before a start that could make a stale Kafka replica lead or erase a voter's copy, unless an "
             + "approver has seen that very risk."
+        let asksAboutRisk = true
 
         func answer(to command: PendingCommand) -> Answer {
             guard let node = command.run.assessedNode(of: command.act),
                 let assessment = command.evidence.observations?.assessment,
                 let risk = command.finding(of: node, in: assessment)?.dataRisk,
-                command.act.consent?.questions.contains(where: { $0.contains(risk) }) != true
+                !command.act.acceptedRisks.isSuperset(of: risk.findings)
             else {
                 return .pass
             }

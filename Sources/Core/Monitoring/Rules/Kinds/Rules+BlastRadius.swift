@@ -30,7 +30,7 @@ extension Rules {
 
         /// Returns the origins of the changes that count for a run.
         private func counted(for origin: Origin) -> [Origin] {
-            self == .written ? Origin.allCases : [.manual, origin == .schedule ? .schedule : .repair]
+            self == .written ? Origin.allCases : [.manual, origin == .job ? .job : .repair]
         }
 
         private func limits(_ configured: BlastRadiusLimits) -> BlastRadiusLimits {
@@ -73,7 +73,7 @@ extension Rules {
         }
 
         func answer(to command: PendingCommand) -> Answer {
-            let isJob = self == .byDefault && command.run.holdRules.origin == .schedule
+            let isJob = self == .byDefault && command.run.holdRules.origin == .job
             return self.limit(of: command).named(isJob ? Self.jobName : self.name)
         }
 
@@ -83,7 +83,9 @@ extension Rules {
             guard !run.hasActed, run.changed.isEmpty, limits.perRun != nil || limits.perDomain != nil else {
                 return nil
             }
-            let changes = CertainChanges(of: run.holdRules.binding, from: command.act.step).changes
+            let act = command.act
+            let changes = CertainChanges(of: run.holdRules.binding, from: act.step, resolved: act.resolvedTargets)
+                .changes
             let targets = Set(changes.filter { command.entry.applies(to: run.applicant(for: $0.effect)) }.map(\.node))
             for cluster in Dictionary(grouping: targets.sorted(), by: { run.inventory[$0]?.cluster }).values {
                 if let excess = limits.excess(of: cluster, in: run.inventory) {

@@ -74,7 +74,7 @@ extension Rules {
             let plan = start.runbook.plan
             guard plan.autonomy != .observe else { return .pass }
             // A delivery that asks for an approval keeps its place, so that the pushes of a job stay in order.
-            let keepsOrder = start.cause.isWebhook && start.cause.origin == .schedule
+            let keepsOrder = start.cause.isWebhook && start.cause.origin == .job
             if keepsOrder, !start.locks.isEmpty,
                 start.starting.contains(where: { $0.runbook == plan.runbook && $0.question != nil })
             {
@@ -117,7 +117,7 @@ extension Rules {
         func answer(to start: TriggeredStart) -> Answer {
             guard let shared = start.under(.concurrency) else {
                 return self.answer(
-                    to: start.counting([.schedule]),
+                    to: start.counting([.job]),
                     limit: start.settings.concurrentJobs,
                     of: "scheduled"
                 )

@@ -45,7 +45,7 @@ extension Rules {
 
         func answer(to start: TriggeredStart) -> Answer {
             // A job waits for another run's hold once it has started, where its deadline limits the wait.
-            let isJob = start.cause.origin == .schedule
+            let isJob = start.cause.origin == .job
             if let hold = start.namedNode(in: .held).flatMap({ start.nodes[$0].hold }), !isJob || hold.claim == nil {
                 return .wait(
                     hold.text,

@@ -26,7 +26,7 @@ extension Rules {
         }
 
         func answer(to start: TriggeredStart) -> Answer {
-            let (settings, isJob) = (start.settings, start.cause.origin == .schedule)
+            let (settings, isJob) = (start.settings, start.cause.origin == .job)
             let runs = start.separating(by: self == .refusing ? .refuseAfter : .askAfter).runs {
                 start.now < start.runs[$0].began + settings.breakerWindow
                     && start.runs[$0].runbook == start.runbook.name

@@ -23,8 +23,8 @@ extension ProbeDescriptor {
         arguments: pairArguments + [
             ProbeArgument(
                 "purpose",
-                .choice(["failover", "failback", "addresses"]),
-                "the kind of move; addresses reads only source_addresses and target_servers",
+                .choice(["failover", "failback", "addresses", "writes"]),
+                "the kind of move; addresses reads only source_addresses and target_servers, and writes only written_topics and writes",
                 default: "failover"
             ),
             ProbeArgument("approved_loss", .text, "the allowance of an earlier result, for covered"),
@@ -55,6 +55,12 @@ extension ProbeDescriptor {
             ProbeField("source_addresses", .list(.string), "The source's listeners for clients, as HOST:PORT."),
             ProbeField("target_addresses", .list(.string), "The target's; in a failover, only the configured ones."),
             ProbeField("target_servers", .string, "The bootstrap servers that the target's clients are given."),
+            ProbeField(
+                "written_topics",
+                .list(.string),
+                "The topics of the source to which clients wrote within 10 seconds. A move does not measure them."
+            ),
+            ProbeField("writes", .string, "The result of that measurement, in words; empty if there was none."),
             ProbeField("source_passive", .bool, "Whether the lock is free, and another cluster is recorded as active."),
             ProbeField(
                 "mirror_silent",
@@ -134,6 +140,7 @@ extension ProbeDescriptor {
             "target_addresses": .strings(["target:9092"]), "target_servers": .string("target:9092"),
             "source_passive": .bool(false), "mirror_silent": .bool(false), "findings": .string(""),
             "skips": .strings([]), "situation": .string("is serving"), "skip_allowance": .string(""),
+            "written_topics": .strings([]), "writes": .string(""),
             "skips_covered": .bool(true), "client_risks": .string("Risk: Consumers may read some records twice."),
         ]
         let risk = Fact.strings(["A group has no checkpoint."])
@@ -197,7 +204,7 @@ extension Plan {
             guard case .probe(let action) = $0.state.action, case .generic(let call) = action.probe else {
                 return false
             }
-            return call.descriptor == .failover && call.literals["purpose"] != "addresses"
+            return call.descriptor == .failover && !["addresses", "writes"].contains(call.literals["purpose"])
         }
     }
 }

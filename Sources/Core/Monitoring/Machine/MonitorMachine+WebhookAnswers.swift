@@ -8,13 +8,13 @@ import RunVocabulary
 /// Tells the sender of a webhook what has become of it.
 extension MonitorMachine {
     /// Returns one line for each runbook that a webhook triggers, directly after the machine has taken it.
-    package func fates(of webhook: Alert) -> [String] {
+    package func answers(to webhook: Alert) -> [String] {
         self.runbooks.filter { $0.trigger(for: webhook) != nil }.map {
-            "\($0.name): \(self.fate(of: webhook, in: $0))".printable
+            "\($0.name): \(self.answer(to: webhook, in: $0))".printable
         }
     }
 
-    private func fate(of webhook: Alert, in watched: WatchedRunbook) -> String {
+    private func answer(to webhook: Alert, in watched: WatchedRunbook) -> String {
         let runbook = watched.name
         func isSame(_ alert: Alert?) -> Bool { alert?.subject == webhook.subject && alert?.began == webhook.began }
         let approval = "waits: it needs an approval"
