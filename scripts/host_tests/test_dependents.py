@@ -29,6 +29,34 @@ class Dependents(FleetCase):
         wait_until("the broker is restarted", lambda: self.processes("broker") != self.before)
         self.assertEqual(self.output().count("paused:"), 1, self.output())
 
+    def test_a_start_that_conflicts_with_a_held_node_counts_as_its_stop(self) -> None:
+        host = self.hosts[0]
+        host.run("systemctl", "stop", "keeper")
+        # The broker no longer depends on the keeper, so only the conflict can stop it.
+        self.nodes.pop()
+        self.add_role("broker", "Conflicts=keeper.service")
+        before = self.processes("broker")
+        self.configure()
+        self.write_job({"run": {"targets": "keepers", "service": "keeper", "do": "start"}})
+
+        def states() -> list[str]:
+            return [host.unit_property(unit, "ActiveState") for unit in ("keeper", "broker")]
+
+        self.selfheal("maintenance", "start", "broker1", "--for=1h", "--reason=heap dump")
+        job = self.begin()
+        self.wait_for(job, "run.log", "the run pauses", lambda: "on to broker1" in self.output())
+        self.assertEqual(states(), ["inactive", "active"])
+        self.assertEqual(self.processes("broker"), before)
+        self.selfheal("maintenance", "end", "broker1")
+        self.assertEqual(job.wait(TIME_LIMIT), 0, self.output())
+        self.assertEqual(states(), ["active", "inactive"])
+        self.assertEqual(self.output().count("paused:"), 1, self.output())
+
+        host.run("systemctl", "start", "broker")
+        self.assertEqual(states(), ["inactive", "active"])
+        self.assertNotIn("paused:", self.selfheal("run", "job.yaml"))
+        self.assertEqual(states(), ["active", "inactive"])
+
     def test_the_quorum_of_a_dependent_refuses_the_run_and_its_dry_run(self) -> None:
         # Two more voters, which are down.
         self.nodes += [{"name": f"broker{n}", "host": "operator", "port": n, "roles": ["broker"]} for n in (2, 3)]

@@ -25,6 +25,11 @@ class Message:
     text: str
     is_after_recovery: bool
 
+    @property
+    def shown(self) -> str:
+        """The text on a phone, which shows only the summary of an alert."""
+        return self.text.partition("-- details --")[0]
+
 
 class Phone(Mock):
     def __init__(self, case: unittest.TestCase) -> None:

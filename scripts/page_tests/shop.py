@@ -1,9 +1,10 @@
-"""A cluster of three nginx servers behind one sshd."""
+"""A cluster of nginx servers behind one sshd."""
 
 import itertools
 import os
 import pwd
 import shutil
+from collections.abc import Sequence
 from pathlib import Path
 
 from deploy_tests.support import Case, get, run
@@ -16,12 +17,13 @@ SUBNETS = itertools.count(1)
 
 
 class Shop:
-    def __init__(self, case: Case) -> None:
+    def __init__(self, case: Case, nodes: Sequence[str] = NODES) -> None:
+        """Starts the nodes. There can be 16, because sshd listens on no more addresses."""
         self.case = case
         subnet = next(SUBNETS)
-        self.addresses = {node: f"127.1.{subnet}.{number}" for number, node in enumerate(NODES, 1)}
+        self.addresses = {node: f"127.1.{subnet}.{number}" for number, node in enumerate(nodes, 1)}
         shutil.copytree(SITE / "bin", case.directory / "bin")
-        for node in NODES:
+        for node in nodes:
             self.set_listen_options(node, "")
             self.control(node, "install", "1")
             case.addCleanup(self.control, node, "stop")
@@ -42,7 +44,8 @@ class Shop:
         if os.getuid() == 0:
             os.makedirs("/run/sshd", exist_ok=True)
         sshd = case.start("sshd.log", "/usr/sbin/sshd", "-De", "-f", case.write("sshd_config", "\n".join(settings)))
-        case.wait_for(sshd, "sshd.log", "sshd listens", lambda: case.read("sshd.log").count("listening") == len(NODES))
+        count = len(self.addresses)
+        case.wait_for(sshd, "sshd.log", "sshd listens", lambda: case.read("sshd.log").count("listening") == count)
 
     def configuration(self) -> dict[str, object]:
         nodes = [{"name": node, "host": host, "port": 8080, "roles": ["web"]} for node, host in self.addresses.items()]

@@ -35,13 +35,17 @@ class Story(Case):
         self.port = next(PORTS)
         self.step_ids = {"may_it_start", "report_to"}
         self.acknowledged: set[str] = set()
+        # These replace the runbooks' own channels and the seconds that their triggers wait.
+        self.runbook_channels = CHANNELS
+        self.trigger_delay = 2
 
     def copy_runbook(self, name: str) -> str:
-        """Copies a runbook of the site or a built-in one, with all four channels and shorter delays."""
+        """Copies a runbook of the site or a built-in one, with the story's channels and shorter delays."""
         file = f"{name}.yaml"
         text = (SITE / file if (SITE / file).exists() else ROOT / "runbooks" / file).read_text()
-        text = text.replace("[oncall]", json.dumps(CHANNELS)).replace("notifies: oncall", "notifies: slack")
-        self.write(file, text.replace("for: 30s", "for: 2s").replace("default: 30s", "default: 1s"))
+        text = text.replace("[oncall]", json.dumps(self.runbook_channels))
+        text = text.replace("notifies: oncall", "notifies: slack").replace("for: 30s", f"for: {self.trigger_delay}s")
+        self.write(file, text.replace("default: 30s", "default: 1s"))
         self.step_ids.update(re.findall(r"\bid: (\w+)", text))
         return file
 
@@ -222,6 +226,14 @@ class Story(Case):
             latest = {each.recipient: each for each in phone.messages if each.channel != "pagerduty"}
             waiting = [recipient for recipient, message in latest.items() if not message.is_after_recovery]
             self.expect("each recipient of the page gets its end", not waiting, waiting)
+
+    def check_first_messages(self, cause: str, next_step: str, skipping: int = 0) -> None:
+        """Checks each channel's first message against two patterns. `skipping` counts those of an earlier incident."""
+        messages = [each for each in self.phone.messages[skipping:] if not each.kind.startswith("edit")]
+        for channel in CHANNELS:
+            shown = next((each.shown for each in messages if each.channel == channel), "")
+            self.expect(f"the first message on {channel} has the cause", re.search(cause, shown), shown)
+            self.expect(f"the first message on {channel} has the next step", re.search(next_step, shown), shown)
 
     def check_texts(self) -> None:
         text = "\n".join(each.text for each in self.phone.messages)

@@ -8,14 +8,19 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from deploy_tests.support import ROOT, TIME_LIMIT, documents, run
+from deploy_tests.support import ROOT, SELFHEAL, TIME_LIMIT, documents, run
 
+from .phone import CHANNELS
 from .shop import NODES, PASSWORD, Shop
 from .story import REPORT_AFTER, Story
 
 CLOCK = ROOT / "Tests/CompatibilityTests/Fixtures/clock.c"
 RESTART = "restart_http_service"
 AUTOMATIC = {RESTART: "automatic"}
+COMMAND = r"selfheal (show|status|why|diagnose|retry)\b"
+QUESTION = rf"Start '{RESTART}'\?"
+# A question does not wait for the node's log, so its trigger must leave a busy machine some seconds to read it.
+TIME_TO_READ_LOG = 5
 
 
 class Stories(Story):
@@ -26,8 +31,7 @@ class Stories(Story):
 
     def expect_in_page(self, error: str) -> None:
         for channel, pages in (("alert", self.phone.alerts()), ("SMS", self.phone.sms_before_recovery())):
-            # A phone shows only the summary of an alert.
-            shown = pages[0].text.partition("-- details --")[0] if pages else ""
+            shown = pages[0].shown if pages else ""
             self.expect(f"the {channel} has the first error", error in shown, shown)
 
     def test_crash_healed_alone(self) -> None:
@@ -175,6 +179,82 @@ class Stories(Story):
             self.vote("approve", RESTART)
             self.wait_for_end(RESTART, "succeeded")
         self.expect_in_page("web3 is down")
+
+    def test_failed_repair(self) -> None:
+        shop = Shop(self)
+        # The run reports its error only to the chat, so the pager depends on the daemon's page.
+        self.runbook_channels = ["slack"]
+        self.configure(shop.configuration(), [RESTART], autonomy=AUTOMATIC)
+        with self.play(pages=1):
+            cause = self.write("web2/start-error", "cannot load certificate shop.pem\n")
+            self.crash(shop, "web2")
+            self.wait_for_end(RESTART, "failed")
+            self.wait_for_page()
+            self.narrate("$ selfheal status", self.status("text"))
+            self.narrate("Ada replaces the certificate, and starts nginx on web2")
+            cause.unlink()
+            shop.control("web2", "start")
+        self.check_first_messages("cannot load certificate", COMMAND)
+
+    def test_second_crash(self) -> None:
+        shop = Shop(self)
+        self.trigger_delay = TIME_TO_READ_LOG
+        self.configure(shop.configuration(), [RESTART], autonomy=AUTOMATIC)
+        with self.play(pages=1):
+            self.narrate("nginx is killed on web2")
+            shop.control("web2", "stop")
+            self.wait_for_end(RESTART, "succeeded")
+            self.wait("the problem is closed", lambda: not self.problems())
+            self.wait_for_delivery()
+            earlier = len(self.phone.messages)
+            self.write("web2/error.log", "[emerg] out of memory\n")
+            self.crash(shop, "web2")
+            self.wait_for_page()
+            self.vote("approve", RESTART)
+            self.wait_for_end(RESTART, "succeeded")
+        self.check_first_messages("out of memory", QUESTION, skipping=earlier)
+        self.expect_in_page("back after a repair")
+
+    def test_mass_failure(self) -> None:
+        nodes = [f"web{number}" for number in range(1, 13)]
+        shop, failing = Shop(self, nodes), nodes[:9]
+        self.trigger_delay = TIME_TO_READ_LOG
+        self.configure(shop.configuration(), [RESTART])
+        with self.play(pages=1):
+            # The first wave exceeds the panic threshold, so that there is one question however late the others come.
+            for wave in (failing[:5], failing[5:7], failing[7:]):
+                self.narrate(f"nginx is killed on {', '.join(wave)}")
+                for node in wave:
+                    self.write(f"{node}/error.log", "[emerg] out of memory\n")
+                    shop.control(node, "stop")
+                self.wait_for_health(wave[-1], is_up=False)
+            # The triggers of the last nodes fire too.
+            self.observe(TIME_TO_READ_LOG)
+            self.wait_for_page()
+            self.narrate("$ selfheal status", self.status("text"))
+            self.narrate("Ada starts nginx on these nodes")
+            self.phone.recovery = lambda: all(map(shop.release, failing))
+            for node in failing:
+                shop.control(node, "start")
+        self.check_first_messages("out of memory", QUESTION)
+
+    def test_daemon_cannot_start(self) -> None:
+        self.configure(Shop(self).configuration(), [RESTART])
+        with self.play(pages=1):
+            self.narrate("The daemon is stopped, and another program takes its port")
+            self.daemon.terminate()
+            self.daemon.wait(TIME_LIMIT)
+            with socket.create_server(("127.0.0.1", self.port)):
+                for _ in range(3):
+                    self.narrate("The service manager starts the daemon")
+                    daemon = self.start("daemon.log", SELFHEAL, "serve", env=self.environment)
+                    self.assertNotEqual(daemon.wait(TIME_LIMIT), 0, self.read("daemon.log"))
+            counts = {channel: len(self.phone.received(channel)) for channel in CHANNELS}
+            self.expect("three starts send one message", set(counts.values()) == {1}, counts)
+            self.narrate("Ada stops the other program, and the service manager starts the daemon")
+            self.phone.recovery = lambda: True
+            self.serve()
+        self.check_first_messages(f"cannot start.*{self.port}.*in use", "For details: (selfheal|journalctl) ")
 
 
 def leads(member: str) -> bool:
