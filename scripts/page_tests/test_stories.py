@@ -190,6 +190,11 @@ class Stories(Story):
             self.crash(shop, "web2")
             self.wait_for_end(RESTART, "failed")
             self.wait_for_page()
+            # A recovery in the first seconds would be attributed to the run, which would then need a follow-up.
+            self.wait("the daemon has checked the repair", lambda: "has not cleared" in self.status("text"))
+            self.wait_for_delivery()
+            latest = self.phone.received("pagerduty")[-1].shown
+            self.expect("the pager's latest message has the cause", "cannot load certificate" in latest, latest)
             self.narrate("$ selfheal status", self.status("text"))
             self.narrate("Ada replaces the certificate, and starts nginx on web2")
             cause.unlink()
