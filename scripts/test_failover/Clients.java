@@ -52,6 +52,8 @@ public class Clients {
     static void execute(String number, String command, String[] a) throws Exception {
         switch (command) {
             case "produce" -> restart(a[0], () -> produce(a[0], a[1], a[2], a[3], Long.parseLong(a[4])));
+            case "produce-impatiently" -> restart(a[0], () -> produce(a[0], a[1], a[2], a[3], Long.parseLong(a[4]),
+                "request.timeout.ms", 4000, "delivery.timeout.ms", 5000, "max.block.ms", 5000));
             case "transact" -> restart(a[0], () -> transact(a[0], a[1], a[2], a[3]));
             case "consume" -> restart(a[0], () -> consume(a[0], a[1], a[2], a[3], a[4]));
             case "pause" -> isPaused = true;
@@ -128,8 +130,9 @@ public class Clients {
         while (isPaused) Thread.sleep(50);
     }
 
-    static void produce(String name, String cluster, String servers, String topic, long interval) throws Exception {
-        var producer = producer(servers);
+    static void produce(String name, String cluster, String servers, String topic, long interval, Object... pairs)
+        throws Exception {
+        var producer = producer(servers, pairs);
         try {
             while (isCurrent(name)) {
                 waitWhilePaused(name);

@@ -34,6 +34,9 @@ class Case:
     uses_tls: bool = False
     brokers: int = 1
     stale_after: str = "60s"
+    detection_seconds: int = 5
+    # Without it, the router has the only fence. It needs a single broker, because a cluster's brokers share a firewall.
+    fences_brokers: bool = False
 
 
 APPROVERS = {"ask_cto": "cleo", "ask_on_call": "ada"}
@@ -120,7 +123,9 @@ class RoundTrip:
         settings["mirror_stale_after"] = self.case.stale_after
         if self.case.rolls_back_first:
             settings["fence_within"] = "1s"
-        self.site.write_configuration(settings)
+        self.site.write_configuration(
+            settings, threshold=self.case.detection_seconds, fences_brokers=self.case.fences_brokers
+        )
         wait_slowly("both groups have checkpoints", self.has_checkpoints)
         self.daemon = Daemon(self.binary)
         # The daemon needs a few measurements of the primary to know its rate of writes.

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from ha_lab.sandbox import require, run, wait_until
 
-from .servers import ETCD, HERE, JVM_OPTIONS, Datacenter, Site
+from .servers import ETCD, HERE, JVM_OPTIONS, Datacenter, Network, Site
 
 BY_NAME, BY_PATTERN = GROUPS = ("by-name", "by-pattern")
 # The applications' topics, with any number of MirrorMaker's prefixes.
@@ -74,6 +74,22 @@ class Auditor(Jvm):
 
     def has_members(self, datacenter: Datacenter) -> bool:
         return bool(self.events("result", self.execute("members", datacenter.servers, ",".join(GROUPS))))
+
+
+class InnerProducer(Jvm):
+    """A producer on its own host inside a datacenter. Its packets pass neither the router nor the datacenter's link."""
+
+    def __init__(self, datacenter: Datacenter) -> None:
+        network = Network("inner", datacenter.subnet.removesuffix("0") + "1", [1], behind=datacenter.network)
+        super().__init__("inner", datacenter.kafka, network.enter)
+        self.execute("produce-impatiently", "inner", datacenter.name, datacenter.stale_servers, "orders", 100)
+
+    def times(self, kind: str, since: float = 0) -> list[float]:
+        return [event.seconds for event in self.events(kind) if event.seconds > since]
+
+    def pause(self) -> None:
+        self.execute("pause")
+        wait_until("the inner producer pauses", lambda: self.events("paused"))
 
 
 class Applications(Jvm):

@@ -2,7 +2,9 @@
 
 import json
 import re
+import shlex
 import time
+from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -17,6 +19,12 @@ class Question(NamedTuple):
     text: str
 
 
+class Page(NamedTuple):
+    time: datetime
+    severity: str
+    message: str
+
+
 class Daemon:
     def __init__(self, binary: Path) -> None:
         self._binary = binary
@@ -25,6 +33,28 @@ class Daemon:
 
     def notices(self) -> list[str]:
         return Path("notices").read_text().splitlines()
+
+    def pages(self) -> list[Page]:
+        return [
+            Page(datetime.fromisoformat(each["at"].removesuffix("Z")), each["severity"], each["message"])
+            for each in map(json.loads, self.notices())
+        ]
+
+    def await_page(self, words: str) -> Page:
+        return wait_until(f"a page says '{words}'", lambda: next((p for p in self.pages() if words in p.message), None))
+
+    def follow(self, page: Page) -> str:
+        """Runs the command that ends a line of the page, as it is written there, and returns its output."""
+        found = re.search(r": selfheal (.+)$", page.message, re.MULTILINE)
+        if not found:
+            raise Failure(f"the page offers no command: {page.message}")
+        return run(self._binary, *shlex.split(found[1]))
+
+    def overview(self) -> str:
+        text = run(self._binary, "status", statuses=(0, 1))
+        with open("overview.log", "a") as log:
+            print(time.strftime("%T"), text, file=log)
+        return text
 
     def await_notice(self, pattern: str) -> None:
         wait_until(f"a notice matches '{pattern}'", lambda: any(re.search(pattern, text) for text in self.notices()))

@@ -64,16 +64,18 @@ def replace(text: str, pattern: str, replacement: str) -> str:
 
 
 class Network:
-    """A network namespace behind the router. Its connections start from the first host."""
+    """A network namespace behind the router, or behind another network. Its connections start from the first host."""
 
-    def __init__(self, name: str, subnet: str, hosts: Sequence[int]) -> None:
+    def __init__(self, name: str, subnet: str, hosts: Sequence[int], behind: "Network | None" = None) -> None:
         holder = subprocess.Popen(["unshare", "--net", "sleep", "infinity"])
         wait_until(f"{name} has a network", lambda: Path(f"/proc/{holder.pid}/comm").read_text() == "sleep\n")
         self.enter = ["nsenter", f"--net=/proc/{holder.pid}/ns/net"]
-        run("ip", "link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", str(holder.pid))
-        run("ip", "address", "add", f"{subnet}.254/24", "dev", name)
-        run("ip", "link", "set", name, "up")
-        run("ip", "route", "replace", f"{subnet}.0/24", "dev", name, "src", "10.3.0.1")
+        gateway = behind.enter if behind else []
+        run(*gateway, "ip", "link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", str(holder.pid))
+        run(*gateway, "ip", "address", "add", f"{subnet}.254/24", "dev", name)
+        run(*gateway, "ip", "link", "set", name, "up")
+        if not behind:
+            run("ip", "route", "replace", f"{subnet}.0/24", "dev", name, "src", "10.3.0.1")
         commands = [f"address add {subnet}.{host}/24 dev eth0" for host in hosts]
         for command in [*commands, "link set lo up", "link set eth0 up", f"route add default via {subnet}.254"]:
             run(*self.enter, "ip", *command.split())
@@ -320,7 +322,7 @@ class Site:
             return host.connector_states() != ["STOPPED"] * len(CONNECTORS)
         return host.systemctl("is-active")
 
-    def write_configuration(self, settings: dict[str, object]) -> None:
+    def write_configuration(self, settings: dict[str, object], *, threshold: int, fences_brokers: bool) -> None:
         """Writes selfheal.yaml with further settings, short intervals, and votes that one user may cast for all."""
         text = self._shipped("selfheal.yaml")
         for datacenter in self.datacenters:
@@ -341,7 +343,8 @@ class Site:
         (lab / "rules").mkdir()
         lines = "".join(f"  {key}: {value}\n" for key, value in settings.items())
         text = replace(text, "^settings:\n", f"settings:\n  fence_directory: {lab}/rules\n{lines}")
-        text = replace(text, "detection_threshold: 300", "detection_threshold: 5")
+        text = replace(text, "detection_threshold: 300", f"detection_threshold: {threshold}")
+        text = replace(text, "fence_brokers: true", f"fence_brokers: {json.dumps(fences_brokers)}")
         login = f"user: {getpass.getuser()}, identity_file: {lab}/user_key, known_hosts: {lab}/known_hosts"
         text = replace(text, "^ssh: .*", f"ssh: {{ {login} }}")
         text = replace(text, "kind: console", "kind: file, path: notices")

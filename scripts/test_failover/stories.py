@@ -5,11 +5,12 @@ import re
 import signal
 import time
 from dataclasses import replace
+from datetime import timedelta
 
-from ha_lab.sandbox import run
+from ha_lab.sandbox import run, wait_until
 
 from .cases import Case, RoundTrip, ids, is_fenced, sample, wait_slowly
-from .clients import BY_NAME, GROUPS
+from .clients import BY_NAME, GROUPS, InnerProducer
 from .daemon import Question
 from .servers import Datacenter
 
@@ -158,6 +159,70 @@ class HungThenUnfenced(RoundTrip):
         self.audit_failover()
 
 
+class InnerWriter(RoundTrip):
+    """A producer inside the isolated datacenter keeps writing. Once the link is back, the operator obeys the pages."""
+
+    def run(self) -> None:
+        self.set_up()
+        self.inner = InnerProducer(self.east)
+        wait_until("east accepts the inner producer's orders", lambda: self.inner.times("acknowledged"))
+        self.isolate_east()
+        self.check_countdown()
+        self.fail_over()
+        self.stop_inner_writes()
+        self.audit_failover()
+        opened = self.daemon.overview()
+        self.check("must stay fenced" in opened, f"the failover has left no problem open: {opened}")
+
+        self.fail_back()
+        reopened = time.time()
+        wait_until("east accepts the inner producer again", lambda: self.inner.times("acknowledged", reopened))
+        self.inner.pause()
+        self.audit_failback()
+        self.check_closed()
+        for text in [opened, *(page.message for page in self.daemon.pages())]:
+            harm = re.search(r"out of service|Left behind|mirror.* is stopped|Nothing is healing", text)
+            self.check(not harm, f"a message misleads: {text}")
+
+    def check_countdown(self) -> None:
+        """Checks that a page has announced the first question, with the right time."""
+        question = self.daemon.await_page("may_it_start")
+        earlier = " ".join(page.message for page in self.daemon.pages() if page.time < question.time)
+        told = re.search(r"approval for 'multi_dc_failover' will be asked at (\S+) UTC", earlier)
+        near = [f"{question.time + timedelta(seconds=offset):%T}" for offset in range(-15, 16)]
+        self.check(told and told[1] in near, f"no page announced the question of {question.time:%T}: {earlier}")
+
+    def stop_inner_writes(self) -> None:
+        isolated = time.time()
+        wait_until("the isolated east still takes writes", lambda: self.inner.times("acknowledged", isolated))
+        returned = time.time()
+        self.east.reconnect()
+        self.say("the link is back")
+        page = self.daemon.await_page("Clients write to east, although west is active")
+        self.figures["s from return to page"] = round(time.time() - returned, 1)
+        self.check(page.severity == "critical", f"the page about two writers has the severity {page.severity}")
+        run_id = self.daemon.follow(page).split()[0]
+        fenced = time.time()
+        output = run(self.binary, "show", run_id)
+        self.check("It took no write" in output, f"the fence was reported without a measurement: {output}")
+        wait_until("the inner producer fails twice more", lambda: len(self.inner.times("error", fenced)) >= 2)
+        last = self.inner.times("acknowledged")[-1]
+        self.check(last < fenced, "east took a write after it was reported as fenced")
+        first = self.await_writes(self.west, 1, 0)
+        self.figures["s with two writers"] = round(last - first, 1)
+        self.figures["s with two writers after the return"] = round(last - returned, 1)
+        self.figures["inner writes beside west"] = len(self.inner.times("acknowledged", first))
+        self.figures["inner writes after the return"] = len(self.inner.times("acknowledged", returned))
+        self.say("the offered command has stopped the inner producer")
+
+    def check_closed(self) -> None:
+        """Checks that only the records without a copy still need the operator, who closes them as the page says."""
+        page = self.daemon.await_page("close-uncopied east")
+        wait_slowly("the failback has closed the other problems", lambda: "1 open problem" in self.daemon.overview())
+        self.daemon.follow(page)
+        wait_slowly("no problem is open", lambda: "No open problems" in self.daemon.overview())
+
+
 class Rebuilt(RoundTrip):
     """The primary loses its disks, and returns as a new cluster with empty topics."""
 
@@ -202,6 +267,8 @@ CASES: dict[str, tuple[type[RoundTrip], Case]] = {
     "other-side-default": (OtherSide, replace(OTHER_SIDE, is_identity=False)),
     # The loss is tolerated, but only the role cto may overrule the witnesses.
     "hung-unfenced": (HungThenUnfenced, Case(True, False, "hang", tolerated_loss=20_000, is_secured=True)),
+    # The threshold leaves time for a page while the trigger is pending.
+    "inner-writer": (InnerWriter, Case(True, False, "cut", is_secured=True, detection_seconds=45, fences_brokers=True)),
     "rebuilt": (Rebuilt, Case(True, False, "kill", is_secured=True)),
     "rebuilt-connect": (Rebuilt, Case(True, True, "kill", is_secured=True)),
 }
