@@ -67,7 +67,7 @@ import Testing
         #expect(try run.look(down: ["web3"]) == (isSent ? ["act stop web on web1"] : []))
     }
 
-    private static let probe = "  - { id: look, probe: { targets: first, ssh: [check] } }\n"
+    private static let probe = "  - { id: look, probe: { targets: first, ssh: { command: [check] } } }\n"
     private static let probed = "  - { title: It is idle, ensure: 'steps.look.results.all(r, r.exit_status == 0)' }\n"
 
     private static func exit(_ status: Int64) -> [NodeName: [String: Fact]] {
@@ -99,13 +99,42 @@ import Testing
         }
     }
 
-    @Test func `a reading from before a change is a baseline, and is not taken again`() throws {
+    @Test func `a change between a probe and its guard does not end the guard`() throws {
         let second = Self.install.replacing("id: install", with: "id: again")
         var run = try Self.started(Self.probe + Self.install + Self.probed + Self.gate + second)
         try run.probed(Self.exit(0))
         try run.work()
+        try run.probed(Self.exit(0))
         try run.clock(after: .minutes(5))
-        #expect(try run.vote("bob").contains("act install on web1"))
+        try run.vote("bob")
+        #expect(try run.probed(Self.exit(1)).isEmpty && run.machine.pause != nil)
+    }
+
+    /// Returns a run whose guard has compared the probe `look` with a second one, and whose approval has taken minutes.
+    private static func comparing(with command: String, by comparison: String) throws -> Transcript {
+        let second = "  - { id: other, probe: { targets: first, ssh: { command: [\(command)] } } }\n"
+        let condition = comparison.replacing("A", with: "steps.look.results[0].exit_status")
+            .replacing("B", with: "steps.other.results[0].exit_status")
+        var run = try Self.started(Self.probe + second + "  - ensure: '\(condition)'\n" + Self.gate + Self.install)
+        try run.probed(Self.exit(0))
+        try run.probed(Self.exit(0))
+        try run.clock(after: .minutes(5))
+        try run.vote("bob")
+        return run
+    }
+
+    @Test(arguments: [("A == B", true), ("A == 0 || B == 0", false)])
+    func `a guard over two probes is judged by both new answers`(comparison: String, holds: Bool) throws {
+        var run = try Self.comparing(with: "compare", by: comparison)
+        try run.look()
+        try run.probed(Self.exit(7))
+        #expect(try run.probed(Self.exit(7)) == (holds ? ["act install on web1"] : []))
+    }
+
+    @Test func `a rate is not measured again`() throws {
+        var run = try Self.comparing(with: "check", by: "B - A < 5")
+        try run.look()
+        #expect(run.openLines == ["act install on web1"])
     }
 
     @Test(arguments: [true, false])

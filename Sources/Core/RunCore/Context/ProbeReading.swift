@@ -12,18 +12,24 @@ struct ProbeReading: Hashable, Sendable {
     let order: ProbeRequest
     let reports: [ProbeReport]
     let answered: FactFreshness.Question
-    /// The facts of the nodes that the guard reads beside it.
-    fileprivate var nodeFacts: [ProbeReport] = []
 
     init(of step: PlannedStep, order: ProbeRequest, reports: [ProbeReport], _ context: RunContext) {
         (self.step, self.order, self.reports, self.answered) = (step, order, reports, context.moment)
     }
+}
 
-    /// Makes expressions see these reports as the step's results.
+extension [ProbeReading] {
+    /// Makes expressions see the answers to all these probes, which are in their order, as the steps' results.
     func show(_ reports: [ProbeReport], in context: inout RunContext) {
-        context.observe(self.nodeFacts)
-        var scope = Scope()
-        scope.keep(self.step.record(of: self.order, answeredBy: reports, context), isFirst: true)
+        guard !self.isEmpty else {
+            return
+        }
+        var (scope, rest) = (Scope(), reports[...])
+        for reading in self {
+            let own = [ProbeReport](rest.prefix(reading.reports.count))
+            rest = rest.dropFirst(own.count)
+            scope.keep(reading.step.record(of: reading.order, answeredBy: own, context), isFirst: true)
+        }
         context.scopes.append(scope)
     }
 }
@@ -42,21 +48,28 @@ extension PlannedStep {
 extension RunContext {
     /// Returns the readings on which a guard relies as a description of the present.
     ///
-    /// One that a change of the run or the same probe has followed is a baseline for a comparison, and is left out.
+    /// One that the guard compares with something later is a baseline, and is left out. So are both ends of a
+    /// difference, which holds only for the time between them.
     func currentReadings(of condition: Expression) -> [ProbeReading] {
         let paths = condition.cel.referencedPaths.map(\.path).filter {
             $0.count > 2 && $0[0] == "steps" && ["results", DeclaredFields.outputs].contains($0[2])
         }
-        let readings = Set(paths.map { $0[1] }).sorted().compactMap { self.record(of: $0)?.reading?.value }
+        let records = Set(paths.map { $0[1] }).sorted().map { self.record(of: $0)?.reading?.value }
+        let readings = records.compactMap { $0 }
+        let readsLater =
+            readings.count < records.count || readings.contains { !self.hasChanged(since: $0.answered) }
+            || !self.facts(readBy: condition).isEmpty
         return readings.filter { reading in
-            !self.hasChanged(since: reading.answered)
-                && !readings.contains { $0.order == reading.order && $0.step.id.index > reading.step.id.index }
+            let alike = readings.filter { $0.order == reading.order && $0.step.id != reading.step.id }
+            return !(readsLater && self.hasChanged(since: reading.answered))
+                && !alike.contains { $0.step.id.index > reading.step.id.index || condition.cel.root.subtracts }
         }
-        .map { reading in
-            var reading = reading
-            reading.nodeFacts = self.facts(readBy: condition)
-            return reading
-        }
+    }
+}
+
+extension CELNode {
+    fileprivate var subtracts: Bool {
+        if case .binary(.subtract, _, _) = self.kind { true } else { self.children.contains(where: \.subtracts) }
     }
 }
 
@@ -64,10 +77,10 @@ extension RunMachine {
     /// Returns the step and its last answer if a request repeats the probe of a guard.
     package func repeatedProbe(in request: RequestID) -> (step: StepName, reports: [ProbeReport])? {
         guard let rounds = (self.knowledge.obligations?.value.rules as? Obligations)?.rounds, rounds.request == request,
-            let premise = rounds.premise, let reading = premise.reading
+            let reading = rounds.premise?.readings.first
         else {
             return nil
         }
-        return (reading.step.state.step, premise.facts)
+        return (reading.step.state.step, reading.reports)
     }
 }

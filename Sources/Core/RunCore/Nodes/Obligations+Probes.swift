@@ -106,10 +106,10 @@ extension Obligations {
             let brokers = self.judge(monitors: reports, &context)
             self.hasNews = self.rounds.askNext(brokers: brokers, &context) ? self.hasNews : !self.checks.isEmpty
         case .probed(let request, let reports, _) where request == self.rounds.request:
-            if let premise = self.rounds.premise {
-                self.premises.judge(reports, of: self.rounds.current, about: premise.number, &context)
-            } else {
+            if self.rounds.premise == nil {
                 self.judge(replicas: reports, &context)
+            } else if let all = self.rounds.collect(reports) {
+                self.premises.judge(all, of: self.rounds.current, about: self.rounds.premise?.number, &context)
             }
             self.hasNews = self.rounds.askNext(&context) ? self.hasNews : !self.checks.isEmpty
         case .probed(_, let reports, _):

@@ -9,7 +9,7 @@ import RunVocabulary
 /// Something that was true once, and must still be true for a delayed change.
 struct Premise: Hashable, Sendable {
     enum Subject: Hashable, Sendable {
-        /// An `ensure` holds, with the facts of its nodes or with the results of its ``reading``.
+        /// An `ensure` holds, with the facts of its nodes or with the results of its ``readings``.
         case passed(name: String, Expression, scopes: [Scope])
         /// A node that the run has stopped is not serving, and does not answer again.
         case stop(NodeName)
@@ -31,7 +31,10 @@ struct Premise: Hashable, Sendable {
     var checkedAt: Instant?
     /// The probe that checks it, or `nil` if the monitors do.
     var probe: ProbeRequest?
-    var reading: ProbeReading?
+    /// The `probe` steps that a guard reads; its facts are their reports in this order, and ``probe`` is the first one's.
+    var readings: [ProbeReading] = []
+    /// The latest facts of the nodes that such a guard also reads, which have a premise of their own.
+    var nodeFacts: [ProbeReport] = []
     /// The nodes whose facts the run itself may have altered since; they cannot make it false.
     var altered: Set<NodeName?> = []
     /// The nodes of a guard that the run has since taken down, started or promoted; they keep their earlier facts for good.
@@ -53,6 +56,13 @@ struct Premise: Hashable, Sendable {
     var nodes: [NodeName?] { self.facts.map(\.target) }
     var probedNodes: [NodeName] { self.nodes.filter { !self.exempt.contains($0) }.compactMap { $0 } }
 
+    /// Itself once for each of its probes.
+    var parts: [Premise] {
+        self.readings.isEmpty
+            ? [self]
+            : self.readings.map { Premise(subject: self.subject, number: self.number, probe: $0.order, readings: [$0]) }
+    }
+
     var isGuard: Bool {
         if case .passed = self.subject { true } else { false }
     }
@@ -61,7 +71,7 @@ struct Premise: Hashable, Sendable {
     func nodes(alteredBy change: Change) -> [NodeName?] {
         let concerned = self.isGuard || self.isLoose ? change.concerned : Set(change.restored)
         let isEverywhere =
-            self.reading != nil || self.isGuard && change.effect != .changes
+            !self.readings.isEmpty || self.isGuard && change.effect != .changes
             || (self.isGuard || self.isLoose) && concerned.isEmpty
         return self.nodes.filter { node in isEverywhere || node.map(concerned.contains) ?? true }
     }
@@ -93,13 +103,16 @@ struct Premise: Hashable, Sendable {
 
     /// Takes the answer of a round, during which these changes were in progress.
     mutating func judge(
-        _ reports: [NodeName?: ProbeReport],
+        _ reports: [ProbeReport],
+        byNode: [NodeName?: ProbeReport],
         of round: Int,
         during changes: [Change],
         _ context: RunContext
     ) {
         // A later request may have replaced that for this round, whose answer its command still waits for.
-        let facts = self.facts.compactMap { self.exempt.contains($0.target) ? $0 : reports[$0.target] }
+        let facts =
+            self.readings.isEmpty
+            ? self.facts.compactMap { self.exempt.contains($0.target) ? $0 : byNode[$0.target] } : reports
         guard let asked = self.round, asked >= round, facts.count == self.facts.count else {
             return
         }
@@ -120,7 +133,8 @@ struct Premise: Hashable, Sendable {
         case .passed(let name, let expression, let scopes):
             var context = context.withoutObservations
             context.scopes = scopes
-            if let reading = self.reading { reading.show(facts, in: &context) } else { context.observe(facts) }
+            context.observe(self.readings.isEmpty ? facts : self.nodeFacts)
+            self.readings.show(facts, in: &context)
             switch context.verdict(on: expression) {
             case .holds: return nil
             case .fails: return "the check '\(name)' now fails: \(context.explanation(ofFalse: expression))"

@@ -23,6 +23,8 @@ struct ProbeRounds: Hashable, Sendable {
     private var pending: [Premise] = []
     /// The premise whose probe is open, or `nil` if that is one of the monitors or the replicas.
     private(set) var premise: Premise?
+    /// The answers to its earlier probes in the open round.
+    private var answers: [ProbeReport] = []
 
     /// The number of the round that is open.
     var current: Int { self.next - 1 }
@@ -51,7 +53,7 @@ struct ProbeRounds: Hashable, Sendable {
             return
         }
         let nodes = self.wanted.union(polled).sorted()
-        self.pending = self.wantedPremises.values.sorted { $0.number > $1.number }
+        self.pending = self.wantedPremises.values.sorted { $0.number < $1.number }.flatMap(\.parts).reversed()
         (self.pollAt, self.wanted, self.wantedPremises, self.next) = (nil, [], [:], self.next + 1)
         guard !nodes.isEmpty else {
             self.askNext(&context)
@@ -83,7 +85,15 @@ struct ProbeRounds: Hashable, Sendable {
         return true
     }
 
+    /// Takes the answer for ``premise``, and returns those of all its probes once this is the last.
+    mutating func collect(_ reports: [ProbeReport]) -> [ProbeReport]? {
+        let (all, isLast) = (self.answers + reports, self.pending.last?.number != self.premise?.number)
+        self.answers = isLast ? [] : all
+        return isLast ? all : nil
+    }
+
     mutating func close() {
+        self.answers = []
         (self.answered, self.request, self.pending, self.premise) = (self.current, nil, [], nil)
     }
 }

@@ -72,13 +72,17 @@ struct RunPremises: Hashable, Sendable {
 
     mutating func add(guard expression: Expression, of step: StepMachine, _ context: inout RunContext) {
         let subject = Premise.Subject.passed(name: step.planned.state.words, expression, scopes: context.scopes)
-        for reading in [nil] + context.currentReadings(of: expression) {
-            var premise = Premise(subject: subject, step: step.key, probe: reading?.order, reading: reading)
-            premise.facts = reading?.reports ?? context.facts(readBy: expression)
-            premise.checkedAt = reading?.answered.at ?? context.now
-            if !premise.facts.isEmpty {
-                self.add(premise, &context)
-            }
+        let (facts, readings) = (context.facts(readBy: expression), context.currentReadings(of: expression))
+        if !facts.isEmpty {
+            self.add(Premise(subject: subject, step: step.key, facts: facts, checkedAt: context.now), &context)
+        }
+        var probed = Premise(subject: subject, step: step.key, facts: readings.flatMap(\.reports), readings: readings)
+        (probed.probe, probed.nodeFacts) = (readings.first?.order, facts)
+        probed.checkedAt = readings.map(\.answered.at).min()
+        probed.isDormant = readings.contains { context.hasChanged(since: $0.answered) }
+        probed.alter(probed.isDormant ? probed.nodes : [])
+        if !probed.facts.isEmpty {
+            self.add(probed, &context)
         }
     }
 
@@ -139,8 +143,8 @@ struct RunPremises: Hashable, Sendable {
                 kept.exempt.formUnion(kept.nodes.filter { $0.map(related.contains) ?? false })
                 kept.isDormant = true
                 // The results of one probe are compared with each other, so that none of them can be left out.
-                guard kept.reading == nil ? !kept.probedNodes.isEmpty : kept.exempt.isEmpty else { return }
-            case .passed: kept.isDormant = kept.isDormant || kept.reading != nil
+                guard kept.readings.isEmpty ? !kept.probedNodes.isEmpty : kept.exempt.isEmpty else { return }
+            case .passed: kept.isDormant = kept.isDormant || !kept.readings.isEmpty
             case .stop(let node) where kept.isLoose ? change.restored.contains(node) : !context.ledger[node].isKeptDown:
                 return
             case .stop, .verified, .evidence: break
@@ -153,7 +157,9 @@ struct RunPremises: Hashable, Sendable {
     /// Records that a `wait` has passed, with which the author expects the state of its nodes to change.
     mutating func record(waitOn nodes: [NodeName], _ context: inout RunContext) {
         self.update(&context) { premise, _ in
-            premise.map { premise?.alter($0.nodes.filter { node in nodes.contains { $0 == node } }) }
+            guard let own = premise else { return }
+            let awaited = own.nodes.filter { $0.map(nodes.contains) ?? (nodes.isEmpty && own.isGuard) }
+            premise?.alter(own.readings.isEmpty || awaited.isEmpty ? awaited : own.nodes)
         }
     }
 
@@ -240,7 +246,7 @@ struct RunPremises: Hashable, Sendable {
         self.update(&context) { premise, _ in
             guard var own = premise else { return }
             let isSettled = awaitsOperator || isCalm && own.exempt.isEmpty
-            if own.isGuard, own.reading == nil,
+            if own.isGuard, own.readings.isEmpty,
                 own.isProvisional ? isSettled && own.checkedAt != nil : own.isDormant && isEarly && !isSettled
             {
                 (own.isProvisional, own.isDormant) = (!isSettled, true)
@@ -253,7 +259,7 @@ struct RunPremises: Hashable, Sendable {
         self.hasChanges =
             !isCalm
             && self.ofRun.contains {
-                $0.isGuard && $0.reading == nil
+                $0.isGuard && $0.readings.isEmpty
                     && ($0.isProvisional
                         || $0.isDormant && $0.round == nil && ($0.exempt.isEmpty || self.precedesPromotion))
             }
@@ -261,7 +267,7 @@ struct RunPremises: Hashable, Sendable {
             let isUnseen = !premise.altered.isEmpty || checksAll && premise.facts.allSatisfy(\.facts.isEmpty)
             let isUrgent = !premise.isGuard || isCalm && premise.exempt.isEmpty || premise.isProvisional && isEarly
             return isUnseen && premise.round == nil
-                && (awaitsOperator || premise.isDormant && isUrgent && premise.reading == nil)
+                && (awaitsOperator || premise.isDormant && isUrgent && premise.readings.isEmpty)
         }
     }
 
@@ -284,9 +290,12 @@ struct RunPremises: Hashable, Sendable {
     mutating func judge(_ reports: [ProbeReport], of round: Int, about number: Int?, _ context: inout RunContext) {
         let byNode = Dictionary(reports.map { ($0.target, $0) }) { $1 }
         let changes = Array(self.changesInProgress.values)
+        let ofNodes = self.ofRun.filter { $0.isGuard && $0.readings.isEmpty }
         self.update(&context) { premise, context in
             if let own = premise, number == own.probe.map({ _ in own.number }) {
-                premise?.judge(byNode, of: round, during: changes, context)
+                premise?.nodeFacts =
+                    own.readings.isEmpty ? [] : ofNodes.last { $0.step == own.step }?.facts ?? own.nodeFacts
+                premise?.judge(reports, byNode: byNode, of: round, during: changes, context)
             }
         }
     }
