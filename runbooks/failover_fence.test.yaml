@@ -47,6 +47,11 @@ cases:
     answers: [{ failover: east, written_topics: [orders], writes: "These topics still grow: orders" }]
     expect: { outcome: failed, reason: "east takes writes although its fence is in place. These topics still grow: orders" }
 
+  - case: nor is one that answers and cannot be measured
+    parameters: { action: fence }
+    answers: [{ failover: east, writes_unknown: true, writes: "Its writes were not measured: the login failed" }]
+    expect: { outcome: failed, reason: "east may take writes although its fence is in place" }
+
   - case: the brokers that answer are fenced too
     parameters: { action: fence }
     settings: { fence_brokers: true }

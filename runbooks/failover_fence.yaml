@@ -56,6 +56,7 @@ define:
   lost_brokers: "steps.reach_brokers.succeeded ? steps.reach_brokers.results.filter(r, r.problem != '').map(r, r.target.name) : []"
   is_measured: steps.measure_writes.succeeded && steps.measure_writes.results[0].problem == ''
   writes: "is_measured ? steps.measure_writes.results[0].writes : ''"
+  is_unknown: is_measured && steps.measure_writes.results[0].writes_unknown
   is_written: is_measured && size(steps.measure_writes.results[0].written_topics) > 0
 
 steps:
@@ -105,6 +106,10 @@ steps:
             for address in $addresses; do
               echo "    $(family "$address") daddr $address tcp dport ${broker##*:} $verdict comment \"$broker\""
             done
+          done
+          # Only 'unfence' opens a listener, so the rules for those that are not named now stay.
+          nft list chain inet "$table" brokers 2>/dev/null | sed -n 's/.*comment "\(.*\)"$/\1 &/p' | while read -r broker rule; do
+            case ,$brokers, in *,"$broker",*) ;; *) echo "    $rule" ;; esac
           done
           echo "  }"
           # Addresses are translated at the priority -100, so a broker is matched both before and after that.
@@ -172,7 +177,7 @@ steps:
       command:
         [sh, -c, "${{ script }}", fence, "${{ parameters.datacenter }}", "${{ brokers }}", "${{ settings.fence_allow }}", "${{ directory }}"]
       effect: changes                      # 'fences' would mean that the node itself is taken down
-      repeat: safe                         # it replaces the whole fence
+      repeat: safe                         # it writes the whole table
     timeout: 5m
     if_failed: not_done
     if_in_doubt: not_done
@@ -211,7 +216,7 @@ steps:
     probe: { targets: own_brokers, ssh: { command: ["true"] } }
     timeout: 5s
   - id: each_broker
-    when: steps.reach_brokers.succeeded
+    when: parameters.action in ['fence', 'unfence'] && steps.reach_brokers.succeeded
     for_each: { as: broker, in: own_brokers, serial: 100%, keep_going: true }
     steps:
       - id: change_broker
@@ -269,6 +274,8 @@ steps:
     choose:
       - when: is_written
         next: still_written
+      - when: is_unknown
+        next: not_measured
       - when: size(problems) == 0 && tried.all(r, r.stdout == '')
         next: done
       - otherwise: not_confirmed
@@ -291,6 +298,8 @@ steps:
         : size(lost_brokers) > 0 ? 'Fence it again when ' + lost_brokers.join(', ') + ' can be reached over SSH'
         : parameters.action == 'check' ? 'To block the clients on its brokers too, fence it again'
         : "Look for a client on a broker's host or in fence_allow, or for a listener that the fence lacks" }}
+  - id: not_measured
+    finish: { outcome: failed, message: "${{ parameters.datacenter }} may take writes although its fence is in place. ${{ writes }}. The fence stays" }
   - id: not_confirmed
     finish:
       outcome: failed

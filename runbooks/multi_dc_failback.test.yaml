@@ -157,9 +157,9 @@ cases:
       - row: a group has no checkpoint
         answers: [*stuck, { failover: west, from: 4m, missing_records: 7, groups_without_checkpoint: [billing] }]
         expect: { avoids: [ask_cto] }
-      - { row: a client writes behind the fence, answers: [{ failover: west, from: 3m27s, caught_up: true, missing_records: 1 }] }
+      - { row: a client writes behind the fence, answers: [{ failover: west, from: 3m29s, caught_up: true, missing_records: 1 }] }
       - row: it does so during the handover
-        answers: [{ failover: west, from: 3m29s, caught_up: true, missing_records: 1 }]
+        answers: [{ failover: west, from: 3m31s, caught_up: true, missing_records: 1 }]
         expect: { path: [..., apply_offsets, nothing_followed, ...] }
       - { row: the offsets cannot be set, commands: [{ step: apply_offsets, fails: always }] }
       - { row: setting them hangs, commands: [{ step: apply_offsets, hangs: always }] }

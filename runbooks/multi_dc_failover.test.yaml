@@ -87,6 +87,17 @@ cases:
         expect: { outcome: escalated, reason: the witnesses do not confirm }
     expect: { commands: [] }
 
+  - case: a real run assumes no outage
+    parameters: { assume_outage: true }
+    table:
+      - { row: the command fails, commands: [{ step: only_a_dry_run, fails: always }] }
+      - { row: it hangs, commands: [{ step: only_a_dry_run, hangs: always }] }
+    expect: { outcome: escalated, reason: only for a run with --dry-run, avoids: [take_lock] }
+
+  - case: a dry run assumes that it succeeds
+    parameters: { assume_outage: true }
+    expect: { outcome: succeeded, path: [..., only_a_dry_run, ..., fence_primary, ...] }
+
   - case: the approver may accept the risks
     table:
       - row: a broker of the secondary is down
@@ -235,9 +246,9 @@ cases:
       - row: it returns just after it was silent
         answers:
           - { failover: east, from: 2s, source_serving: false, mirror_silent: false }
-          - { failover: east, from: 9m, source_serving: false, mirror_silent: true }
-          - { failover: east, from: 9m1s, source_serving: false, mirror_silent: false }
-          - { ssh: [is-fenced, east], from: 9m, exit_status: 1 }
+          - { failover: east, from: 9m1s, source_serving: false, mirror_silent: true }
+          - { failover: east, from: 9m2s, source_serving: false, mirror_silent: false }
+          - { ssh: [is-fenced, east], from: 9m1s, exit_status: 1 }
         expect: { outcome: escalated, path: [..., mirror_is_off, ...], avoids: [apply_offsets], notices: [..., was rolled back, ...] }
       - row: a readiness check names it
         answers: [{ ssh: can-reach, from: 1s }, { failover: east, from: 2s, source_serving: true }]

@@ -32,7 +32,7 @@ parameters:
   assume_outage:
     type: bool
     default: false
-    description: For a dry run, whether it goes on although the primary serves; a real run then stops before the fence
+    description: For a dry run, whether it goes on although the primary serves; a real run refuses it
   share_pause:
     type: duration
     default: 10m
@@ -132,6 +132,13 @@ steps:
           escalate: >-
             No failover of ${{ primary }}: ${{ at_first.obstacles.join(' ') }}
             Run it without the parameters primary and secondary.
+      # A dry run assumes that this command succeeds.
+      - id: only_a_dry_run
+        title: Refuse assume_outage in a real run
+        when: parameters.assume_outage
+        run: { local: true, command: ["false"], effect: reads }
+        timeout: 10s
+        if_failed: { severity: warning, escalate: "No failover: assume_outage is only for a run with --dry-run." }
       - title: Has Selfheal lost the primary?
         if: is_outage
         then:

@@ -198,7 +198,7 @@ extension TestServer {
         let expired = try await call(reference)
         #expect(expired.status != 0 && expired.complaint.contains("the cached value expired"), "\(expired)")
         let doctor = try await project.run("doctor")
-        #expect(doctor.status == 1 && doctor.output.contains("wrong: vault: Vault refused"), "\(doctor)")
+        #expect(doctor.status == 1 && doctor.output.contains("wrong: vault: Vault is sealed"), "\(doctor)")
         try await vault.unseal()
         try await daemon.writes("source_recovered")
         let again = try await call(reference)

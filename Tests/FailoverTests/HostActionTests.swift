@@ -80,6 +80,10 @@ import Testing
         #expect(try await network.connects(to: "127.0.0.2", from: "127.0.0.9"))
         try await run("check", "failed", brokers: "127.0.0.2:9092,127.0.0.3:9092")
 
+        try await run("fence", "succeeded", brokers: "127.0.0.3:9092")
+        #expect(try await !network.connects(to: "127.0.0.2"))
+        #expect(try await !network.connects(to: "127.0.0.3"))
+
         try await network.nft("flush ruleset")
         try await network.nft("--file", "\(rules)/selfheal_fence_us-east-1.nft")
         try await run("check", "succeeded")

@@ -51,6 +51,11 @@ import Testing
                 ["exec", "--node", "control", "--effect", "changes", "--", "\(directory)/unfence", cluster],
                 "unfence \(cluster)"
             ),
+            (
+                ["exec", "--node", "control", "--effect", "changes", "--", "\(directory)/nft", "delete table inet"]
+                    + ["selfheal_fence_\(cluster)"],
+                "nft selfheal_fence_\(cluster)"
+            ),
         ]
     }
 
@@ -76,7 +81,7 @@ import Testing
         _ = try Selfheal.write(configuration, "selfheal.yaml", in: directory)
         let programs = [
             "fence": "touch fenced-$1", "unfence": "rm -f fenced-$1; echo unfence $1 >>log",
-            "is-fenced": "test -e fenced-$1", "switch": "echo switch $* >>log",
+            "is-fenced": "test -e fenced-$1", "switch": "echo switch $* >>log", "nft": "echo nft $2 >>log",
         ]
         for (name, line) in programs {
             let path = try Selfheal.write("#!/bin/sh\ncd \(directory)\n\(line)\n", name, in: directory)

@@ -32,7 +32,7 @@ import Testing
 
     private static func serve(_ project: Project) async throws -> Running {
         let daemon = try Running(project.arguments(["serve"]))
-        try await daemon.writes("monitoring 0 nodes")
+        try await daemon.says("watched runbooks")
         return daemon
     }
 
@@ -41,7 +41,7 @@ import Testing
     {
         let (pager, taken) = (try VendorMock.pagerDuty(), try ScriptedServer { _, _ in })
         defer { pager.stop() }
-        let project = try Self.project(pager, "http: { listen: '127.0.0.1:\(fault == "port" ? taken.port : 0)' }")
+        let project = try Self.project(pager, fault == "port" ? "http: { listen: '127.0.0.1:\(taken.port)' }" : "")
         let store = "\(project.directory)/store"
         if fault == "database" {
             try FileManager.default.createDirectory(
@@ -71,6 +71,28 @@ import Testing
         defer { daemon.signal(SIGKILL) }
         try await waitUntil("the alert is resolved") { pager.accepted.count == 2 }
         #expect(Self.events(pager)[1].action == "resolve" && Set(Self.events(pager).map(\.key)).count == 1)
+    }
+
+    @Test func `a channel that has missed the page gets it at the next start`() async throws {
+        let project = try Project([
+            "selfheal.yaml": """
+            cluster: {}
+            store: { folder: store }
+            notifications: { channels: { log: { kind: file, path: log }, pager: { kind: file, path: pager } } }
+            watch: { channels: [log, pager] }
+            monitorin: {}
+            """
+        ])
+        try FileManager.default.createDirectory(atPath: "\(project.directory)/pager", withIntermediateDirectories: true)
+        _ = try await project.run("serve")
+        try FileManager.default.removeItem(atPath: "\(project.directory)/pager")
+        for _ in 1...2 {
+            _ = try await project.run("serve")
+        }
+        for name in ["log", "pager"] {
+            let text = try String(contentsOfFile: "\(project.directory)/\(name)", encoding: .utf8)
+            #expect(text.split(separator: "\n").count == 1 && text.contains("cannot start"), "\(name)")
+        }
     }
 
     @Test func `a crash pages once, and a second daemon or a requested stop pages no one`() async throws {

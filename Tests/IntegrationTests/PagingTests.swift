@@ -138,7 +138,8 @@ import Testing
             try await waitUntil("the request") { own().count == 1 }
             #expect(try await site.host.project.run("approve", run).status == 0)
             try await waitUntil("the failure") { own().count == 3 }
-            #expect(own() == ["trigger \(run)", "resolve \(run)", "trigger \(run)"])
+            let key = try #require(own()[0].firstMatch(of: /[0-9a-f]{8}-/)).0 + run
+            #expect(own() == ["trigger \(key)", "resolve \(key)", "trigger \(key)"])
             #expect(try await deploy.end().status == 1 && site.chat.accepted.isEmpty)
         }
     }

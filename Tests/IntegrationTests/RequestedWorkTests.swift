@@ -79,7 +79,10 @@ extension IntegrationTests {
             let text =
                 "runbook: date\nsteps: [{ run: { local: true, command: [echo, \(dates.joined(separator: ", "))], effect: reads } }]"
             let project = try Project([
-                "selfheal.yaml": "cluster: {}\nstore: { folder: store }", "date.yaml": text,
+                "selfheal.yaml": "cluster: {}\nstore: { folder: store }\nsettings: { zone: Asia/Tokyo }",
+                "date.yaml": text.replacing("'Europe/Berlin'", with: "true ? 'Europe/Berlin' : 'Asia/Tokyo'"),
+                "site.yaml": text.replacing("'Europe/Berlin'", with: "settings.zone")
+                    + "\nsettings: { zone: { type: string, default: UTC } }",
                 "wrong.yaml": text.replacing("Berlin", with: "Berlim"),
                 "chosen.yaml": text.replacing("'Europe/Berlin'", with: "parameters.zone")
                     + "\nparameters: { zone: { type: enum, values: [Europe/Berlin, America/Denver] } }",
@@ -89,6 +92,9 @@ extension IntegrationTests {
             let chosen = try await project.run("run", "chosen.yaml", "--param", "zone=America/Denver")
             #expect(chosen.status == 0 && "\(chosen)".contains("2027-01-03 2027-07-03 2027-01-03"), "\(chosen)")
             #expect("\(try await project.run("check", "free.yaml"))".contains("RB0484"))
+            #expect("\(try await project.run("run", "site.yaml"))".contains("2027-01-04 2027-07-04 2027-01-04"))
+            let misspelt = try await project.run("run", "site.yaml", "--setting", "zone=Asia/Tokio")
+            #expect(misspelt.status != 0 && misspelt.complaint.contains("expected a time zone"), "\(misspelt)")
             let run = try await project.run("run", "date.yaml")
             #expect(run.status == 0 && "\(run)".contains("2027-01-04 2027-07-04 2027-01-03"), "\(run)")
             #expect("\(try await project.run("check", "wrong.yaml"))".contains("unknown time zone 'Europe/Berlim'"))

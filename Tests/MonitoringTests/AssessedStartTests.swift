@@ -25,6 +25,7 @@ import WatchSettings
             on cluster: KafkaAssessment,
             isAlone: Bool = false,
             approving question: String? = nil,
+            isAuthored: Bool = false,
             effect: String = "starts",
             isLockTaken: Bool = false
         ) throws {
@@ -41,6 +42,7 @@ import WatchSettings
             let inventory = Inventory(clusterName: "c", clusterID: "", nodes: [node], services: [])
             var binding = RunBinding(run: "r", plan: plan, parameters: [:], inventory: inventory, requestedBy: "bo")
             binding.onEvidence = isAlone ? .unattendedRepairs : nil
+            binding.startReasons = isAuthored ? nil : question
             (self.machine, self.cluster) = (RunMachine(binding: binding), cluster)
             try self.handle(.started(at: self.now))
         }
@@ -123,6 +125,12 @@ import WatchSettings
         #expect(try Run(on: cluster, approving: shown).sent == 1)
         #expect(try Run(on: cluster, approving: "b0 was stopped on request").sent == 0)
         #expect(try Run(on: Self.cluster(.stopped, staleIn: ["pay", "users"]), approving: shown).sent == 0)
+    }
+
+    @Test func `an author's words accept no risk, even if they equal the finding`() throws {
+        let cluster = Self.cluster(.stopped, staleIn: ["pay"])
+        let words = try #require(cluster.findings["b0"]?.objection)
+        #expect(try Run(on: cluster, approving: words, isAuthored: true).sent == 0)
     }
 
     @Test(arguments: ["starts", "restarts"]) func `a manual run pauses for each new risk`(effect: String) throws {

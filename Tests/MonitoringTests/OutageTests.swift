@@ -51,6 +51,34 @@ import WatchSettings
         #expect(watching.notices.count == 1)
     }
 
+    @Test func `500 nodes that are found down one after another share one alert`() {
+        var watching = MonitorFixture([], nodes: 1_200)
+        for number in 1...500 {
+            watching.answer(Self.down, from: "n\(number)")
+            watching.wait(number.isMultiple(of: 25) ? .seconds(8) : .zero)
+        }
+        watching.wait(.minutes(2))
+        #expect(Set(watching.notices.map(\.incident)).count == 1)
+        #expect(Set(watching.notices.compactMap { $0.escalation?.worsening }).count <= 1)
+    }
+
+    @Test func `status asks for an operator only until the node serves again`() {
+        var watching = MonitorFixture([], down: ["n1"])
+        watching.wait(.minutes(3))
+        #expect(watching.machine.openProblems.map(\.state) == [.needsOperator])
+        watching.answer(Self.up, from: "n1")
+        watching.wait(.seconds(20))
+        #expect(!watching.machine.openProblems.map(\.state).contains(.needsOperator))
+    }
+
+    @Test func `a trigger that counts down says when approval will be asked`() throws {
+        let plan = try MonitorFixture.plan(autonomy: "approve", trigger: "for: 5m")
+        var watching = MonitorFixture([plan], down: ["n1"])
+        watching.wait(.minutes(1))
+        let text = try #require(watching.machine.attemptsByNode["n1"])
+        #expect(text.hasPrefix("unless the outage ends, approval for 'heal' will be asked at 00:05:"))
+    }
+
     @Test func `a takeover does not restart the deadline`() throws {
         let plan = try MonitorFixture.plan()
         var first = MonitorFixture([plan], down: ["n1"])

@@ -90,6 +90,19 @@ import WatchSettings
         #expect(try Drill(before: change, severity: "warning").pages == ["sms 60", "pager 60"])
     }
 
+    @Test(arguments: ["sre", "cto"]) func `only a question for another role is a new alert`(role: String) throws {
+        var drill = try Drill(
+            before:
+                "approve: { message: Begin?, from: [role:\(role)], channels: [sms], timeout: 5m, on_timeout: refused }"
+        )
+        let digest = try #require(drill.changes.added.first?.message.digest)
+        let vote = Vote(person: "ada", roles: [role], decision: .granted, digest: digest, comment: "")
+        try drill.send(.voted(StepKey("first"), vote, at: Instant(milliseconds: 5_000)))
+
+        let question = try #require(drill.changes.added.last { $0.channel == "sms" && $0.message.step == "allow" })
+        #expect((question.message.worsening != nil) == (role == "cto"))
+    }
+
     @Test func `a denial withdraws the pages and ends the incident`() throws {
         var drill = try Drill()
         try drill.deny()

@@ -73,7 +73,7 @@ import Testing
                 "grant_type=client_credentials", "client_id=app", "client_secret=s3+cret&=",
                 "scope=https://outlook.office365.com/.default",
             ]
-            guard fields == expected, request.header("Content-Type") == "application/x-www-form-urlencoded" else {
+            guard fields == expected, request.header("content-type") == "application/x-www-form-urlencoded" else {
                 let error =
                     #"{"error":"invalid_client","error_description":"AADSTS7000215: Invalid client secret provided."}"#
                 return connection.answer("401 Unauthorized", headers: ["Connection: close"], body: error)

@@ -155,6 +155,21 @@ import Testing
         #expect(!"\(right)".contains("sesame"))
     }
 
+    @Test(arguments: ["aes256-gcm@openssh.com", "chacha20-poly1305@openssh.com"])
+    func `a key with an unreadable cipher is refused, and works once it is converted`(cipher: String) async throws {
+        let server = try await TestServer()
+        try await server.makeKey("locked", type: "ed25519", passphrase: "open sesame")
+        try server.authorize("locked")
+        let conversion = ["-q", "-p", "-P", "open sesame", "-N", "open sesame", "-f", server.file("locked").path, "-Z"]
+        let host = try server.host(key: "locked", passphrase: SSHPassphrase("open sesame"))
+        try await TestServer.run("/usr/bin/ssh-keygen", conversion + [cipher])
+        let refusal = try await self.refusal(by: host)
+        #expect(refusal.message.contains(cipher) && refusal.message.contains("ssh-keygen -p -Z aes256-ctr"))
+
+        try await TestServer.run("/usr/bin/ssh-keygen", conversion + ["aes256-ctr"])
+        #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
+    }
+
     @Test(arguments: [
         "-oProxyCommand=x", "a b", "a;b", "$(id)", "`id`", "a'b", "a\nb", "", "a@b", "a/b", "[::1]", "::1%$(id)",
         "ü", String(repeating: "a", count: 254),

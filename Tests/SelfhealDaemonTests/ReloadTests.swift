@@ -216,7 +216,7 @@ import Testing
         await #expect(throws: LoadFailure.self) { try await self.start() }
     }
 
-    @Test(arguments: ["monitorin: {}", ""])
+    @Test(arguments: ["monitorin: {}", "monitoring: [", ""])
     func `an invalid configuration, or a broken runbook at a first start, pages once`(edit: String) async throws {
         try self.write("inner.yaml", "[")
         try self.write(
@@ -238,7 +238,7 @@ import Testing
         let pages = try String(contentsOfFile: "\(self.directory)/pages.jsonl", encoding: .utf8).split(separator: "\n")
         #expect(
             pages.count == 1 && pages[0].contains("cannot start")
-                && pages[0].contains(edit.isEmpty ? "inner.yaml" : "monitorin")
+                && pages[0].contains(edit.isEmpty ? "inner.yaml" : edit.hasSuffix("[") ? "selfheal.yaml" : "monitorin")
         )
     }
 

@@ -65,7 +65,8 @@ import Testing
             #expect(answer.status == 503 && answer.text == "a write to the store has taken more than 1s\n")
         }
         let marker = "\(directory)/store/paged-store-stall"
-        try await waitUntil("the marker") { FileManager.default.fileExists(atPath: marker) }
+        func isMarked() -> Bool { (try? FileManager.default.destinationOfSymbolicLink(atPath: marker)) != nil }
+        try await waitUntil("the marker") { isMarked() }
         let findings = await DaemonCheck.findings(in: service.engine.configuration)
         #expect(findings.map(\.grade) == [.wrong])
         try await Self.tick(clock)
@@ -77,7 +78,7 @@ import Testing
             try await Self.tick(clock)
             return pings.withLock { $0.count } > count
         }
-        try await waitUntil("the resolution") { !FileManager.default.fileExists(atPath: marker) }
+        try await waitUntil("the resolution") { !isMarked() }
         try await service.stop()
         try FileManager.default.removeItem(atPath: directory)
     }

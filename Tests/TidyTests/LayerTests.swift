@@ -35,6 +35,16 @@ import Testing
         }
     }
 
+    /// A lazy `compactMap` evaluates its closure twice for `first`, and traps if the state has changed in between.
+    @Test(arguments: ["Adapters", "Server", "Runtime", "CLI"])
+    func `layers with changing state search nothing lazily`(layer: String) throws {
+        for file in try Repository.swiftFiles(under: "Sources/\(layer)") {
+            for (number, line) in file.lines where line.contains(".lazy") && line.contains(".compactMap") {
+                Issue.record("\(file.path):\(number): remove 'lazy', or use a loop")
+            }
+        }
+    }
+
     @Test func `the engine imports no verifier, simulator, sign-in or server, even through other modules`() throws {
         let layers = try Self.layersOfModules()
         let importers = try Self.importers(reachedFrom: ["SelfhealEngine"], among: layers)

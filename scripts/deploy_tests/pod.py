@@ -66,7 +66,8 @@ class Pod:
     def start(self) -> Process:
         """Applies 'fsGroup' to the state, runs the init containers and the daemon, and waits until all probes pass."""
         state = Path(self.path(self._mounts["state"]))
-        for path in [state, *state.rglob("*")]:
+        # The kubelet passes over symbolic links.
+        for path in [state, *(path for path in state.rglob("*") if not path.is_symlink())]:
             path.chmod(path.stat().st_mode | (0o2770 if path.is_dir() else 0o660))
             self._give_to_group(path)
         for container in self._spec.get("initContainers", []):

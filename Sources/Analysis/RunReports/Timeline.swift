@@ -70,9 +70,11 @@ package struct Timeline: Sendable {
     private var acts: [EffectID: Action] = [:]
     private var begun: [EffectID: Instant] = [:]
     private var inquired: Set<EffectID> = []
-    /// Whether the run, or the one that it retries, has tried to change something.
+    /// Whether the run that it retries has changed something.
     private var hasReusedWork = false
     private var skipped = SkippedSteps()
+    /// The first line of a step that may turn out to be skipped.
+    private var conditionalStart: Line?
     /// The `call` steps in progress.
     private var calls: Set<StepKey> = []
     /// The changes that may have been sent.
@@ -135,7 +137,8 @@ package struct Timeline: Sendable {
     }
 
     package mutating func lines(for effect: RunEffect, at: Instant) -> [Line] {
-        let lines = self.unfoldedLines(for: effect, at: at)
+        var lines = self.unfoldedLines(for: effect, at: at)
+        let start = self.conditionalStart.take()
         if case .note(.entered(let step, "call", _)) = effect {
             self.calls.insert(step)
         }
@@ -144,8 +147,14 @@ package struct Timeline: Sendable {
             self.skipped.add(lines[0], of: step, isCalled: self.calls.contains(where: step.isPart))
             return []
         }
+        // The next effect of a step with a `when` follows at once, unless the step only lets time pass.
+        if case .note(.entered(_, let verb, let label?)) = effect, label.state.when != nil, verb != "pause",
+            !Self.isInstantaneous(verb)
+        {
+            self.conditionalStart = lines.popLast()
+        }
         return self.skipped.folded(
-            into: lines,
+            into: [start].compactMap { $0 } + lines,
             endingCall: self.calls.contains { call?.isPart(of: $0) == true } ? nil : call
         )
     }
@@ -218,7 +227,7 @@ package struct Timeline: Sendable {
             guard !Self.isInstantaneous(verb) else {
                 return lines
             }
-            let text = "▶ \(self.name(of: step))\(label?.verbRemark ?? "")"
+            let text = "\(TimelineMark.started) \(self.name(of: step))\(label?.verbRemark ?? "")"
             return lines + [Line(at: at, weight: .main, text: text, source: label?.source)]
         case .left(let step, let outcome, let reason):
             let isProbe = self.narration.label(of: step)?.state.action.verb == "probe"

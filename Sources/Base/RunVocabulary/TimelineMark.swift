@@ -4,6 +4,7 @@
 /// A symbol that begins a line of a run's timeline, by which the console and API clients recognize the kind of line.
 package enum TimelineMark: String, Sendable, CustomStringConvertible {
     case heading = "──"
+    case started = "▶"
     case output = "│"
     case succeeded = "✓"
     case failed = "✗"

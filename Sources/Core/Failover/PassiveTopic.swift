@@ -7,6 +7,8 @@ package import RunVocabulary
 package struct PassiveTopic: Hashable, Sendable, Codable {
     /// The time for which a write stays a problem.
     package static let memory = Milliseconds.minutes(10)
+    /// The time without a write after which its clients are said to have stopped.
+    static let quietTime = Milliseconds.seconds(25)
 
     /// The work of a mirror that writes to the same topic, since the previous measurement.
     package struct Copying: Sendable {

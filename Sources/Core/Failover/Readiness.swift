@@ -274,8 +274,17 @@ package struct Readiness {
     }
 
     private var passiveWrites: Risk? {
-        let names = (self.measurement?.topics ?? [:]).filter { $0.value.passive?.writtenAt != nil }.keys
-        return names.isEmpty ? nil : .passiveWrites(to: names, self.direction)
+        let times = (self.measurement?.topics ?? [:]).compactMapValues { $0.passive?.writtenAt }
+        guard let last = times.values.max(), let now = self.measurement?.at else {
+            return nil
+        }
+        guard now.elapsed(since: last) > PassiveTopic.quietTime else {
+            return .passiveWrites(to: times.keys, self.direction)
+        }
+        let text =
+            "Clients wrote to \(self.direction.target) within the last \(PassiveTopic.memory), although "
+            + "\(self.direction.source) is active: \(times.keys.shortList). They have stopped for now."
+        return Risk(.passiveWrites, times.keys, text)
     }
 
     private var activeGroups: Risk? {

@@ -100,6 +100,8 @@ package struct Action: Hashable, Sendable {
     package var traffic = Traffic()
     /// Until the run's first change, the targets and the loops' nodes of the steps that have begun.
     package var resolvedTargets: [StateID: [NodeName]] = [:]
+    /// All targets of its step.
+    package var stepTargets: [NodeName] = []
     /// Set only in runs that version 0.3.0 started.
     package var premises: Premises?
 

@@ -131,7 +131,7 @@ package enum WatchRules {
     package static func withMaintenanceChecked(_ loaded: LoadedConfiguration) -> LoadedConfiguration {
         var loaded = loaded
         for zone in loaded.windowNames.zones where !SystemZones.knows(zone.value) {
-            loaded.diagnostics.append(.unknownWindowZone(zone.value, at: zone.span))
+            loaded.diagnostics.append(.unknownConfiguredZone(zone.value, at: zone.span))
         }
         if let configuration = loaded.configuration, !loaded.windowNames.runbooks.isEmpty {
             let plans = configuration.watchedRunbooks.map { RunbookFile.load($0.value).plan }

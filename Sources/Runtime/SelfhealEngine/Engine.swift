@@ -397,7 +397,7 @@ package final class Engine: Sendable {
         let yielding = YieldingLocks(of: binding, manager: self.locks, observer: observer as? any YieldObserver)
         let incident = RunIncident(binding, remarks: isFresh ? RunRemarks() : await self.remarks(of: run))
         let locks: (any LockWaiter)? =
-            yielding ?? RequestTurn(of: binding, hasActed: incident.remarks.hasSentChange, engine: self)
+            yielding ?? RequestTurn(of: binding, hasActed: incident.remarks.hasEndedChange, engine: self)
         let (pipeline, receipts) = try await self.pipeline(
             for: binding,
             clusters,

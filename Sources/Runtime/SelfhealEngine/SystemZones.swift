@@ -19,6 +19,10 @@ package enum SystemZones {
         (try? self.rules(of: name)) != nil
     }
 
+    package static func zone(named name: String) -> PlanZone? {
+        (try? self.rules(of: name)).map { PlanZone(name: name, periods: $0.periods(in: PlanZone.span)) }
+    }
+
     /// Returns a zone's offset in seconds east of UTC at a Unix time.
     package static func offset(of name: String, at seconds: Int64) -> Int64? {
         (try? self.rules(of: name))?.offset(at: seconds)

@@ -86,19 +86,23 @@ extension CELExpression {
     }
 
     package var zones: [(zone: Zone, range: Range<Int>)] {
+        func values(of zone: CELNode) -> [(zone: Zone, range: Range<Int>)] {
+            switch zone.kind {
+            case .literal(.string(let name)): return Self.needsRules(zone: name) ? [(.named(name), zone.range)] : []
+            case .conditional(_, let yes, let no): return values(of: yes) + values(of: no)
+            case .select(let selection):
+                guard case .global(let root) = selection.operand.kind else { fallthrough }
+                return [(.field(root: root, name: selection.field), zone.range)]
+            default: return [(.computed, zone.range)]
+            }
+        }
         func zones(in node: CELNode) -> [(zone: Zone, range: Range<Int>)] {
             let inside = node.children.flatMap(zones)
             guard case .call(let call) = node.kind, call.standard?.atOffset != nil, let zone = call.arguments.first
             else {
                 return inside
             }
-            if case .literal(.string(let name)) = zone.kind {
-                return inside + (Self.needsRules(zone: name) ? [(.named(name), zone.range)] : [])
-            }
-            if case .select(let selection) = zone.kind, case .global(let root) = selection.operand.kind {
-                return inside + [(.field(root: root, name: selection.field), zone.range)]
-            }
-            return inside + [(.computed, zone.range)]
+            return inside + values(of: zone)
         }
         return zones(in: self.root)
     }

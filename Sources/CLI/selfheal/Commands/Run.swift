@@ -312,6 +312,11 @@ enum SettingValues {
                 "'\(mismatch.text)' is not a valid value for '\(mismatch.setting.name)'; expected \(kind)"
             )
         }
+        if let unknown = settled.addZonesOfSettings(loading: SystemZones.zone).first {
+            try ParameterValues.refuse(
+                "'\(unknown.value.text)' is not a valid value for '\(unknown.name)'; expected a time zone such as Europe/Berlin"
+            )
+        }
         return settled
     }
 }

@@ -72,7 +72,7 @@ struct Serve: AsyncParsableCommand {
         let files = ServiceFiles(loader: self.configuration.loader, runbooks: self.files, log: output)
         if let signal = self.fatalSignal {
             var exit = DaemonExit(because: "it has received a fatal signal (\(signal))", hasStarted: true)
-            (exit.process, exit.command) = (getppid(), "journalctl -u selfheal")
+            (exit.process, exit.isCrash) = (getppid(), true)
             return await Self.page(exit, under: files.configurationForPaging(after: nil))
         }
         CrashReport.install()

@@ -45,6 +45,12 @@ enum CrashReport {
                 while waitpid(child, nil, 0) < 0, errno == EINTR {}
             }
             sigaction(number, &entry.earlier, nil)
+            var own = sigset_t()
+            sigaddset(&own, number)
+            pthread_sigmask(SIG_UNBLOCK, &own, nil)
+            raise(number)
+            // The runtime's handler returns, which ends the process only if the fault recurs.
+            Glibc.signal(number, SIG_DFL)
             raise(number)
         }
     }

@@ -66,7 +66,11 @@ final class ProgressPrinter: RunObserver {
             self.print(run) { $0.lines(for: effect, at: moment).filter { TimelineMark(startOf: $0.text) == .heading } }
         case .note(.left(_, .skipped, _)) where self.isBrief, .note(.waiting) where self.isBrief:
             self.print(run) { $0.lines(for: effect, at: moment).filter { $0.weight == .alarm } }
-        default: self.print(run) { $0.lines(for: effect, at: moment) }
+        // The first line of a step with a `when` comes with its next effect.
+        default:
+            self.print(run) {
+                $0.lines(for: effect, at: moment).filter { !self.isBrief || TimelineMark(startOf: $0.text) != .started }
+            }
         }
     }
 

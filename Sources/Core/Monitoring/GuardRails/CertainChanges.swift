@@ -12,26 +12,31 @@ struct CertainChanges {
     private(set) var changes: [(node: NodeName, effect: EffectClass)] = []
     private let binding: RunBinding
     private let steps: [PlanPreview.Step]
-    /// The step that is about to send the first change, and those around it; their `when` has passed once.
-    private let entered: [StepName]
     /// The targets that the run has computed so far.
     private let resolved: [StateID: [NodeName]]
 
     init(of binding: RunBinding, from key: StepKey, resolved: [StateID: [NodeName]] = [:]) {
         self.resolved = resolved
-        (self.binding, self.steps, self.entered) = (binding, PlanPreview(of: binding).steps, key.names)
+        (self.binding, self.steps) = (binding, PlanPreview(of: binding).steps)
         // A retry leaves out what the earlier run has done.
         let hasEarlierChanges =
             binding.retry?.commands.contains { $0.effect.isMutating && $0.state != .failed } ?? false
         if !hasEarlierChanges,
             let first = binding.plan[Plan.main].states.firstIndex(where: { $0.step == key.names.first })
         {
-            self.add(Plan.main, from: first, loops: [:])
+            self.add(Plan.main, from: first, loops: [:], entered: key.names[...])
         }
     }
 
     /// Adds the steps of a list that follow each other; `loops` has the nodes of the loop variables around it.
-    private mutating func add(_ region: RegionID, from first: Int = 0, loops: [String: [NodeName]]) {
+    ///
+    /// `entered` leads from this list to the step that is about to send the first change; their `when` has passed once.
+    private mutating func add(
+        _ region: RegionID,
+        from first: Int = 0,
+        loops: [String: [NodeName]],
+        entered: ArraySlice<StepName>
+    ) {
         let states = self.binding.plan[region].states
         var (next, visited) = (Destination.state(first), first - 1)
         // A route back is not followed, so that the path ends.
@@ -44,15 +49,21 @@ struct CertainChanges {
                 (next, others) = (passed.next, [guarding.otherwise, guarding.ifUnknown ?? .fail])
             } else if state.action.verb == "finish" || self.binding.plan.mayFinish(in: state) {
                 return
-            } else if state.when == nil || loops.isEmpty && self.entered.contains(state.step) {
-                self.add(state, StateID(region: region, index: index), loops: loops)
+            } else if state.when == nil || loops.isEmpty && entered.first == state.step {
+                let inside = entered.first == state.step ? entered : []
+                self.add(state, StateID(region: region, index: index), loops: loops, entered: inside)
             }
             guard others.allSatisfy({ $0 == next || states.fails(at: $0) }) else { return }
         }
     }
 
-    private mutating func add(_ state: PlanState, _ id: StateID, loops: [String: [NodeName]]) {
-        var known = self.entered.contains(state.step) ? self.resolved[id] : nil
+    private mutating func add(
+        _ state: PlanState,
+        _ id: StateID,
+        loops: [String: [NodeName]],
+        entered: ArraySlice<StepName>
+    ) {
+        var known = entered.isEmpty ? nil : self.resolved[id]
         let preview = self.steps.first { $0.region == id.region && $0.state.step == state.step }
         if known == nil, case .nodes(let nodes)? = preview?.targets {
             known = nodes
@@ -66,12 +77,12 @@ struct CertainChanges {
             self.changes += (variable?.value ?? known ?? []).map { ($0, effect) }
         case .forEach(let loop):
             guard let known, !known.isEmpty else { return }
-            self.add(loop.body, loops: loops.merging([loop.name: known]) { $1 })
+            self.add(loop.body, loops: loops.merging([loop.name: known]) { $1 }, entered: entered.dropFirst())
         case .parallel(let action) where action.join == .all:
             for branch in action.branches {
-                self.add(branch.body, loops: loops)
+                self.add(branch.body, loops: loops, entered: entered.dropFirst())
             }
-        case .call(let call): self.add(call.regions.main, loops: [:])
+        case .call(let call): self.add(call.regions.main, loops: [:], entered: entered.dropFirst())
         default: break
         }
     }

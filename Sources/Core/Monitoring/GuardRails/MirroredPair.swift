@@ -20,7 +20,7 @@ package enum CoordinatorState: Hashable, Sendable {
 package struct MirroredPair: Sendable {
     /// A command's effect on the way that records take.
     struct Redirection: Hashable {
-        enum Kind { case opens, pointsClients, startsMirror }
+        enum Kind { case opens, opensBoth, pointsClients, startsMirror }
 
         let kind: Kind
         /// The cluster that would get the records, by its name in the pair.
@@ -67,6 +67,9 @@ package struct MirroredPair: Sendable {
         if let cluster = self.openedCluster(words) {
             return Redirection(kind: .opens, cluster: cluster)
         }
+        if self.removesAllFences(words, on: act.target) {
+            return Redirection(kind: .opensBoth, cluster: "\(self.primary) and \(self.secondary)")
+        }
         if let cluster = self.clusterForClients(words, on: act.target) {
             return Redirection(kind: .pointsClients, cluster: cluster)
         }
@@ -79,10 +82,16 @@ package struct MirroredPair: Sendable {
     private func openedCluster(_ words: [Substring]) -> String? {
         let operands = zip(words, words.dropFirst()).filter { $0.0.programName == "unfence" }.map(\.1)
         let tables =
-            words.contains("nft") && !Set(words).isDisjoint(with: ["delete", "flush", "destroy"]) ? words : []
+            words.runsNft && !Set(words).isDisjoint(with: ["delete", "flush", "destroy"]) ? words : []
         let names =
             operands + tables.filter { $0.hasPrefix(Self.fenceTable) }.map { $0.dropFirst(Self.fenceTable.count) }
         return names.compactMap { self.member(named: String($0)) }.first
+    }
+
+    private func removesAllFences(_ words: [Substring], on target: NodeName?) -> Bool {
+        let roles = target.flatMap { self.inventory[$0]?.roles } ?? []
+        return words.runsNft && zip(words, words.dropFirst()).contains { $0 == "flush" && $1 == "ruleset" }
+            && (roles.contains("fence") || roles.contains(RoleTraits.kafkaBroker.name))
     }
 
     /// Finds `switch consumers|producers DATACENTER`, and a broker's address in a client's `bootstrap.servers`.
@@ -135,10 +144,14 @@ extension Action {
             case .request(let request): [request.url]
             }
         texts += self.setting.environment.map(\.value) + [self.setting.input?.value].compactMap { $0 }
-        return texts.flatMap { $0.split { $0.isWhitespace || "\"',;=".contains($0) } }
+        return texts.flatMap { $0.split { $0.isWhitespace || "\"',;=()&|`".contains($0) } }
     }
 }
 
 extension Substring {
     fileprivate var programName: Substring { self.split(separator: "/").last ?? self }
+}
+
+extension [Substring] {
+    fileprivate var runsNft: Bool { self.contains { $0.programName == "nft" } }
 }

@@ -230,7 +230,7 @@ extension MonitorMachine {
             subject: subject,
             incident: self.problems.open[key]?.incident
         )
-        launch.headline = self.problems.headline(of: key, self.sightings)
+        launch.headline = self.problems.headline(of: key, with: asked?.covered ?? [], self.sightings)
         launch.onEvidence = onEvidence
         launch.isJob = waiting?.trigger.isJob == true
         let origin: Rules.Origin = waiting?.trigger.kind == .cron ? .job : .repair

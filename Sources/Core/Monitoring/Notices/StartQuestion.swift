@@ -10,6 +10,8 @@ import RunVocabulary
 struct StartQuestion {
     /// The words that leave room for the title and the forecast within 80.
     private static let wordLimit = 32
+    /// The words that the cause gets however long the reason for asking is.
+    private static let reservedForCause = 10
     /// A shorter excerpt of a cause would say nothing.
     private static let shortestCause = 6
     private static let logLead = "its log ends: "
@@ -31,7 +33,8 @@ struct StartQuestion {
             return Briefing(risk: need, action: Briefing(self.situation, action: action).line).line
         }
         let room = Self.wordLimit - "\(self.situation) \(action)".split(separator: " ").count
-        return Briefing(self.situation, error: self.cause(within: room), action: action).line
+        let cause = self.cause(within: isStated || need == nil ? room : max(room, Self.reservedForCause))
+        return Briefing(self.situation, error: cause, action: action).line
     }
 
     /// Shortens the cause in the middle, because it begins with its node and ends with the log's error.

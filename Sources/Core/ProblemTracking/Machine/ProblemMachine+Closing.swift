@@ -83,11 +83,15 @@ extension ProblemMachine {
         let isStored = self.usedIncidents.contains(problem.incident) || problem.outage != nil
         self.storing = max(self.storing, !isStored ? .none : problem.isProbed ? .nextTick : .now)
         guard !self.isOpen(incident: problem.incident) else {
+            if problem.key.source == .node, self.usedIncidents.contains(problem.incident) {
+                self.recoveredNodes[problem.incident, default: []].formUnion(problem.nodes)
+            }
             return
         }
         // The first page's title may name another node than the last problem does.
         let named = self.named.removeValue(forKey: problem.incident) ?? [:]
-        let others = Set(named.values.joined()).subtracting(problem.nodes)
+        let recovered = self.recoveredNodes.removeValue(forKey: problem.incident) ?? []
+        let others = recovered.union(named.values.joined()).subtracting(problem.nodes)
         let isLastOfSeveral = !others.isEmpty && !problem.nodes.isEmpty && text.hasSuffix(".")
         let text = isLastOfSeveral ? "\(text.dropLast()), which ends the whole incident." : text
         if self.usedIncidents.remove(problem.incident) != nil {

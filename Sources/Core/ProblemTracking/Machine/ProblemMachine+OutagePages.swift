@@ -3,7 +3,7 @@
 
 import RunCore
 import RunPlan
-import RunVocabulary
+package import RunVocabulary
 
 /// Writes the page of an outage: what is wrong, the cause, what is being done, and what was tried.
 extension ProblemMachine {
@@ -102,11 +102,16 @@ extension ProblemMachine {
     }
 
     /// Names the subject and the harm of the attempt for which a run starts, if they are known.
-    package func headline(of key: Problem.Key, _ sightings: [Problem.Key: Sighting]) -> String? {
+    package func headline(
+        of key: Problem.Key,
+        with others: Set<NodeName>,
+        _ sightings: [Problem.Key: Sighting]
+    ) -> String? {
         guard let problem = self.open[key] else {
             return nil
         }
-        let outages = problem.outageKeys.compactMap { key -> Problem? in
+        let added = others.sorted().map { Problem.Key(node: $0) }.filter { !problem.outageKeys.contains($0) }
+        let outages = (problem.outageKeys + added).compactMap { key -> Problem? in
             var outage = self.open[key]
             if let sighting = sightings[key] {
                 outage?.outage?.see(sighting, at: self.now)

@@ -48,8 +48,10 @@ extension ProblemMachine {
             .filter { !isExcused && !$0.nodes.contains(node.name) && since <= $0.since + Self.groupingWindow }
             .sorted { $0.key.text < $1.key.text }
         // The probes find the nodes of one outage one after another, however long that takes for all of them.
+        // Two nodes that fail within one interval are found at most two intervals apart.
+        let gap = self.settings.interval * 2
         let sibling = self.latestFailure.flatMap { self.open[$0] }.flatMap {
-            !isExcused && $0.outage?.isExcused == false && since <= $0.since + self.settings.interval ? $0 : nil
+            !isExcused && $0.outage?.isExcused == false && since <= $0.since + gap ? $0 : nil
         }
         if let first = attempts.first, !first.isReported, !self.isEscalating(first.incident) {
             self.currentIncident(of: Problem.Key(.node, ""), orElse: first.incident)

@@ -58,6 +58,8 @@ package struct ProblemMachine: Hashable, Sendable {
     private var latest: [Problem.Key: Incident] = [:]
     /// The node that has failed last without an excuse.
     var latestFailure: Problem.Key?
+    /// The nodes whose outages have closed, for each reported incident that is still open.
+    var recoveredNodes: [String: Set<NodeName>] = [:]
     /// No problem needs a check before this time.
     var wakeAt: Instant?
 

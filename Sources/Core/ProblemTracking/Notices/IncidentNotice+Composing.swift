@@ -82,7 +82,9 @@ extension IncidentNotice {
             self.init(.info, notice.message.replacing("Failed at ", with: "Stopped at ", maxReplacements: 1))
             self.isQuiet = true
         case .reported(let run, let notice) where notice.severity == .critical:
-            self.init(failureOf: run, run.remarks.addingErrors(to: notice.message))
+            let text = run.remarks.addingErrors(to: notice.message)
+            let hasCommand = run.isManual || text.contains("selfheal ")
+            self.init(failureOf: run, hasCommand ? text : "\(text)\n\(run.binding.run.showCommand)")
             self.isQuiet = run.remarks.concernsOnlyItsStarter
         case .reported(let run, let notice):
             self.init(notice.severity, notice.message)

@@ -194,6 +194,9 @@ package struct RunRemarks: Hashable, Sendable {
         self.hasActed && !(self.wereAllUnsent == true && self.openChanges.isEmpty)
     }
 
+    /// Like ``hasSentChange``, without the changes that have no result yet and may prove to be unsent.
+    package var hasEndedChange: Bool { self.wereAllUnsent == false }
+
     /// Whether it has undone all of its changes.
     var isRolledBack: Bool {
         self.leftBehind == nil && self.stoppedCleanup == nil && (self.hasUndone || self.statuses.contains(.undone))

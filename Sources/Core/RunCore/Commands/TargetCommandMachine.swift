@@ -341,6 +341,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         act.affectsMachine = step.planned.state.action.affectsMachine
         act.deletedPaths = step.planned.state.action.guess?.paths ?? []
         act.resolvedTargets = context.hasChanged ? [:] : context.resolvedTargets
+        act.stepTargets = context.resolvedTargets[step.state] ?? []
         (act.acceptedDepartures, act.acceptedRisks) = (context.acceptedDepartures, context.acceptedRisks)
         act.subjects = self.target == nil && step.planned.isMutating ? context.subjects : []
         // A node that the run already has out costs nothing more.

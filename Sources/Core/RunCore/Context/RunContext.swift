@@ -57,7 +57,7 @@ struct RunContext: Hashable, Sendable {
     var thirdRulesState: CopyOnWriteBox<ThirdRules.State>?
     /// Whether a change may have reached its target.
     var hasChanged = false
-    /// The targets and the loops' nodes as their steps resolved them; only recorded until the first change.
+    /// The targets and the loops' nodes as their steps have last resolved them.
     private(set) var resolvedTargets: [StateID: [NodeName]] = [:]
     /// The nodes that an operator lets the run change although they have left the inventory.
     var acceptedDepartures: Set<NodeName> = []
@@ -135,7 +135,7 @@ struct RunContext: Hashable, Sendable {
     }
 
     mutating func record(targets: @autoclosure () -> [NodeName], of step: StateID) {
-        if !self.hasChanged, !self.isTerse {
+        if !self.isTerse {
             self.resolvedTargets[step] = targets().filter { !$0.isPlaceholder }
         }
     }

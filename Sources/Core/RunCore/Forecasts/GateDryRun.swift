@@ -140,8 +140,8 @@ package struct GateDryRun: Sendable {
         let conditions = self.machine.conditions(of: act.step)
         var planned: PlannedStep?
         self.machine.eachStep { planned = $0.key == act.step ? $0.planned : planned }
-        // A conditional step of `finally` or `on_failure` usually reverses the expected ones.
-        guard let planned, conditions.isEmpty || !act.step.isFailureHandling || !self.hasMainChange,
+        // A conditional step of `finally` or `on_failure` usually reverses the expected ones, or those behind a gate.
+        guard let planned, conditions.isEmpty || !act.step.isFailureHandling || !self.hasMainChange && !self.mayAsk,
             !self.possibleGates.contains(where: { conditions.starts(with: $0) }),
             !self.mayAsk || self.permitted?.contains(planned.id) != false
         else {

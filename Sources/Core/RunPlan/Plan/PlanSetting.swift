@@ -9,6 +9,8 @@ package struct PlanSetting: Hashable, Sendable, Codable {
     package var kind: PlanParameter.Kind
     package var value: Fact
     package var description: String?
+    /// Whether an expression takes its value as a time zone; `nil` means `false`.
+    package var isZone: Bool?
 
     package init(name: String, kind: PlanParameter.Kind, value: Fact, description: String?) {
         self.name = name
@@ -22,6 +24,7 @@ package struct PlanSetting: Hashable, Sendable, Codable {
         case kind = "kind"
         case value = "value"
         case description = "description"
+        case isZone = "isZone"
     }
 }
 
@@ -83,6 +86,7 @@ extension Plan {
             values[setting.name] = setting.value.text
         }
         _ = self.settle(values)
+        _ = self.addZonesOfSettings { name in other.zones?.first { $0.name == name } }
     }
 
     private static func settle(

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import CELExpressions
+import RunVocabulary
 
 /// The offsets of a time zone as they were known when the plan was compiled, so that every replay sees the same ones.
 package struct PlanZone: Hashable, Sendable, Codable {
@@ -36,5 +37,22 @@ extension CELHostFunctions {
             return self
         }
         return self.with { name, seconds in zones.first { $0.name == name }?.offset(at: seconds) }
+    }
+}
+
+extension Plan {
+    /// Adds the zones that its settings now name, and returns the settings whose zones cannot be loaded.
+    package mutating func addZonesOfSettings(loading load: (String) -> PlanZone?) -> [PlanSetting] {
+        var unknown: [PlanSetting] = []
+        for (_, setting) in self.allSettings where setting.isZone == true {
+            let (name, known) = (setting.value.text, self.zones ?? [])
+            guard CELExpression.needsRules(zone: name), !known.contains(where: { $0.name == name }) else { continue }
+            if let zone = load(name) {
+                self.zones = (known + [zone]).sorted { $0.name < $1.name }
+            } else if !unknown.contains(where: { $0.name == setting.name }) {
+                unknown.append(setting)
+            }
+        }
+        return unknown
     }
 }

@@ -37,6 +37,11 @@ extension RunbookCompiler {
     mutating func addZones(to plan: inout Plan) {
         for (zone, span) in self.zoneArguments {
             let (names, areAll) = plan.names(of: zone)
+            if case .field("settings", let name) = zone,
+                let index = plan.settings?.firstIndex(where: { $0.name == name })
+            {
+                plan.settings?[index].isZone = true
+            }
             for name in names where CELExpression.needsRules(zone: name) && self.zones[name] == nil {
                 self.zones[name] = self.loader.zone(named: name)
                 if !self.loader.knowsZone(name) {
@@ -55,7 +60,8 @@ extension RunbookCompiler {
                 )
             }
         }
-        plan.zones = self.zones.isEmpty ? nil : self.zones.values.sorted { $0.name < $1.name }
+        let hasZones = !self.zones.isEmpty || plan.allSettings.contains { $0.setting.isZone == true }
+        plan.zones = !hasZones ? nil : self.zones.values.sorted { $0.name < $1.name }
     }
 }
 

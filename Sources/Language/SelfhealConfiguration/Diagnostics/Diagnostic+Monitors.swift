@@ -74,7 +74,7 @@ extension Diagnostic {
         )
     }
 
-    package static func unknownWindowZone(_ name: String, at span: SourceSpan) -> Self {
+    package static func unknownConfiguredZone(_ name: String, at span: SourceSpan) -> Self {
         Self(
             code: Code(575),
             severity: .error,

@@ -87,7 +87,12 @@ package struct Candidate: Sendable {
     }
 
     private func follow(onEnd: @escaping @Sendable (Lease.End) -> Void) async throws -> Lease {
-        self.pages.resolve(.start, "The daemon has started.")
+        // A follower can still fail its checks against the store.
+        let started = Task {
+            try await Task.sleep(for: DirectPages.stableTime.duration, clock: .continuous)
+            self.pages.resolve(.start, "The daemon has started.")
+        }
+        defer { started.cancel() }
         let election = self.election
         let follower = Follower(configuration: self.configuration, view: { election.view }, logger: self.logger)
         let own = election.view.own

@@ -11,7 +11,6 @@ import WatchSettings
 /// Handles a store that fails or hangs, in which case the daemon could monitor but never act.
 extension Daemon {
     private static let stallCheckInterval = Milliseconds(500)
-    private static let stableTime = Milliseconds.seconds(20)
 
     /// The reason that the store counts as hung, or `nil`.
     var stallProblem: String? {
@@ -51,7 +50,8 @@ extension Daemon {
 
     /// Resolves the page of an earlier exit once this daemon has kept running, so that a crash loop pages once.
     func resolveEarlierExit() async {
-        if await self.dependencies.healthClock.sleep(for: Self.stableTime), self.engine.storeFailure == nil {
+        let hasKeptRunning = (try? await Task.sleep(for: DirectPages.stableTime.duration, clock: .continuous)) != nil
+        if hasKeptRunning, self.engine.storeFailure == nil {
             self.pages.resolve(.exit, "The daemon has restarted.")
         }
     }

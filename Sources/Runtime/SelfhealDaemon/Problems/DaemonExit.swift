@@ -13,8 +13,9 @@ package struct DaemonExit: Sendable {
     let instance: String?
     /// The process that ends, which may still hold the store.
     package var process: Int32 = getpid()
+    package var isCrash = false
     /// The command that shows more.
-    package var command = "selfheal doctor"
+    package var command = "journalctl -u selfheal"
 
     package init(because reason: String, hasStarted: Bool, instance: String? = nil) {
         (self.reason, self.hasStarted, self.instance) = (reason, hasStarted, instance)

@@ -1,7 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Glibc
+import Leadership
 import Logging
 import Monitoring
 import ProblemTracking
@@ -15,7 +17,7 @@ import WatchSettings
 
 /// Sends the pages that cannot go through the store, because it fails or this instance is not the leader.
 ///
-/// A ``LocalMarker`` has the deployment and the cause of each open page, so that the next process can resolve it.
+/// A ``LocalMarker`` has the ``PageRecord`` of each open page, so that the next process can resolve it.
 final class DirectPages: Sendable {
     enum Kind: String, CaseIterable {
         /// The instance cannot reach the shared store.
@@ -41,6 +43,11 @@ final class DirectPages: Sendable {
     /// The time allowed for notifying operators before the daemon exits.
     static let exitTimeout = Milliseconds.seconds(20)
 
+    /// How long a daemon must run before a page about its start or exit is resolved, so that a loop pages once.
+    static let stableTime = Milliseconds.seconds(20)
+    /// The same after a crash, which may need a hang and the watchdog to recur.
+    private static let stableTimeAfterCrash = Milliseconds.minutes(5)
+
     private let instance: String?
     private let directory: String
     private let configuration: @Sendable () -> SelfhealConfiguration
@@ -52,7 +59,9 @@ final class DirectPages: Sendable {
         let directory = configuration().storeDirectory
         (self.instance, self.directory, self.configuration, self.logger) = (instance, directory, configuration, logger)
         _ = Deployment.name(of: configuration())
-        let keys = Kind.allCases.map { ($0, Self.marker(of: $0, in: directory).value?.deployment) }
+        let keys = Kind.allCases.map {
+            ($0, Self.marker(of: $0, in: directory).value.map(PageRecord.init(text:))?.deployment)
+        }
         self.state = Mutex(State(keys: Dictionary(uniqueKeysWithValues: keys).compactMapValues { $0 }))
     }
 
@@ -79,8 +88,18 @@ final class DirectPages: Sendable {
             state.open.remove(kind)
             return state.keys.removeValue(forKey: kind)
         }
-        if let deployment {
-            self.send(self.notice(kind, text, severity: .info), as: kind, resolving: deployment)
+        guard let deployment else {
+            return
+        }
+        let (notice, marker) = (self.notice(kind, text, severity: .info), Self.marker(of: kind, in: self.directory))
+        guard kind == .exit, marker.value.map(PageRecord.init(text:))?.isCrash == true else {
+            return self.send(notice, as: kind, resolving: deployment)
+        }
+        _ = Task {
+            try await Task.sleep(for: Self.stableTimeAfterCrash.duration, clock: .continuous)
+            if marker.value != nil {
+                self.send(notice, as: kind, resolving: deployment)
+            }
         }
     }
 
@@ -95,27 +114,53 @@ final class DirectPages: Sendable {
         }
         let kind: Kind = exit.hasStarted ? .exit : .start
         let marker = self.marker(of: kind, in: configuration.storeDirectory)
-        let (deployment, earlier) = (Deployment.name(of: configuration), marker.value)
-        // Process ids, times and counts differ between the exits of one cause.
-        let cause = ContentDigest(of: Array(exit.reason.filter { !$0.isNumber }.utf8)).hexadecimal.prefix(8)
-        guard earlier?.hasSuffix(" \(cause)") != true else {
+        let earlier = marker.value.map(PageRecord.init(text:))
+        var record = PageRecord(of: exit, deployment: Deployment.name(of: configuration))
+        let due = earlier?.cause == record.cause ? channels.filter((earlier?.missedChannels ?? []).contains) : channels
+        guard !due.isEmpty else {
             return []
         }
+        // The process that reports a crash has to find the instance's name.
+        let own = configuration.storePostgres.flatMap { _ in try? InstanceIdentity(daemonOf: configuration, version: "")
+        }
+        let instance = exit.instance ?? own?.instance.id
+        let replaced = earlier.flatMap { $0.deployment == record.deployment ? nil : $0.deployment }
         let delivery = Task {
-            if let opener = earlier?.deployment, opener != deployment {
-                let notice = self.notice(kind, of: exit.instance, "A new page replaces it.", .info)
-                _ = await configuration.sendDirectly(notice, on: channels, isResolution: true, under: opener.keyName)
+            if let replaced {
+                let notice = self.notice(kind, of: instance, "A new page replaces it.", .info)
+                _ = await configuration.sendDirectly(notice, on: channels, isResolution: true, under: replaced.keyName)
             }
-            let notice = self.notice(kind, of: exit.instance, exit.text, .critical)
-            return await configuration.sendDirectly(notice, on: channels, isResolution: false)
+            let notice = self.notice(kind, of: instance, exit.text, .critical)
+            return await self.failures(sending: notice, on: replaced == nil ? due : channels, configuration)
         }
         let failures = await self.finish(delivery)
         if failures.count < channels.count {
             try? NewFile.createDirectory(TextFile.directory(of: configuration.storeDirectory))
             mkdir(configuration.storeDirectory, 0o700)
-            marker.set("\(deployment) \(cause)")
+            record.missedChannels = failures.keys.sorted()
+            marker.set(record.text)
         }
-        return failures
+        return failures.values.sorted()
+    }
+
+    /// Sends a page, and returns the failure of each channel that has missed it.
+    private static func failures(
+        sending notice: IncidentNotice,
+        on channels: [String],
+        _ configuration: SelfhealConfiguration
+    ) async -> [String: String] {
+        await withTaskGroup(of: (String, String?).self) { group in
+            for name in channels {
+                group.addTask {
+                    (name, await configuration.sendDirectly(notice, on: [name], isResolution: false).first)
+                }
+            }
+            var failures: [String: String] = [:]
+            for await (name, failure) in group {
+                failures[name] = failure
+            }
+            return failures
+        }
     }
 
     /// Waits for a delivery, and cancels it after ``exitTimeout``.
@@ -173,7 +218,5 @@ final class DirectPages: Sendable {
 }
 
 extension String {
-    /// The first word of a page's marker, which is empty if an earlier version has left it.
-    fileprivate var deployment: String { String(self.prefix { $0 != " " }) }
     fileprivate var keyName: String? { self.isEmpty ? nil : self }
 }

@@ -49,7 +49,12 @@ final class InputReader: Sendable {
         RunbookFile.load(path) { self.read($0, mayBePipe: $0 == path) }
     }
 
-    func configuration(from loader: ConfigurationLoader, isForPaging: Bool = false) -> LoadedConfiguration? {
+    /// Loads the configuration, with `mainText` in place of its main file if that is given.
+    func configuration(
+        from loader: ConfigurationLoader,
+        isForPaging: Bool = false,
+        mainText: String? = nil
+    ) -> LoadedConfiguration? {
         var loader = loader
         loader.sources.read = { self.read($0).mapError { .init(reason: $0.reason, isMissing: $0.isMissing) } }
         loader.sources.list = { [list = loader.sources.list] (path) throws(ConfigurationSources.Unreadable) in
@@ -78,8 +83,8 @@ final class InputReader: Sendable {
             }
             return result ?? .failure(.init(reason: "it has not been read"))
         }
-        return loader.load(leavingOutIncompleteChannels: isForPaging, needsCurrentNodes: !isForPaging) {
-            self.read($0, mayBePipe: true)
+        return loader.load(leavingOutIncompleteChannels: isForPaging, needsCurrentNodes: !isForPaging) { path in
+            mainText.map { .success(Array($0.utf8)) } ?? self.read(path, mayBePipe: true)
         }
     }
 }

@@ -12,6 +12,7 @@ import RunVocabulary
 import RunbookSource
 package import SelfhealConfiguration
 import Synchronization
+import WatchSettings
 
 /// The daemon's input files: the configuration and the runbooks that it may start.
 package final class ServiceFiles: ReloadSource {
@@ -321,8 +322,19 @@ package final class ServiceFiles: ReloadSource {
             discovery: self.loader.discovery
         ) { _ in }
         let reader = failure.map { InputReader(replaying: $0.inputs) } ?? InputReader { _ in }
-        let loaded = reader.configuration(from: loader, isForPaging: true)
-        return loaded?.configuration ?? loaded?.partial
+        func usable(_ loaded: LoadedConfiguration?) -> SelfhealConfiguration? {
+            (loaded?.configuration ?? loaded?.partial).flatMap { $0.watch.channels.isEmpty ? nil : $0 }
+        }
+        let whole = reader.configuration(from: loader, isForPaging: true)
+        guard whole?.configuration == nil, usable(whole) == nil else {
+            return usable(whole)
+        }
+        // A mistake in the YAML hides the whole file, so each section is left out in turn.
+        for rest in reader.inputs.files[loader.path]?.withoutEachSection ?? [] {
+            let loaded = InputReader { _ in }.configuration(from: loader, isForPaging: true, mainText: rest)
+            if let configuration = usable(loaded) { return configuration }
+        }
+        return nil
     }
 
     private func remember(_ loaded: LoadedConfiguration, _ configuration: SelfhealConfiguration) {
@@ -350,6 +362,17 @@ package final class ServiceFiles: ReloadSource {
     private func report(_ diagnostics: [Diagnostic], in files: [SourceFile]) {
         if !diagnostics.isEmpty {
             self.loader.report(DiagnosticRenderer(files: files).render(diagnostics))
+        }
+    }
+}
+
+extension String {
+    /// A YAML text once without each of its top-level keys.
+    fileprivate var withoutEachSection: [String] {
+        let lines = self.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        let starts = lines.indices.filter { lines[$0].first?.isLetter == true }
+        return zip(starts, starts.dropFirst() + [lines.count]).map {
+            (lines[..<$0] + lines[$1...]).joined(separator: "\n")
         }
     }
 }

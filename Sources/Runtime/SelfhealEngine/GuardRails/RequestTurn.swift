@@ -120,7 +120,9 @@ extension Engine {
     package func restart(of run: RunID, as id: () -> RunID) async -> (binding: RunBinding, source: String)? {
         guard let reason = try? await self.store.value(for: StateKeys.restart(ofRun: run.text)),
             let row = try? await self.store.run(run.text), row.summary.outcome == RunOutcome.cancelled.rawValue,
-            let binding = try? await self.store.binding(of: run)
+            let binding = try? await self.store.binding(of: run), let events = try? await self.store.events(of: run),
+            // An operator's cancel also ends the request.
+            !events.contains(where: { if case .cancelRequested = $0 { true } else { false } })
         else {
             return nil
         }

@@ -28,7 +28,7 @@ package struct LocalMarker: Sendable {
     /// `nil` if there is no marker, and empty for the plain file of version 0.4.0 and earlier.
     package var value: String? {
         for path in (self.hasSpareDirectory ? [self.sparePath] : []) + [self.path] {
-            var bytes = [CChar](repeating: 0, count: 64)
+            var bytes = [CChar](repeating: 0, count: Int(PATH_MAX))
             let count = readlink(path, &bytes, bytes.count)
             if count >= 0 || errno == EINVAL {
                 return String(decoding: bytes.prefix(max(count, 0)).map { UInt8(bitPattern: $0) }, as: UTF8.self)

@@ -43,6 +43,11 @@ extension SelfhealConfiguration {
                 for name in names {
                     let kind = self.channels.first { $0.name == name }?.kind
                     let state: String? = if isResolution, case .pagerDuty? = kind { paged } else { nil }
+                    var message = message
+                    if case .slackApp? = kind {
+                        // Without a store, the post that a resolution would update is not known.
+                        message.kind = .message
+                    }
                     let row = OutboxRow(message, to: name, origin: .daemon)
                     group.addTask { await Self.send(row, state, through: channels, clock: clock) }
                 }

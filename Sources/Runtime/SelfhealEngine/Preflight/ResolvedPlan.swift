@@ -29,6 +29,11 @@ package struct ResolvedPlan: Sendable {
                 diagnostics.append(.badSettingValue(setting, mismatch.setting.kind, runbook: mismatch.runbook))
             }
         }
+        for unknown in settled.addZonesOfSettings(loading: SystemZones.zone) {
+            if let setting = given.last(where: { $0.name.value == unknown.name }) {
+                diagnostics.append(.unknownConfiguredZone(setting.value.value, at: setting.value.span))
+            }
+        }
         // Other runbooks have other settings, so an unknown name is a typo only if it resembles one that has no value
         // yet.
         let declared = plan.allSettings.map(\.setting.name)

@@ -14,8 +14,11 @@ extension FailoverSite {
 
     /// Returns the fields of the probe with `purpose: writes`.
     func writes(to cluster: String) async -> [String: Fact] {
-        func facts(_ topics: Set<String>, _ remark: String) -> [String: Fact] {
-            ["written_topics": .strings(topics.sorted().map(\.printable)), "writes": .string(remark)]
+        func facts(_ topics: Set<String>, _ remark: String, isUnknown: Bool = false) -> [String: Fact] {
+            [
+                "written_topics": .strings(topics.sorted().map(\.printable)), "writes": .string(remark),
+                "writes_unknown": .bool(isUnknown),
+            ]
         }
         guard self.context.measuresFences, let brokers = try? self.brokers(of: cluster).map(\.name) else {
             return facts([], "")
@@ -33,7 +36,14 @@ extension FailoverSite {
                 topics.isEmpty ? "It took no write in \(span)" : "These topics still grow: \(topics.shortList)"
             )
         } catch {
-            return facts([], "Its writes were not measured: \((error as? FailoverProblem)?.message ?? "\(error)")")
+            let problem = error as? FailoverProblem
+            let isUnreachable =
+                if case .connection? = (problem?.cause ?? error as? KafkaProblem)?.reason { true } else { false }
+            return facts(
+                [],
+                "Its writes were not measured: \(problem?.message ?? "\(error)")",
+                isUnknown: !isUnreachable
+            )
         }
     }
 

@@ -77,16 +77,24 @@ extension Rules {
             return self.limit(of: command).named(isJob ? Self.jobName : self.name)
         }
 
-        /// Returns the reason to refuse the first change of a run that would be stopped halfway.
+        /// Returns the reason to refuse the first change of a run or of a step that would be stopped halfway.
         private func certainExcess(of command: PendingCommand, _ limits: BlastRadiusLimits) -> String? {
-            let run = command.run
-            guard !run.hasActed, run.changed.isEmpty, limits.perRun != nil || limits.perDomain != nil else {
+            let (run, act, binding) = (command.run, command.act, command.run.holdRules.binding)
+            guard limits.perRun != nil || limits.perDomain != nil else {
                 return nil
             }
-            let act = command.act
-            let changes = CertainChanges(of: run.holdRules.binding, from: act.step, resolved: act.resolvedTargets)
-                .changes
-            let targets = Set(changes.filter { command.entry.applies(to: run.applicant(for: $0.effect)) }.map(\.node))
+            // A retry leaves out what the earlier run has done.
+            var targets = Set(binding.retry == nil ? act.stepTargets : []).subtracting(binding.leftOut ?? [])
+            if !run.hasActed, run.changed.isEmpty {
+                let changes = CertainChanges(of: binding, from: act.step, resolved: act.resolvedTargets).changes
+                targets.formUnion(
+                    changes.filter { command.entry.applies(to: run.applicant(for: $0.effect)) }.map(\.node)
+                )
+            }
+            guard case let changed = command.changedTargets, !targets.isSubset(of: changed) else {
+                return nil
+            }
+            targets.formUnion(changed)
             for cluster in Dictionary(grouping: targets.sorted(), by: { run.inventory[$0]?.cluster }).values {
                 if let excess = limits.excess(of: cluster, in: run.inventory) {
                     return excess

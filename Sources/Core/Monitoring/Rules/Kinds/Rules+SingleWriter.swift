@@ -24,7 +24,7 @@ extension Rules {
             let cluster = redirection.cluster
             let harm =
                 switch redirection.kind {
-                case .opens: "Opening \(cluster) can let both clusters take writes, which cannot be merged"
+                case .opens, .opensBoth: "Opening \(cluster) can let both clusters take writes, which cannot be merged"
                 case .pointsClients: "Clients that are pointed at \(cluster) can write records that no consumer reads"
                 case .startsMirror:
                     "The mirror into \(cluster) can append old records after new ones, or copy in a loop"
@@ -42,6 +42,8 @@ extension Rules {
             case .ownMove: return nil
             case .otherMove(let holder): return "\(holder) holds the failover lock, and may be moving the clients"
             case .unreadable: return "the coordinator cannot be read, so the active cluster is unknown"
+            // Before the first move, no fence is in place.
+            case .settled(nil) where redirection.kind == .opensBoth: return nil
             case .settled(let name):
                 let active = name.map { pair.member(named: $0) ?? $0 } ?? pair.primary
                 let isAgainst = (redirection.cluster == active) == (redirection.kind == .startsMirror)

@@ -24,7 +24,7 @@ extension ProbeDescriptor {
             ProbeArgument(
                 "purpose",
                 .choice(["failover", "failback", "addresses", "writes"]),
-                "the kind of move; addresses reads only source_addresses and target_servers, and writes only written_topics and writes",
+                "the kind of move; addresses reads only source_addresses and target_servers, and writes only written_topics, writes and writes_unknown",
                 default: "failover"
             ),
             ProbeArgument("approved_loss", .text, "the allowance of an earlier result, for covered"),
@@ -61,6 +61,7 @@ extension ProbeDescriptor {
                 "The topics of the source to which clients wrote within 10 seconds. A move does not measure them."
             ),
             ProbeField("writes", .string, "The result of that measurement, in words; empty if there was none."),
+            ProbeField("writes_unknown", .bool, "Whether that measurement failed although the source answers."),
             ProbeField("source_passive", .bool, "Whether the lock is free, and another cluster is recorded as active."),
             ProbeField(
                 "mirror_silent",
@@ -140,7 +141,7 @@ extension ProbeDescriptor {
             "target_addresses": .strings(["target:9092"]), "target_servers": .string("target:9092"),
             "source_passive": .bool(false), "mirror_silent": .bool(false), "findings": .string(""),
             "skips": .strings([]), "situation": .string("is serving"), "skip_allowance": .string(""),
-            "written_topics": .strings([]), "writes": .string(""),
+            "written_topics": .strings([]), "writes": .string(""), "writes_unknown": .bool(false),
             "skips_covered": .bool(true), "client_risks": .string("Risk: Consumers may read some records twice."),
         ]
         let risk = Fact.strings(["A group has no checkpoint."])
