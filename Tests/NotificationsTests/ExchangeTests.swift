@@ -142,7 +142,10 @@ import Testing
     func `a token is kept, and replaced when the server rejects it`(secret: String) async throws {
         let log = Log()
         let (server, tokens) = (try Self.mailServer(offering: "LOGIN XOAUTH2", log), try Self.tokenServer(log))
-        defer { [server, tokens].forEach { $0.stop() } }
+        defer {
+            server.stop()
+            tokens.stop()
+        }
         var settings = Self.settings(server)
         settings.oauth = .init(
             user: "ada@example.com",
