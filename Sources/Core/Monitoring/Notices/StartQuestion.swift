@@ -27,14 +27,17 @@ struct StartQuestion {
         let need = self.objection.map { "Approval is needed because \($0)." }
         let isRisk = self.objection.map(ProblemPhrase.dataRisk.begins) == true
         let isStated = isRisk || self.objection.map { self.situation.contains($0) } == true
-        let action = [isStated ? nil : need, "Start '\(self.runbook)'?"].compactMap { $0 }.joined(separator: " ")
+        let question = "Start '\(self.runbook)'?"
+        let action = [isStated ? nil : need, question].compactMap { $0 }.joined(separator: " ")
         guard !isRisk else {
             // The gravest risk comes first.
             return Briefing(risk: need, action: Briefing(self.situation, action: action).line).line
         }
         let room = Self.wordLimit - "\(self.situation) \(action)".split(separator: " ").count
         let cause = self.cause(within: isStated || need == nil ? room : max(room, Self.reservedForCause))
-        return Briefing(self.situation, error: cause, action: action).line
+        // An SMS is cut at its end, so a long reason follows the question.
+        let ordered = room < 0 && !isStated ? [question, need].compactMap { $0 }.joined(separator: " ") : action
+        return Briefing(self.situation, error: cause, action: ordered).line
     }
 
     /// Shortens the cause in the middle, because it begins with its node and ends with the log's error.
