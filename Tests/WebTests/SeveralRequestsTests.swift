@@ -119,9 +119,15 @@ import Testing
         defer { shop.server.stop() }
         let first = try await shop.site.serve()
         defer { first.signal(SIGKILL) }
-        let run = try await shop.start("1.0", as: try await shop.site.token(for: "oli")).run
-        try #require(try await shop.site.project.run("cancel", run).status == 0)
-        try await first.writes("run \(run) ended as cancelled")
+        let (starter, approver) = (try await shop.site.token(for: "oli"), try await shop.site.token(for: "lin"))
+        let (run, newer) = (try await shop.start("1.0", as: starter).run, try await shop.start("2.0", as: starter).run)
+        try await shop.approve(newer, as: approver)
+        try await first.writes("run \(newer) ended as succeeded")
+        try await shop.approve(run, as: approver)
+        try await first.writes("started, requested by oli", times: 3)
+        let successor = String(try #require(first.output.matches(of: /run (\S+) of 'greet' started/).last?.1))
+        try #require(try await shop.site.project.run("cancel", successor).status == 0)
+        try await first.writes("run \(successor) ended as cancelled")
         first.signal(SIGKILL)
         _ = try await first.end()
         // No signal can be timed between the two writes, so the test leaves what the daemon would have.

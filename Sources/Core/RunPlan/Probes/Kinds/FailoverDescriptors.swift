@@ -161,7 +161,7 @@ extension ProbeDescriptor {
             healthy.merging(lost) { $1 }.merging(["source_port_open": .bool(true)]) { $1 },
             healthy.merging(["first_move": .bool(true), "mirrored": .bool(true)]) { $1 },
             healthy.merging(lost) { $1 }.merging(["mirror_silent": .bool(true)]) { $1 },
-            healthy.merging(["source_passive": .bool(true)]) { $1 },
+            healthy.merging(["source_passive": .bool(true), "writes_unknown": .bool(true)]) { $1 },
             healthy.merging(["skips_covered": .bool(false)]) { $1 },
         ]
     }
