@@ -131,7 +131,7 @@ import Testing
         first.signal(SIGKILL)
         _ = try await first.end()
         // No signal can be timed between the two writes, so the test leaves what the daemon would have.
-        let mark = "INSERT INTO setting VALUES ('receipts of \(run) at (restart)', 'web1 has changed')"
+        let mark = "REPLACE INTO setting VALUES ('receipts of \(run) at (restart)', 'web1 has changed')"
         let script =
             "import sqlite3, sys; store = sqlite3.connect(sys.argv[1]); store.execute(sys.argv[2]); store.commit()"
         let database = "\(shop.site.project.directory)/.selfheal/selfheal.db"
