@@ -49,7 +49,10 @@ cases:
 
   - case: nor is one that answers and cannot be measured
     parameters: { action: fence }
-    answers: [{ failover: east, writes_unknown: true, writes: "Its writes were not measured: the login failed" }]
+    table:
+      - row: its login fails
+        answers: [{ failover: east, writes_unknown: true, writes: "Its writes were not measured: the login failed" }]
+      - { row: the measurement does not end, answers: [{ failover: east, silent: true }] }
     expect: { outcome: failed, reason: "east may take writes although its fence is in place" }
 
   - case: the brokers that answer are fenced too

@@ -54,10 +54,11 @@ define:
   found: steps.find_listeners.results[0]
   own_brokers: kafka_brokers.filter(n, settings.fence_brokers)
   lost_brokers: "steps.reach_brokers.succeeded ? steps.reach_brokers.results.filter(r, r.problem != '').map(r, r.target.name) : []"
-  is_measured: steps.measure_writes.succeeded && steps.measure_writes.results[0].problem == ''
-  writes: "is_measured ? steps.measure_writes.results[0].writes : ''"
-  is_unknown: is_measured && steps.measure_writes.results[0].writes_unknown
-  is_written: is_measured && size(steps.measure_writes.results[0].written_topics) > 0
+  measured: steps.measure_writes.results[0]
+  is_measured: steps.measure_writes.succeeded && measured.problem == ''
+  writes: "is_measured ? measured.writes : steps.measure_writes.succeeded ? 'Its writes were not measured: ' + measured.problem : ''"
+  is_unknown: steps.measure_writes.succeeded && (!is_measured || measured.writes_unknown)
+  is_written: is_measured && size(measured.written_topics) > 0
 
 steps:
   - id: find_listeners

@@ -127,6 +127,14 @@ import WatchSettings
         #expect(try Run(on: Self.cluster(.stopped, staleIn: ["pay", "users"]), approving: shown).sent == 0)
     }
 
+    @Test func `consent does not depend on the words of a risk`() throws {
+        let cluster = Self.cluster(.stopped, staleIn: ["pay"])
+        let risk = try #require(cluster.findings["b0"]?.risks.first)
+        let reworded = DataRisk(.staleReplica, to: ["pay-0"], because: "in other words. And; others")
+        #expect(try Run(on: cluster, approving: reworded.text).sent == 1)
+        #expect(try Run(on: cluster, approving: risk.text.replacing(risk.id.text, with: "00000000")).sent == 0)
+    }
+
     @Test func `an author's words accept no risk, even if they equal the finding`() throws {
         let cluster = Self.cluster(.stopped, staleIn: ["pay"])
         let words = try #require(cluster.findings["b0"]?.objection)

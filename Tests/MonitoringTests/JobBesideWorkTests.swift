@@ -135,29 +135,6 @@ import WatchSettings
         #expect(watching.launches.map { $0.parameters["n"]?.text } == ["1", "1", "2", "3"])
     }
 
-    @Test(arguments: [
-        ("- ALL", 3), ("- { for_each: { as: n, in: all }, steps: [EACH] }", 3),
-        ("- ONE\n- { call: { runbook: inner } }", 3),
-        ("- ONE\n- { ensure: size(run.id) > 1 }\n- ALL", 3), ("- ONE\n- { if: size(run.id) > 1, then: [ALL] }", 1),
-        ("- ONE\n- { when: size(run.id) > 1, run: { targets: all, command: [b], effect: changes } }", 1),
-        ("- { for_each: { as: n, in: all }, steps: [EACH, { if: size(run.id) > 1, then: [STOP] }] }", 0),
-        ("- ONE\n- { probe: { targets: all, tcp: { port: app } }, if_failed: [STOP] }\n- ALL", 1),
-    ])
-    func `only the changes that no path avoids are certain`(steps: String, count: Int) throws {
-        func change(_ targets: String) -> String { "{ run: { targets: \(targets), command: [a], effect: changes } }" }
-        let head = "targets: { all: { role: node }, one: { nodes: [n1] } }\nsteps:\n"
-        let text = steps.replacing("ALL", with: change("all")).replacing("ONE", with: change("one"))
-            .replacing("EACH", with: change("n")).replacing("STOP", with: "{ finish: { outcome: succeeded } }")
-        let plan = try PlanFixture.plan(
-            "runbook: work\n\(head)\(text)",
-            calling: ["inner.yaml": "runbook: inner\n\(head)- \(change("all"))"]
-        )
-        let inventory = MonitorFixture.inventory(nodes: 3)
-        let binding = RunBinding(run: "r1", plan: plan, parameters: [:], inventory: inventory, requestedBy: "ada")
-        let certain = CertainChanges(of: binding, from: StepKey(plan[Plan.main].states[0].step.text))
-        #expect(Set(certain.changes.map(\.node)).count == count)
-    }
-
     @Test func `twenty different requests may wait, and an identical one may not`() throws {
         var watching = MonitorFixture([])
         for (index, account) in ([1, 1] + Array(2...21)).enumerated() {

@@ -62,6 +62,18 @@ import WatchSettings
         #expect(Set(watching.notices.compactMap { $0.escalation?.worsening }).count <= 1)
     }
 
+    @Test func `a role that is found lost node by node has one alert`() {
+        var watching = MonitorFixture([], nodes: 500)
+        for number in 1...500 {
+            watching.answer(Self.down, from: "n\(number)")
+            watching.wait(number.isMultiple(of: 25) ? .seconds(8) : .zero)
+        }
+        watching.wait(.minutes(2))
+        #expect(watching.notices.last?.message.contains("Lost service") == true)
+        #expect(Set(watching.notices.map(\.incident)).count == 1)
+        #expect(watching.notices.allSatisfy { $0.escalation?.worsening == nil })
+    }
+
     @Test func `status asks for an operator only until the node serves again`() {
         var watching = MonitorFixture([], down: ["n1"])
         watching.wait(.minutes(3))

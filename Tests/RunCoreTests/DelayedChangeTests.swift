@@ -99,6 +99,48 @@ import Testing
         }
     }
 
+    @Test(arguments: ["  - pause: 5m\n", dump], [true, false])
+    func `after a change, a guard over a probe counts again in any delay`(delay: String, isOwnWork: Bool) throws {
+        let second = Self.install.replacing("id: install", with: "id: again")
+        var run = try Self.started(Self.probe + Self.probed + Self.install + delay + second)
+        try run.probed(Self.exit(0))
+        try run.execute()
+        let read = delay == Self.dump ? try run.begin() : nil
+        try run.clock(after: .seconds(1))
+        try run.probed(Self.exit(isOwnWork ? 1 : 0))
+        try run.clock(after: .minutes(5))
+        if let read {
+            try run.ended(read, .exited(status: 0))
+        }
+        #expect(run.openLines.contains("act install on web1") == isOwnWork)
+        if !isOwnWork {
+            #expect(try run.probed(Self.exit(1)).isEmpty && run.machine.pause?.text.contains("now fails") == true)
+        }
+    }
+
+    @Test(arguments: [0, 1])
+    func `an outage during a change excuses no guard`(status: Int64) throws {
+        let second = Self.install.replacing("id: install", with: "id: again")
+        var run = try Self.started(Self.probe + Self.probed + Self.install + second)
+        try run.probed(Self.exit(0))
+        let act = try run.begin()
+        try run.restart(after: .minutes(5))
+        try run.ended(act, .exited(status: 0))
+        #expect(try run.probed(Self.exit(status)) == (status == 0 ? ["act install on web1"] : []))
+        #expect((run.machine.pause != nil) == (status != 0))
+    }
+
+    @Test func `a takedown does not wait for the slow probe of a guard that it would not check`() throws {
+        let stop = Self.stop.replacing("targets: first", with: "targets: 'web[2]'")
+        var run = try Self.started(Self.probe + Self.probed + Self.install + "  - pause: 2s\n" + stop)
+        try run.probed(Self.exit(0))
+        try run.work()
+        try run.clock(after: .seconds(1))
+        #expect(run.openLines.count == 1 && run.openLines[0].hasPrefix("probe"))
+        try run.clock(after: .seconds(1))
+        #expect(try run.look() == ["act stop web on web3"])
+    }
+
     @Test func `a change between a probe and its guard does not end the guard`() throws {
         let second = Self.install.replacing("id: install", with: "id: again")
         var run = try Self.started(Self.probe + Self.install + Self.probed + Self.gate + second)

@@ -36,9 +36,7 @@ private typealias Steps = FleetSteps
     @Test(arguments: [Steps.approval, "{ pause: 3m }"])
     func `a guard outlives the restart of other nodes`(delay: String) throws {
         let others = "{ title: The others serve, ensure: '[web[1], web[2]].all(n, n.serving)' }"
-        for guardStep in [others]
-            + (delay == Steps.approval ? ["{ title: All serve, ensure: 'web.all(n, n.serving)' }"] : [])
-        {
+        for guardStep in [others, "{ title: All serve, ensure: 'web.all(n, n.serving)' }"] {
             let steps = [
                 guardStep.replacing("[web[1], web[2]]", with: "rest"), Steps.step(Steps.restart, on: Steps.first),
                 delay, Steps.step(Steps.restart, on: Steps.second),

@@ -61,7 +61,9 @@ import Testing
     /// Returns the sentence about a risk, which is empty without a reason.
     private static func risk(_ reason: String?) -> CELValue {
         guard let reason else { return .string("") }
-        return .string("acknowledged records can be lost: the election of \(reason).")
+        let copies = reason.split { !$0.isLetter }.prefix(6).filter { $0.count == 1 }.map(String.init)
+        let id = DataRisk.ID(.staleElection, to: copies)
+        return .string("acknowledged records can be lost: the election of \(reason) (risk \(id)).")
     }
 
     @Test func `copies of ZooKeeper rank by their last record, and a diverged one is a risk`() throws {

@@ -65,7 +65,7 @@ import Testing
     /// Counts the words outside commands and risks to data.
     private static func words(in text: String) -> Int {
         text.split(separator: "\n").filter { !$0.hasPrefix("Risk") }.flatMap { $0.split(separator: ". ") }
-            .filter { !ProblemPhrase.dataRisk.occurs(in: $0.lowercased()) }
+            .filter { DataRisk.ID.cited(in: String($0)).isEmpty }
             .flatMap { $0.split(separator: " ").prefix { $0 != "selfheal" } }.count
     }
 

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import RunPlan
+
 /// A fault of one server, with its least harmful repair.
 package struct KafkaFinding: Hashable, Sendable {
     package enum Kind: String, Sendable {
@@ -43,10 +45,13 @@ package struct KafkaFinding: Hashable, Sendable {
     package var repair: Repair?
     /// The reasons that the repair needs an approval, the gravest first, or `nil` if its evidence is complete.
     package var objection: String?
-    /// The way in which its start can lose records; equal risks have equal texts, also on different servers.
-    package var dataRisk: String?
+    /// The ways in which its start can lose records; several servers can share one.
+    package var risks: [DataRisk] = []
     /// Whether clients are refused, and this server's return would help them.
     package var restoresWrites = false
+
+    /// Its risks in words, or `nil` if it has none.
+    package var dataRisk: String? { self.risks.isEmpty ? nil : self.risks.map(\.text).joined(separator: "; ") }
 
     /// Creates a finding whose repair needs an approval.
     init(_ kind: Kind, _ evidence: String, repair: Repair? = nil) {

@@ -48,7 +48,7 @@ struct ServerAssessment {
         case .unknown:
             let text = "\(name) is down, and may not have its data: \(server.storageText)"
             var finding = KafkaFinding(.unknownData, text)
-            finding.dataRisk = VoterCopies(self.cluster).risk(of: server)
+            finding.risks = [VoterCopies(self.cluster).risk(of: server)].compactMap { $0 }
             return finding
         case .own, .unconfigured: break
         }
@@ -71,8 +71,7 @@ struct ServerAssessment {
             }
         let stale = StaleReplicas(server: server, cluster: self.cluster, survey: self.survey)
         let copies = VoterCopies(self.cluster)
-        let risks = [copies.risk(of: server), self.riskOfEmptyLeader, stale.risk].compactMap { $0 }
-        finding.dataRisk = risks.isEmpty ? nil : risks.joined(separator: "; ")
+        finding.risks = [copies.risk(of: server), self.riskOfEmptyLeader, stale.risk].compactMap { $0 }
         let doubts = [
             finding.dataRisk ?? stale.doubt, copies.doubt(about: server), self.cluster.objection,
             server.lacksRecords ? "\(name) may not have its data: \(server.storageText)" : nil,
@@ -130,12 +129,13 @@ struct ServerAssessment {
 
     // MARK: Evidence
 
-    private var riskOfEmptyLeader: String? {
+    private var riskOfEmptyLeader: DataRisk? {
         let mayLead = self.cluster.partitions == nil || self.server.id == nil || self.replicas.hasLastCopy
         guard self.server.lacksRecords, mayLead, self.cluster.servers.count(where: \.isBroker) > 1 else {
             return nil
         }
-        return "\(ProblemPhrase.dataRisk): \(self.name) could lead partitions whose records it no longer has"
+        let explanation = "\(self.name) could lead partitions whose records it no longer has"
+        return DataRisk(.emptyLeader, to: [self.server.name.text], because: explanation)
     }
 
     private var doubtAboutLabels: String? {

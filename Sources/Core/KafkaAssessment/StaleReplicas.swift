@@ -20,28 +20,25 @@ struct StaleReplicas {
     private var uncleanTopics: [String]? { self.cluster.topics?.filter(\.value.allowsUncleanElection).map(\.key) }
 
     /// The risk that every run must show to a person, because a broker that may have the last copy is away.
-    var risk: String? {
-        self.endangered.map { "\(ProblemPhrase.dataRisk): an unclean election could make a stale replica lead \($0)" }
-    }
-
-    private var endangered: String? {
+    var risk: DataRisk? {
         let hasRunningBroker = self.brokers.contains { $0.isUp || $0.isCutOff }
         guard self.server.isBroker || !self.hasQuorum && hasRunningBroker else {
             return nil
         }
         guard !self.hasView else {
             let partitions = self.hasQuorum ? self.survey[self.server.id].endangered : self.survey.endangered
-            return Self.list(partitions).map { "\($0), whose in-sync replicas are all down" }
+            return Self.risk(.staleReplica, to: partitions) { "\($0), whose in-sync replicas are all down" }
         }
         let away = self.brokers.filter { !$0.isUp && $0 != self.server }
         guard let topics = self.uncleanTopics else {
             // Kafka forbids unclean elections by default, so only a broker that no start brings back counts here.
             let lost = away.filter { $0.port == .silent || $0.storage == .unknown }
-            return Self.list(lost.map(\.name.text)).map {
+            return Self.risk(.lostBroker, to: lost.map(\.name.text)) {
                 "in place of \($0), and the settings of the topics have not been seen"
             }
         }
-        return away.isEmpty ? nil : Self.list(topics).map { "partitions of \($0), whose in-sync replicas are unknown" }
+        return away.isEmpty
+            ? nil : Self.risk(.staleTopic, to: topics) { "partitions of \($0), whose in-sync replicas are unknown" }
     }
 
     /// The reason that a stale leader cannot be ruled out, which only keeps a start from being unattended.
@@ -62,14 +59,12 @@ struct StaleReplicas {
         return reason.map { "a start could make a stale replica lead: \($0)" }
     }
 
-    /// An approval covers a risk by its text, so an abbreviated list ends with a digest of all its names.
-    private static func list(_ names: [String]) -> String? {
+    /// Returns the risk to some names, if there are any; `words` completes its sentence with their abbreviated list.
+    private static func risk(_ kind: DataRisk.Kind, to names: [String], words: (String) -> String) -> DataRisk? {
         let names = Set(names).sorted()
-        let shown = names.prefix(self.nameLimit).joined(separator: ", ")
-        guard names.count > self.nameLimit else {
-            return names.isEmpty ? nil : shown
-        }
-        let digest = ContentDigest(of: names.joined(separator: "\n").utf8)
-        return "\(shown) and \(names.count - self.nameLimit) more (checksum \(digest.short))"
+        let more = names.count > self.nameLimit ? " and \(names.count - self.nameLimit) more" : ""
+        let list = names.prefix(self.nameLimit).joined(separator: ", ") + more
+        let explanation = "an unclean election could make a stale replica lead \(words(list))"
+        return names.isEmpty ? nil : DataRisk(kind, to: names, because: explanation)
     }
 }

@@ -27,10 +27,11 @@ struct VoterCopies {
     }
 
     /// The risk that every run must show to a person before it starts this server.
-    func risk(of server: KafkaObservations.Server) -> String? {
+    func risk(of server: KafkaObservations.Server) -> DataRisk? {
         let serving = self.servingVoters(beside: server)
         if server.hasRecords, serving.contains(where: \.isEmpty), !serving.contains(where: \.hasRecords) {
-            return "\(ProblemPhrase.dataRisk): the quorum has no record, and would erase those on \(server.name)"
+            let explanation = "the quorum has no record, and would erase those on \(server.name)"
+            return DataRisk(.emptyQuorum, to: [server.name.text], because: explanation)
         }
         guard server.memberDisk == nil else {
             let copies = self.servers.compactMap(\.zooKeeperCopy)
@@ -39,7 +40,7 @@ struct VoterCopies {
         return server.isVoter ? self.riskToMetadata(of: server) : nil
     }
 
-    private func riskToMetadata(of server: KafkaObservations.Server) -> String? {
+    private func riskToMetadata(of server: KafkaObservations.Server) -> DataRisk? {
         // Beside a quorum, only this log and those of the quorum meet.
         let meeting = self.voters.filter { !self.hasQuorum || $0.port == .open || $0.name == server.name }
         let copies = MetadataCopies(meeting.compactMap { voter in voter.metadataLog.map { (voter.name.text, $0) } })
@@ -47,15 +48,19 @@ struct VoterCopies {
             return risk
         }
         if self.hasQuorum, copies.isAheadOfAll(server.name.text) {
-            return "\(ProblemPhrase.dataRisk): the quorum could erase metadata on \(server.name), whose log is "
-                + "ahead of its own"
+            let explanation = "the quorum could erase metadata on \(server.name), whose log is ahead of its own"
+            return DataRisk(.staleQuorum, to: [server.name.text], because: explanation)
         }
         let newest = self.voters.first { $0.name.text == copies.newestFirst.first }
         guard let empty = self.runningEmpty, let newest, newest.metadataLog != server.metadataLog else {
             return nil
         }
-        return "\(ProblemPhrase.dataRisk): \(empty.name) runs without metadata, and could elect \(server.name), "
-            + "whose log is older than that of \(newest.name)"
+        return DataRisk(
+            .emptyVoter,
+            to: [empty.name.text, server.name.text, newest.name.text],
+            because: "\(empty.name) runs without metadata, and could elect \(server.name), "
+                + "whose log is older than that of \(newest.name)"
+        )
     }
 
     /// The reason that the start of this voter is not unattended.

@@ -87,7 +87,7 @@ package struct Action: Hashable, Sendable {
     /// The nodes that an operator lets the run change although they have left the inventory.
     package var acceptedDepartures: Set<NodeName> = []
     /// The risks to data that an approver or an operator has accepted.
-    package var acceptedRisks: Set<String> = []
+    package var acceptedRisks: Set<DataRisk.ID> = []
     /// Whether an operator lets the run take out the last node of a role beside those that are left drained.
     package var acceptsEarlierDrains = false
     /// `nil` unless it starts or restarts something, and in runs that an earlier version has started.
@@ -98,10 +98,8 @@ package struct Action: Hashable, Sendable {
     package var subjects: [NodeName] = []
     /// The nodes that it takes out of service, and those that it puts back.
     package var traffic = Traffic()
-    /// Until the run's first change, the targets and the loops' nodes of the steps that have begun.
-    package var resolvedTargets: [StateID: [NodeName]] = [:]
-    /// All targets of its step.
-    package var stepTargets: [NodeName] = []
+    /// The changes that follow from its step and from each step around it, as long as that step has sent none.
+    package var certainChanges: [Set<CertainChange>] = []
     /// Set only in runs that version 0.3.0 started.
     package var premises: Premises?
 
@@ -171,6 +169,18 @@ extension Action {
             [("drains", self.drained), ("returns", self.returned)].filter { !$0.1.isEmpty }.map {
                 "\($0.0) \($0.1.abbreviatedList)"
             }
+        }
+    }
+}
+
+extension Action {
+    /// A change that a run will make unless it fails.
+    package struct CertainChange: Hashable, Sendable {
+        package let node: NodeName
+        package let effect: EffectClass
+
+        package init(_ node: NodeName, effect: EffectClass) {
+            (self.node, self.effect) = (node, effect)
         }
     }
 }

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunPlan
+package import RunPlan
 package import RunVocabulary
 
 /// The result of one attempt of a command.
@@ -41,8 +41,8 @@ package struct CommandReport: Hashable, Sendable {
     package var deferredBy: PauseCause?
     /// Whether a job waits for the hold of another run, which it does only for a limited time.
     package var isHeldByRun = false
-    /// Whether it was deferred for a risk to data, which an operator accepts by continuing the run.
-    package var isAboutRisk = false
+    /// The risks to data for which it was deferred, and which an operator accepts by continuing the run.
+    package var risks: [DataRisk.ID] = []
     /// Whether a guard rail kept the command from being sent.
     package var isRefusedByGuardRail = false
     /// The nodes that it takes down and the run must see back, because they served until an earlier run left them down.

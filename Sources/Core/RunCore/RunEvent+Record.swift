@@ -307,8 +307,8 @@ extension CommandReport {
         if let cause = self.deferredBy {
             writer.field("deferred_by", cause.rawValue)
         }
-        if self.isAboutRisk {
-            writer.field("about_risk", true)
+        if !self.risks.isEmpty {
+            writer.field("risks", JSON.array(self.risks.map { .string($0.text) }))
         }
         if self.isHeldByRun {
             writer.field("held_by_run", true)
@@ -360,7 +360,7 @@ extension CommandReport {
         }
         self.hasHostRebooted = reader.body["rebooted"]?.boolValue ?? false
         self.deferredBy = reader.optionalText("deferred_by").flatMap(PauseCause.init)
-        self.isAboutRisk = reader.body["about_risk"]?.boolValue ?? false
+        self.risks = (reader.body["risks"]?.arrayValue ?? []).compactMap(\.stringValue).map { DataRisk.ID($0) }
         self.isHeldByRun = reader.body["held_by_run"]?.boolValue ?? false
         self.isRefusedByGuardRail = reader.body["refused"]?.boolValue ?? false
         self.servingBefore = reader.body["serving_before"]?.arrayValue?.compactMap(\.stringValue).map { NodeName($0) }

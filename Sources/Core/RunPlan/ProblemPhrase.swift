@@ -10,7 +10,6 @@ package enum ProblemPhrase: String, Sendable, CustomStringConvertible {
     case noMonitor = "has no monitor"
     case noServiceCommand = "has no command to"
     case noStopRequest = "no stop request was seen"
-    case dataRisk = "acknowledged records can be lost"
     case notHTTP = "not HTTP"
     /// It ends with the quote before the plug-in's name.
     case failedPlugin = "the plug-in '"

@@ -41,6 +41,10 @@ extension SimulatedCluster {
         if let server, server.phase != .up, given?.conditions.contains(.down) != true {
             return ProbeRequest.Question.refusedFacts
         }
+        // A scenario that says nothing about a pair of clusters is a site without a coordinator.
+        if given == nil, case .generic(let call) = question, call.measuresWrites {
+            return ProbeDescriptor.writes()
+        }
         guard let answer = given else {
             return ["problem": Self.unscripted].merging(server == nil ? [:] : ["answered": .bool(true)]) { $1 }
         }

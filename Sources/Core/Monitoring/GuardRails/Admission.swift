@@ -218,7 +218,7 @@ package struct Admission: Sendable {
     package func report(of obstacle: Rules.Obstacle, records: inout NodeClaims) -> CommandReport {
         guard let wait = obstacle.wait else {
             var question = CommandReport(deferredBy: obstacle.rule.pauseCause, reason: obstacle.reason)
-            question.isAboutRisk = obstacle.rule.asksAboutRisk
+            question.risks = obstacle.risks
             return obstacle.isQuestion ? question : .refused(because: obstacle.reason)
         }
         let isMutual = wait.holder.map { records.wait(self.holdRules.binding.run, for: $0) } == true

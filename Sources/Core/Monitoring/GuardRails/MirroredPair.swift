@@ -20,11 +20,15 @@ package enum CoordinatorState: Hashable, Sendable {
 package struct MirroredPair: Sendable {
     /// A command's effect on the way that records take.
     struct Redirection: Hashable {
-        enum Kind { case opens, opensBoth, pointsClients, startsMirror }
+        enum Kind: String {
+            case opens = "opens"
+            case pointsClients = "points_clients"
+            case startsMirror = "starts_mirror"
+        }
 
         let kind: Kind
-        /// The cluster that would get the records, by its name in the pair.
-        let cluster: String
+        /// The clusters that would get the records, by their names in the pair.
+        let clusters: [String]
     }
 
     private static let fenceTable = "selfheal_fence_"
@@ -65,16 +69,16 @@ package struct MirroredPair: Sendable {
         }
         let words = act.words
         if let cluster = self.openedCluster(words) {
-            return Redirection(kind: .opens, cluster: cluster)
+            return Redirection(kind: .opens, clusters: [cluster])
         }
         if self.removesAllFences(words, on: act.target) {
-            return Redirection(kind: .opensBoth, cluster: "\(self.primary) and \(self.secondary)")
+            return Redirection(kind: .opens, clusters: [self.primary, self.secondary])
         }
         if let cluster = self.clusterForClients(words, on: act.target) {
-            return Redirection(kind: .pointsClients, cluster: cluster)
+            return Redirection(kind: .pointsClients, clusters: [cluster])
         }
         return self.member { self.startsMirror(act, words, into: $0) }.map {
-            Redirection(kind: .startsMirror, cluster: $0)
+            Redirection(kind: .startsMirror, clusters: [$0])
         }
     }
 

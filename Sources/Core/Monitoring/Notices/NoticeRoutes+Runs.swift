@@ -108,7 +108,7 @@ extension NoticeRoutes {
             guard let daemon, !daemon.isFollowed else { break }
             var notice = IncidentNotice(event)
             notice.runbook = plan.runbook
-            message.text = (daemon.label.map { "[\($0)] " } ?? "") + message.text
+            message.text = Self.prefix(for: daemon.label) + message.text
             changes.added += watching.map {
                 OutboxRow(message, to: $0, origin: .daemon, cluster: run.binding.inventory.home)
             }

@@ -125,6 +125,11 @@ package struct NoticeRoutes: Sendable {
         }
     }
 
+    /// Returns the words that put a cluster's name before a message; one that spans the clusters has none.
+    static func prefix(for label: String?) -> String {
+        label.flatMap { $0 == ClusterScope.wildcard ? nil : "[\($0)] " } ?? ""
+    }
+
     /// Adds the changes of an update; `label` is the name of its cluster, if there are several.
     package func add(
         _ update: ProblemUpdate,
@@ -133,7 +138,7 @@ package struct NoticeRoutes: Sendable {
         label: String? = nil,
         to changes: inout OutboxChanges
     ) {
-        let prefix = label.map { "[\($0)] " } ?? ""
+        let prefix = Self.prefix(for: label)
         for incident in update.calmedIncidents {
             changes.cancel(Self.pageKey(of: incident), at: moment)
         }

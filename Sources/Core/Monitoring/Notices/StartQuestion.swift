@@ -25,7 +25,7 @@ struct StartQuestion {
 
     var text: String {
         let need = self.objection.map { "Approval is needed because \($0)." }
-        let isRisk = self.objection.map(ProblemPhrase.dataRisk.begins) == true
+        let isRisk = !DataRisk.ID.cited(in: self.objection ?? "").isEmpty
         let isStated = isRisk || self.objection.map { self.situation.contains($0) } == true
         let question = "Start '\(self.runbook)'?"
         let action = [isStated ? nil : need, question].compactMap { $0 }.joined(separator: " ")

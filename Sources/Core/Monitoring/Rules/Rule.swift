@@ -14,8 +14,6 @@ protocol Rule: Sendable {
     var text: String { get }
     /// The cause with which its question about a command pauses the run.
     var pauseCause: PauseCause { get }
-    /// Whether that question states a risk to data, which then becomes one of the run's accepted risks.
-    var asksAboutRisk: Bool { get }
 
     func answer(to start: TriggeredStart) -> Rules.Answer
     func answer(to start: RunStart) -> Rules.Answer
@@ -27,7 +25,6 @@ protocol Rule: Sendable {
 extension Rule {
     var otherNames: [String] { [] }
     var pauseCause: PauseCause { .changed }
-    var asksAboutRisk: Bool { false }
 
     func answer(to start: TriggeredStart) -> Rules.Answer { .pass }
     func answer(to start: RunStart) -> Rules.Answer { .pass }
@@ -39,7 +36,8 @@ extension Rules {
     enum Answer: Hashable, Sendable {
         case pass
         case wait(Wait)
-        case ask(String)
+        /// An operator who continues the run accepts the `risks` that the question states.
+        case ask(String, risks: [DataRisk.ID] = [])
         case refuse(String)
         /// The answer of the rule's form with this name, which an ``Obstacle`` takes apart.
         indirect case named(String, Answer)
@@ -112,7 +110,7 @@ extension Rules {
             switch self.answer {
             case .pass, .named: ""
             case .wait(let wait): wait.reason
-            case .ask(let reason), .refuse(let reason): reason
+            case .ask(let reason, _), .refuse(let reason): reason
             }
         }
 
@@ -127,6 +125,7 @@ extension Rules {
         }
 
         var wait: Wait? { if case .wait(let wait) = self.answer { wait } else { nil } }
+        var risks: [DataRisk.ID] { if case .ask(_, let risks) = self.answer { risks } else { [] } }
         package var isWait: Bool { self.wait != nil }
         package var isQuestion: Bool { if case .ask = self.answer { true } else { false } }
     }

@@ -36,7 +36,7 @@ package enum Rules {
         Entry(LeftOut(),               .yes,      .yes,                          .yes,   [.command]),
         Entry(Evidence(),              .no,       .yes,                          .yes,   [.command]),
         Entry(Reassessment(),          .yes,      .yes,                          .yes,   [.command]),
-        Entry(DataRisk(),              .yes,      .yes,                          .yes,   [.command]),
+        Entry(RiskToData(),            .yes,      .yes,                          .yes,   [.command]),
         Entry(SingleWriter(),          .yes,      .yes,                          .yes,   [.command]),
         Entry(Quorum(),                .yes,      .yes,                          .yes,   [.command]),
         Entry(Peers(),                 .no,       .alone,                        .alone, [.command]),

@@ -40,7 +40,7 @@ extension ProblemMachine {
         let pagedLosses = (self.escalating[first.incident] ?? []).compactMap { self.open[$0]?.outage }
             .filter { !$0.isNews(.critical) }.compactMap(\.lostService)
         let isWorse =
-            notice.severity == .critical
+            notice.severity == .critical && !(earlier == Severity.critical.rank && self.isSpreading(first.incident))
             && news.filter { $0.outage?.lostService.map(pagedLosses.contains) != true }.contains {
                 earlier == Severity.critical.rank || $0.pages.wasCritical || $0.outage?.hasWorsened == true
             }
@@ -54,6 +54,17 @@ extension ProblemMachine {
             worsening: isWorse ? "at \(self.now.milliseconds)" : nil,
             paging: isWorse ? nil : asking != nil ? .approval : hasFailedRun ? .failure : nil
         )
+    }
+
+    /// Whether the probes may still be finding the nodes of the outage that opened an incident's alert.
+    ///
+    /// The harm that those nodes add is not greater than that of the outage, which has only been seen in part.
+    private func isSpreading(_ incident: String) -> Bool {
+        guard let last = self.latestFailure.flatMap({ self.open[$0] }), last.incident == incident else {
+            return false
+        }
+        let end = last.since + self.settings.settleTime * 2 + self.settings.delay
+        return last.outage?.sharesAlert == true && self.now <= end
     }
 
     /// Returns the problem under which `status` lists an outage, if that is another one.

@@ -132,7 +132,7 @@ extension IncidentNotice {
             "\(run.name) \(isNew ? "is paused" : "has been paused for \(span.rounded)"): \(report.text)",
             command: report.remedy(for: run.binding.run)
         )
-        let isHarmless = report.stopped.isEmpty && !report.pauses.contains(where: \.isAboutRisk)
+        let isHarmless = report.stopped.isEmpty && report.pauses.allSatisfy(\.risks.isEmpty)
         let isJobsTurn = isNew && run.binding.isJob == true && report.isRoutine
         self.init(isHarmless ? (isJobsTurn ? .info : .warning) : .critical, parts.text, isNew ? .failure : .requested)
         self.isQuiet = isNew && (run.isManual || report.isHarmlessWait || report.pauses.last?.cause == .freeze)

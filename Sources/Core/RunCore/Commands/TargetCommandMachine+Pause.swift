@@ -48,7 +48,7 @@ extension TargetCommandMachine {
         }
         context.acceptsEarlierDrains = context.acceptsEarlierDrains || cause == .drain && isAgreed
         if context.endedPause?.value.isAbandoned == true,
-            [.hold, .question, .drain].contains(cause) || self.report?.value.isAboutRisk == true,
+            [.hold, .question, .drain].contains(cause) || self.report?.value.risks.isEmpty == false,
             case .notSent(let reason)? = self.report?.value.ending
         {
             // A cancel does not stop a cleanup or `finally`, which would pause again.

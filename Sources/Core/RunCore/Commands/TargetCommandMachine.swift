@@ -340,8 +340,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         act.hasVerify = step.planned.acting?.verify != nil
         act.affectsMachine = step.planned.state.action.affectsMachine
         act.deletedPaths = step.planned.state.action.guess?.paths ?? []
-        act.resolvedTargets = context.hasChanged ? [:] : context.resolvedTargets
-        act.stepTargets = context.resolvedTargets[step.state] ?? []
+        act.certainChanges = context.certainChanges(from: step.key)
         (act.acceptedDepartures, act.acceptedRisks) = (context.acceptedDepartures, context.acceptedRisks)
         act.subjects = self.target == nil && step.planned.isMutating ? context.subjects : []
         // A node that the run already has out costs nothing more.
@@ -432,7 +431,10 @@ struct TargetCommandMachine: Hashable, Sendable {
             context.invalidateFacts()
         }
         if !report.wasNeverSent {
-            context.hasChanged = context.hasChanged || act.effectClass.isMutating
+            if act.effectClass.isMutating {
+                context.hasChanged = true
+                context.forgetForeseenChanges(of: step.key)
+            }
             context.track(.ran(act, report, step))
         }
         switch report.ending {
@@ -456,7 +458,7 @@ struct TargetCommandMachine: Hashable, Sendable {
                 context.track(.notSent(to: self.target, step))
             }
             var pause = Pause(report.deferredBy ?? .freeze, reason: reason)
-            pause.isAboutRisk = report.isAboutRisk
+            pause.risks = report.risks
             pause.expiresAt = report.isHeldByRun ? context.endOfJobWait : nil
             context.add(pause)
             self.move(to: .paused(asking: nil), step, &context)

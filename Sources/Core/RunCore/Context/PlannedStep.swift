@@ -18,6 +18,8 @@ final class PlannedStep: Hashable, Sendable {
     /// The specification of its action, or `nil` for a step without one.
     let acting: ActionSpecification?
     let isMutating: Bool
+    /// Whether it is a change, or has one in its lists.
+    let containsChange: Bool
     /// The expressions that are evaluated on entry and read node facts.
     let readsAtEntry: [Expression]
     /// The batching of its command's targets.
@@ -48,6 +50,7 @@ final class PlannedStep: Hashable, Sendable {
         self.key = StepKey(state.step.text)
         self.acting = state.action.acting
         self.isMutating = state.action.effect?.isMutating ?? false
+        self.containsChange = binding.plan.holds(in: state) { $0.action.effect?.isMutating ?? false }
         self.readsAtEntry = state.preparedExpressions.filter { !$0.reads.isEmpty }
         if case .run(let action) = state.action { self.batch = action.batch } else { self.batch = .oneByOne }
         self.unquotesOutputs = binding.follows(.unquotesOutputs)

@@ -77,7 +77,7 @@ extension RunMachine {
     /// Returns the step and its last answer if a request repeats the probe of a guard.
     package func repeatedProbe(in request: RequestID) -> (step: StepName, reports: [ProbeReport])? {
         guard let rounds = (self.knowledge.obligations?.value.rules as? Obligations)?.rounds, rounds.request == request,
-            let reading = rounds.premise?.readings.first
+            let reading = rounds.premise?.probes.first?.reading
         else {
             return nil
         }

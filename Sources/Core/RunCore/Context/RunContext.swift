@@ -57,12 +57,12 @@ struct RunContext: Hashable, Sendable {
     var thirdRulesState: CopyOnWriteBox<ThirdRules.State>?
     /// Whether a change may have reached its target.
     var hasChanged = false
-    /// The targets and the loops' nodes as their steps have last resolved them.
-    private(set) var resolvedTargets: [StateID: [NodeName]] = [:]
+    /// The changes that follow from each step that has begun, until its first one is sent.
+    var foreseenChanges: [StepKey: Set<Action.CertainChange>] = [:]
     /// The nodes that an operator lets the run change although they have left the inventory.
     var acceptedDepartures: Set<NodeName> = []
     /// The risks to data that an approver or an operator has accepted.
-    var acceptedRisks: Set<String> = []
+    var acceptedRisks: Set<DataRisk.ID> = []
     /// Whether an operator lets the run take out the last node of a role beside those that are left drained.
     var acceptsEarlierDrains = false
     /// The steps whose deletion has reached a node's data through a symbolic link.
@@ -132,12 +132,6 @@ struct RunContext: Hashable, Sendable {
 
     func isEmpty(_ region: RegionID) -> Bool {
         self.pinned.isEmpty(region)
-    }
-
-    mutating func record(targets: @autoclosure () -> [NodeName], of step: StateID) {
-        if !self.isTerse {
-            self.resolvedTargets[step] = targets().filter { !$0.isPlaceholder }
-        }
     }
 
     // MARK: Doubt

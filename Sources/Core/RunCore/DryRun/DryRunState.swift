@@ -67,6 +67,8 @@ struct DryRunState: Hashable, Sendable {
     var answers: [StepKey: ApprovalGate.Answer] = [:]
     /// The kinds of probes that are not sent, because they write or run a site's own program.
     var withheldProbes: [ProbeDescriptor] = []
+    /// Whether the probes for a cluster's addresses are sent after a change too.
+    var readsAddresses = false
 }
 
 /// An effect of a dry run's machine, or an assumption that it has made.
@@ -118,6 +120,11 @@ extension RunMachine {
     /// Records a change that the real run would have made, or that a person would have made for it.
     package mutating func assumeChange() {
         self.updateDryRun { $0.assumeChange() }
+    }
+
+    /// Lets the dry run send the probes whose answers no change can alter, so that later commands have their values.
+    package mutating func sendSteadyProbes() {
+        self.updateDryRun { $0.dryRun?.value.readsAddresses = true }
     }
 
     /// Returns a successful report whose output and status are undecided, unless the output is given.

@@ -101,8 +101,9 @@ extension RunContext {
             return nil
         }
         let names: NamedValues = order.targets.first.map { ["target": NodeValue.value(of: $0, in: self)] } ?? [:]
+        let isSteady = if case .generic(let call) = order.question { call.readsAddresses } else { false }
         guard
-            state.hasChanged || state.withheldProbes.contains(probe.descriptor)
+            state.hasChanged && !(isSteady && state.readsAddresses) || state.withheldProbes.contains(probe.descriptor)
                 || order.targets.contains(where: \.isPlaceholder)
                 || probe.templates.contains(where: { self.isUndecided($0, with: names) })
         else {

@@ -106,10 +106,11 @@ extension Obligations {
             let brokers = self.judge(monitors: reports, &context)
             self.hasNews = self.rounds.askNext(brokers: brokers, &context) ? self.hasNews : !self.checks.isEmpty
         case .probed(let request, let reports, _) where request == self.rounds.request:
-            if self.rounds.premise == nil {
+            let number = self.rounds.premise?.number
+            if number == nil {
                 self.judge(replicas: reports, &context)
             } else if let all = self.rounds.collect(reports) {
-                self.premises.judge(all, of: self.rounds.current, about: self.rounds.premise?.number, &context)
+                self.premises.judge(all, of: self.rounds.current, about: number, &context)
             }
             self.hasNews = self.rounds.askNext(&context) ? self.hasNews : !self.checks.isEmpty
         case .probed(_, let reports, _):
@@ -190,7 +191,7 @@ extension Obligations {
     }
 
     func wakeAt(_ context: RunContext) -> Instant? {
-        var moments = [self.rounds.pollAt, self.premises.doubt?.end]
+        var moments = [self.rounds.pollAt, self.premises.doubt?.end, self.premises.probeAt]
         if case .open(_, let deadline, _) = self.question {
             moments.append(deadline)
         }

@@ -9,7 +9,7 @@ import RunVocabulary
 /// Something that was true once, and must still be true for a delayed change.
 struct Premise: Hashable, Sendable {
     enum Subject: Hashable, Sendable {
-        /// An `ensure` holds, with the facts of its nodes or with the results of its ``readings``.
+        /// An `ensure` holds, with the facts of its nodes or with the results of its ``probes``.
         case passed(name: String, Expression, scopes: [Scope])
         /// A node that the run has stopped is not serving, and does not answer again.
         case stop(NodeName)
@@ -21,6 +21,12 @@ struct Premise: Hashable, Sendable {
         case evidence
     }
 
+    struct Probe: Hashable, Sendable {
+        let order: ProbeRequest
+        /// The `probe` step that it repeats, if it belongs to a guard.
+        var reading: ProbeReading?
+    }
+
     let subject: Subject
     /// Its place among the run's premises.
     var number = 0
@@ -29,11 +35,9 @@ struct Premise: Hashable, Sendable {
     var facts: [ProbeReport] = []
     /// The time of that, or `nil` if the run has been paused or interrupted since.
     var checkedAt: Instant?
-    /// The probe that checks it, or `nil` if the monitors do.
-    var probe: ProbeRequest?
-    /// The `probe` steps that a guard reads; its facts are their reports in this order, and ``probe`` is the first one's.
-    var readings: [ProbeReading] = []
-    /// The latest facts of the nodes that such a guard also reads, which have a premise of their own.
+    /// The probes that check it, whose reports are its facts in this order; empty if the monitors do.
+    var probes: [Probe] = []
+    /// The latest facts of the nodes that a guard over probes also reads, which have a premise of their own.
     var nodeFacts: [ProbeReport] = []
     /// The nodes whose facts the run itself may have altered since; they cannot make it false.
     var altered: Set<NodeName?> = []
@@ -41,8 +45,10 @@ struct Premise: Hashable, Sendable {
     var exempt: Set<NodeName?> = []
     /// Whether a change may have had effects on all its nodes, and no probe has found it true since.
     var isDormant = false
-    /// Whether it was probed so soon after such a change that only a pause or an outage makes it due.
-    var isProvisional = false
+    /// Whether its last probe has found it false, and only the run's own changes explain that.
+    var isExcused = false
+    /// Whether an outage has kept the run from seeing what its changes did to it, so that they excuse nothing.
+    var isDoubtful = false
     /// Whether it is a stop that a plain change may reverse without the run noticing; that change then alters it.
     var isLoose = false
     /// The last round that was asked to check it, or `nil` if it has been altered since.
@@ -56,22 +62,22 @@ struct Premise: Hashable, Sendable {
     var nodes: [NodeName?] { self.facts.map(\.target) }
     var probedNodes: [NodeName] { self.nodes.filter { !self.exempt.contains($0) }.compactMap { $0 } }
 
-    /// Itself once for each of its probes.
-    var parts: [Premise] {
-        self.readings.isEmpty
-            ? [self]
-            : self.readings.map { Premise(subject: self.subject, number: self.number, probe: $0.order, readings: [$0]) }
-    }
-
     var isGuard: Bool {
         if case .passed = self.subject { true } else { false }
+    }
+
+    var isOverProbes: Bool { self.isGuard && !self.probes.isEmpty }
+
+    /// Whether it is a guard that the run may have altered, and that no probe has been asked about since.
+    var isUnseenGuard: Bool {
+        self.isGuard && !self.altered.isEmpty && self.round == nil && !(self.isOverProbes && self.isExcused)
     }
 
     /// Returns those of its nodes that a change may alter: all of them, unless it is a plain change of known nodes.
     func nodes(alteredBy change: Change) -> [NodeName?] {
         let concerned = self.isGuard || self.isLoose ? change.concerned : Set(change.restored)
         let isEverywhere =
-            !self.readings.isEmpty || self.isGuard && change.effect != .changes
+            self.isOverProbes || self.isGuard && change.effect != .changes
             || (self.isGuard || self.isLoose) && concerned.isEmpty
         return self.nodes.filter { node in isEverywhere || node.map(concerned.contains) ?? true }
     }
@@ -87,17 +93,15 @@ struct Premise: Hashable, Sendable {
     /// The time of the run's own changes counts only for the guards of a takedown, so that a job does not probe as it works.
     func isDue(for change: Change, lastChangeAt: Instant, _ context: RunContext) -> Bool {
         let isReliedOn = change.needsStop && change.affected.contains { self.subject == .stop($0) }
-        guard !change.isCompletion || isReliedOn, !self.isDormant, !self.step.isInIteration(before: change.lane.step),
-            !change.lane.step.isInIteration(before: self.step)
+        guard !change.isCompletion || isReliedOn, !self.isDormant || self.isDoubtful,
+            !self.step.isInIteration(before: change.lane.step), !change.lane.step.isInIteration(before: self.step)
         else {
             return false
         }
         guard let checkedAt = self.checkedAt, self.lapse == nil else {
             return true
         }
-        let since =
-            self.isProvisional
-            ? context.now : self.isGuard && !change.removed.isEmpty ? checkedAt : max(checkedAt, lastChangeAt)
+        let since = self.isGuard && !change.removed.isEmpty ? checkedAt : max(checkedAt, lastChangeAt)
         return (!self.mayBeReversed || change.effect != .changes) && context.now.elapsed(since: since) > context.fresh
     }
 
@@ -111,19 +115,20 @@ struct Premise: Hashable, Sendable {
     ) {
         // A later request may have replaced that for this round, whose answer its command still waits for.
         let facts =
-            self.readings.isEmpty
-            ? self.facts.compactMap { self.exempt.contains($0.target) ? $0 : byNode[$0.target] } : reports
+            self.isOverProbes
+            ? reports : self.facts.compactMap { self.exempt.contains($0.target) ? $0 : byNode[$0.target] }
         guard let asked = self.round, asked >= round, facts.count == self.facts.count else {
             return
         }
         self.lapse = self.lapse(given: facts, context)
         if self.lapse == nil {
             (self.facts, self.altered) = (facts, asked == round ? [] : self.altered)
-            self.isDormant = self.isDormant && !self.altered.isEmpty
-        } else {
+            (self.isDormant, self.isExcused, self.isDoubtful) = (self.isDormant && !self.altered.isEmpty, false, false)
+        } else if !self.isDoubtful {
             let altered = self.altered.union(changes.flatMap(self.nodes(alteredBy:)))
             let unaltered = zip(self.facts, facts).map { old, new in altered.contains(new.target) ? old : new }
-            self.lapse = self.lapse(given: unaltered, context) == nil ? nil : self.lapse
+            self.isExcused = self.lapse(given: unaltered, context) == nil
+            self.lapse = self.isExcused ? nil : self.lapse
         }
         self.checkedAt = self.lapse == nil ? context.now : self.checkedAt
     }
@@ -133,8 +138,8 @@ struct Premise: Hashable, Sendable {
         case .passed(let name, let expression, let scopes):
             var context = context.withoutObservations
             context.scopes = scopes
-            context.observe(self.readings.isEmpty ? facts : self.nodeFacts)
-            self.readings.show(facts, in: &context)
+            context.observe(self.isOverProbes ? self.nodeFacts : facts)
+            self.probes.compactMap(\.reading).show(facts, in: &context)
             switch context.verdict(on: expression) {
             case .holds: return nil
             case .fails: return "the check '\(name)' now fails: \(context.explanation(ofFalse: expression))"

@@ -21,7 +21,7 @@ struct ProbeRounds: Hashable, Sendable {
     private var wantedPremises: [Int: Premise] = [:]
     /// Those that follow the monitors in the open round, the next one last.
     private var pending: [Premise] = []
-    /// The premise whose probe is open, or `nil` if that is one of the monitors or the replicas.
+    /// The premise whose first probe is open, or `nil` if the open one is that of the monitors or the replicas.
     private(set) var premise: Premise?
     /// The answers to its earlier probes in the open round.
     private var answers: [ProbeReport] = []
@@ -37,13 +37,19 @@ struct ProbeRounds: Hashable, Sendable {
     /// Adds the probes that check some premises to the next round.
     mutating func want(_ premises: [Premise]) {
         for premise in premises {
-            self.wantedPremises[premise.number] = premise.probe == nil ? nil : premise
-            self.want(premise.probe == nil ? premise.probedNodes : [])
+            self.wantedPremises[premise.number] = premise.probes.isEmpty ? nil : premise
+            self.want(premise.probes.isEmpty ? premise.probedNodes : [])
         }
     }
 
     /// Sends a round if nodes are wanted, or if the polled ones are due.
     mutating func send(polling polled: [NodeName], every interval: Milliseconds, _ context: inout RunContext) {
+        // No change waits for the slow probe of a guard that it would not check.
+        if let premise = self.premise, !self.wanted.isEmpty || !self.wantedPremises.values.allSatisfy(\.isDormant),
+            (self.pending + [premise]).allSatisfy({ $0.isOverProbes && $0.isDormant && !$0.isDoubtful })
+        {
+            self.close()
+        }
         guard self.request == nil else {
             return
         }
@@ -53,7 +59,7 @@ struct ProbeRounds: Hashable, Sendable {
             return
         }
         let nodes = self.wanted.union(polled).sorted()
-        self.pending = self.wantedPremises.values.sorted { $0.number < $1.number }.flatMap(\.parts).reversed()
+        self.pending = self.wantedPremises.values.sorted { $0.number > $1.number }
         (self.pollAt, self.wanted, self.wantedPremises, self.next) = (nil, [], [:], self.next + 1)
         guard !nodes.isEmpty else {
             self.askNext(&context)
@@ -74,8 +80,8 @@ struct ProbeRounds: Hashable, Sendable {
             targets: brokers,
             timeout: .seconds(10)
         )
-        self.premise = brokers.isEmpty ? self.pending.popLast() : nil
-        guard let order = brokers.isEmpty ? self.premise?.probe : replicas else {
+        self.premise = brokers.isEmpty ? self.premise ?? self.pending.popLast() : nil
+        guard let order = brokers.isEmpty ? self.premise?.probes.first?.order : replicas else {
             self.close()
             return false
         }
@@ -87,9 +93,13 @@ struct ProbeRounds: Hashable, Sendable {
 
     /// Takes the answer for ``premise``, and returns those of all its probes once this is the last.
     mutating func collect(_ reports: [ProbeReport]) -> [ProbeReport]? {
-        let (all, isLast) = (self.answers + reports, self.pending.last?.number != self.premise?.number)
-        self.answers = isLast ? [] : all
-        return isLast ? all : nil
+        self.answers += reports
+        self.premise?.probes.removeFirst()
+        guard self.premise?.probes.isEmpty == true else {
+            return nil
+        }
+        defer { (self.premise, self.answers) = (nil, []) }
+        return self.answers
     }
 
     mutating func close() {

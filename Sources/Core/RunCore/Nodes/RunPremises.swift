@@ -12,6 +12,8 @@ struct RunPremises: Hashable, Sendable {
     private static let guardLimit = 100
     /// The number of lapses that a question names.
     private static let lapseLimit = 10
+    /// The gap after a change in which the guards are not probed, so that a quick series of steps sends no probes.
+    private static let shortestGap = Milliseconds.seconds(1)
 
     /// The guards, the trigger and the evidence; the premise of a stop is in the record of its node.
     private var ofRun: [Premise] = []
@@ -19,11 +21,12 @@ struct RunPremises: Hashable, Sendable {
     /// The changes that have been sent and have not ended.
     var changesInProgress: [FactFreshness.Lane: Change] = [:]
     private var hasWaitedForLock = false
-    /// Whether a premise may be dormant and not yet probed, so that other events need not look for one.
+    /// Whether a premise may be altered and not yet probed, so that other events need not look for one.
     private var hasChanges = false
     private var awaitsOperator = false
-    private var precedesPromotion = false
     private var lastChangeAt = Instant(milliseconds: 0)
+    /// The time at which the altered guards are probed, unless another change begins first.
+    private(set) var probeAt: Instant?
     /// Set while the run's first change must wait for the daemon's view of the trigger.
     var doubt: TriggerDoubt?
 
@@ -61,7 +64,6 @@ struct RunPremises: Hashable, Sendable {
     // MARK: Recording
 
     mutating func begin(_ context: inout RunContext) {
-        self.precedesPromotion = context.plan.states.contains { $0.state.action.effect == .promotes }
         if context.isRepair {
             self.add(Premise(subject: .trigger, checkedAt: self.doubt == nil ? context.now : nil), &context)
         }
@@ -76,12 +78,13 @@ struct RunPremises: Hashable, Sendable {
         if !facts.isEmpty {
             self.add(Premise(subject: subject, step: step.key, facts: facts, checkedAt: context.now), &context)
         }
-        var probed = Premise(subject: subject, step: step.key, facts: readings.flatMap(\.reports), readings: readings)
-        (probed.probe, probed.nodeFacts) = (readings.first?.order, facts)
+        var probed = Premise(subject: subject, step: step.key, facts: readings.flatMap(\.reports), nodeFacts: facts)
+        probed.probes = readings.map { Premise.Probe(order: $0.order, reading: $0) }
         probed.checkedAt = readings.map(\.answered.at).min()
         probed.isDormant = readings.contains { context.hasChanged(since: $0.answered) }
         probed.alter(probed.isDormant ? probed.nodes : [])
         if !probed.facts.isEmpty {
+            self.hasChanges = self.hasChanges || probed.isDormant
             self.add(probed, &context)
         }
     }
@@ -118,9 +121,8 @@ struct RunPremises: Hashable, Sendable {
             )
         {
             var fence = Premise(subject: .verified(name: step.planned.state.words, verify, scopes: context.scopes))
-            (fence.facts, fence.checkedAt, fence.probe) = (
-                [ProbeReport(target: target, facts: [:])], context.now, order
-            )
+            (fence.facts, fence.checkedAt) = ([ProbeReport(target: target, facts: [:])], context.now)
+            fence.probes = [Premise.Probe(order: order)]
             (fence.altered, fence.isLoose, fence.isDormant) = ([target], true, true)
             self.add(fence, &context)
         }
@@ -129,7 +131,6 @@ struct RunPremises: Hashable, Sendable {
     /// Records a change that may have reached its target.
     mutating func record(_ change: Change, _ context: inout RunContext) {
         (self.lastChangeAt, self.doubt, self.hasChanges) = (context.now, nil, true)
-        self.precedesPromotion = self.precedesPromotion && change.effect != .promotes
         self.update(&context) { premise, context in
             guard var kept = premise.take() else { return }
             switch kept.subject {
@@ -143,8 +144,8 @@ struct RunPremises: Hashable, Sendable {
                 kept.exempt.formUnion(kept.nodes.filter { $0.map(related.contains) ?? false })
                 kept.isDormant = true
                 // The results of one probe are compared with each other, so that none of them can be left out.
-                guard kept.readings.isEmpty ? !kept.probedNodes.isEmpty : kept.exempt.isEmpty else { return }
-            case .passed: kept.isDormant = kept.isDormant || !kept.readings.isEmpty
+                guard kept.isOverProbes ? kept.exempt.isEmpty : !kept.probedNodes.isEmpty else { return }
+            case .passed: kept.isDormant = kept.isDormant || kept.isOverProbes
             case .stop(let node) where kept.isLoose ? change.restored.contains(node) : !context.ledger[node].isKeptDown:
                 return
             case .stop, .verified, .evidence: break
@@ -156,10 +157,11 @@ struct RunPremises: Hashable, Sendable {
 
     /// Records that a `wait` has passed, with which the author expects the state of its nodes to change.
     mutating func record(waitOn nodes: [NodeName], _ context: inout RunContext) {
+        self.hasChanges = true
         self.update(&context) { premise, _ in
             guard let own = premise else { return }
             let awaited = own.nodes.filter { $0.map(nodes.contains) ?? (nodes.isEmpty && own.isGuard) }
-            premise?.alter(own.readings.isEmpty || awaited.isEmpty ? awaited : own.nodes)
+            premise?.alter(own.isOverProbes && !awaited.isEmpty ? own.nodes : awaited)
         }
     }
 
@@ -191,6 +193,9 @@ struct RunPremises: Hashable, Sendable {
     mutating func recordOutage(_ context: inout RunContext) {
         // Begun work is finished on the evidence that it began with.
         self.outdate(keepingEvidence: context.hasChanged || !self.changesInProgress.isEmpty, &context)
+        for (index, own) in self.ofRun.enumerated() where own.isGuard && context.binding.follows(.keepsGuards) {
+            self.ofRun[index].isDoubtful = !own.isExcused && (own.isDormant || !self.changesInProgress.isEmpty)
+        }
         if context.isRepair, !context.hasChanged, context.plan.needsFiringTrigger {
             self.doubt = TriggerDoubt(context)
         }
@@ -232,43 +237,35 @@ struct RunPremises: Hashable, Sendable {
 
     /// Returns the premises to probe so that the run can tell a later lapse from its own work.
     ///
-    /// It probes all as it begins to wait for an operator. A new stop is probed at once, and so is a guard once the
-    /// takedowns of other nodes are over, or provisionally before a promotion.
+    /// It probes all as it begins to wait for an operator, and a new stop at once. The guards are probed whenever no change
+    /// follows the last one; while the run holds a node, they first get time to settle, and in a full stop they wait.
     mutating func requestAltered(in round: Int, awaitsOperator: Bool, _ context: inout RunContext) -> [Premise] {
         let checksAll = context.binding.follows(.rechecksEveryStop)
         let beginsToWait = awaitsOperator && !self.awaitsOperator
-        self.awaitsOperator = awaitsOperator
+        (self.awaitsOperator, self.probeAt) = (awaitsOperator, nil)
         guard awaitsOperator || checksAll && self.hasChanges else {
             return []
         }
-        let isCalm = self.changesInProgress.isEmpty && context.ledger.all(.held).isEmpty
-        let isEarly = self.precedesPromotion && self.changesInProgress.isEmpty && !awaitsOperator
+        let (isIdle, holdsNode) = (self.changesInProgress.isEmpty, !context.ledger.all(.held).isEmpty)
+        let mayProbe = isIdle && !(holdsNode && context.plan.assumptions?.fullStop?.isEmpty == false)
+        let settledAt = self.lastChangeAt + (holdsNode ? NodeRecord.settlingTime : Self.shortestGap)
         self.update(&context) { premise, _ in
             guard var own = premise else { return }
-            let isSettled = awaitsOperator || isCalm && own.exempt.isEmpty
-            if own.isGuard, own.readings.isEmpty,
-                own.isProvisional ? isSettled && own.checkedAt != nil : own.isDormant && isEarly && !isSettled
-            {
-                (own.isProvisional, own.isDormant) = (!isSettled, true)
-                own.alter(own.nodes)
-            }
             own.mayBeReversed = own.mayBeReversed && !awaitsOperator
             own.round = beginsToWait && own.isDormant ? nil : own.round
             premise = own
         }
-        self.hasChanges =
-            !isCalm
-            && self.ofRun.contains {
-                $0.isGuard && $0.readings.isEmpty
-                    && ($0.isProvisional
-                        || $0.isDormant && $0.round == nil && ($0.exempt.isEmpty || self.precedesPromotion))
+        let premises = self.request(in: round, &context) { premise, context in
+            guard premise.isGuard, !awaitsOperator else {
+                let isUnseen = !premise.altered.isEmpty || checksAll && premise.facts.allSatisfy(\.facts.isEmpty)
+                return isUnseen && premise.round == nil && (awaitsOperator || premise.isDormant)
             }
-        return self.request(in: round, &context) { premise, _ in
-            let isUnseen = !premise.altered.isEmpty || checksAll && premise.facts.allSatisfy(\.facts.isEmpty)
-            let isUrgent = !premise.isGuard || isCalm && premise.exempt.isEmpty || premise.isProvisional && isEarly
-            return isUnseen && premise.round == nil
-                && (awaitsOperator || premise.isDormant && isUrgent && premise.readings.isEmpty)
+            let isUnrelated = !holdsNode && premise.isDormant && premise.exempt.isEmpty && !premise.isOverProbes
+            return premise.isUnseenGuard && mayProbe && (isUnrelated || settledAt <= context.now)
         }
+        self.hasChanges = self.ofRun.contains(where: \.isUnseenGuard)
+        self.probeAt = self.hasChanges && mayProbe ? settledAt : nil
+        return premises
     }
 
     private mutating func request(
@@ -290,11 +287,11 @@ struct RunPremises: Hashable, Sendable {
     mutating func judge(_ reports: [ProbeReport], of round: Int, about number: Int?, _ context: inout RunContext) {
         let byNode = Dictionary(reports.map { ($0.target, $0) }) { $1 }
         let changes = Array(self.changesInProgress.values)
-        let ofNodes = self.ofRun.filter { $0.isGuard && $0.readings.isEmpty }
+        let ofNodes = self.ofRun.filter { $0.isGuard && !$0.isOverProbes }
         self.update(&context) { premise, context in
-            if let own = premise, number == own.probe.map({ _ in own.number }) {
+            if let own = premise, number == (own.probes.isEmpty ? nil : own.number) {
                 premise?.nodeFacts =
-                    own.readings.isEmpty ? [] : ofNodes.last { $0.step == own.step }?.facts ?? own.nodeFacts
+                    own.isOverProbes ? ofNodes.last { $0.step == own.step }?.facts ?? own.nodeFacts : []
                 premise?.judge(reports, byNode: byNode, of: round, during: changes, context)
             }
         }

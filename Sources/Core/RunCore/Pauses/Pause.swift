@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunActions
+package import RunPlan
 package import RunVocabulary
 
 /// One reason that a run sends no further command.
@@ -12,8 +13,8 @@ package struct Pause: Hashable, Sendable {
     package var reason: String
     /// Whether the question may be answered with "skip".
     package var offersSkip = false
-    /// Whether its reason is a risk to data, which an operator accepts by continuing the run.
-    package var isAboutRisk = false
+    /// The risks to data that its reason states, which an operator accepts by continuing the run.
+    package var risks: [DataRisk.ID] = []
     /// Whether the question is about the path that a retry takes, so that no answer sends a command.
     var isAboutPath = false
     /// The time at which the question is withdrawn without an answer, or a job stops waiting.

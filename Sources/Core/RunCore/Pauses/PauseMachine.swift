@@ -114,7 +114,7 @@ struct PauseMachine: Hashable, Sendable {
             if pause.isAboutOneCommand {
                 self.answer = kind
             }
-            context.acceptedRisks.formUnion(pause.isAboutRisk && kind == .resume ? pause.reason.findings : [])
+            context.acceptedRisks.formUnion(kind == .resume ? pause.risks : [])
             context.track(.lifted(pause.cause))
         }
         self.pauses.removeAll { kind.lifts($0.cause) }

@@ -62,7 +62,7 @@ struct LoopMachine: Hashable, Sendable {
             return failure
         }
         context.work?.value.name(iterationsOf: step.key, self.elements)
-        context.record(targets: self.elements.compactMap(NodeValue.nodeName), of: step.state)
+        context.foreseeChanges(from: step, over: self.elements)
         context.track(.loopBegan(step.key, elements: self.elements))
         return self.fill(step, &context)
     }

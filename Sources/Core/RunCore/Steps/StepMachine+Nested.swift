@@ -166,6 +166,7 @@ extension StepMachine {
     }
 
     mutating func begin(_ action: ParallelAction, _ context: inout RunContext) -> StepCompletion? {
+        context.foreseeChanges(from: self)
         var parallel = ParallelMachine()
         let completion = parallel.begin(self, &context)
         self.phase = .branching(CopyOnWriteBox(parallel))
@@ -173,6 +174,7 @@ extension StepMachine {
     }
 
     mutating func begin(_ action: CallAction, _ context: inout RunContext) -> StepCompletion? {
+        context.foreseeChanges(from: self)
         var call = CallMachine()
         let completion = call.begin(self, &context)
         self.phase = .calling(CopyOnWriteBox(call))

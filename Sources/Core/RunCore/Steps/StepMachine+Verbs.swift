@@ -112,7 +112,7 @@ extension StepMachine {
             } catch {
                 return StepCompletion(.refused, reason: error.reason(in: context))
             }
-            context.record(targets: nodes, of: self.state)
+            context.foreseeChanges(from: self, on: nodes)
             // An undo halts at its first failure, so the nodes that were down come last.
             let down = context.changes.undoing == nil ? [] : nodes.filter(context.wasDown)
             var command = CommandMachine(
@@ -128,6 +128,7 @@ extension StepMachine {
 
     /// Starts a request, which the engine itself sends like a command.
     mutating func beginRequest(_ context: inout RunContext) -> StepCompletion? {
+        context.foreseeChanges(from: self)
         let limit = self.planned.state.maxOutput.map { _ in context.outputShare(of: 1, in: self.planned.state) }
         var command = CommandMachine(targets: [nil], outputLimit: limit ?? CommandReport.outputLimit)
         let completion = command.begin(self, &context)

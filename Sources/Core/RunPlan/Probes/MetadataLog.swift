@@ -50,12 +50,16 @@ package struct MetadataCopies: Sendable {
     }
 
     /// The risk that the newest copy is not the longest, as after empty controllers have elected each other.
-    package var risk: String? {
+    package var risk: DataRisk? {
         guard let newest = self.copies.first, let longer = self.copies.first(where: { $0.offset > newest.offset })
         else {
             return nil
         }
-        return "\(ProblemPhrase.dataRisk): the election of \(newest.name) would erase metadata on \(longer.name), "
-            + "because it has a later epoch but a shorter log"
+        return DataRisk(
+            .staleElection,
+            to: [newest.name, longer.name],
+            because: "the election of \(newest.name) would erase metadata on \(longer.name), "
+                + "because it has a later epoch but a shorter log"
+        )
     }
 }

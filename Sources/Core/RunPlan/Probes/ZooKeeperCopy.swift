@@ -30,7 +30,7 @@ package struct ZooKeeperCopy: Hashable, Sendable {
     private var position: Int64 { self.zxid ?? (self.epoch ?? 0) << 32 }
 
     /// Describes a copy that leads or may be elected, although it lacks the records of another, or of the named one.
-    package static func risk(among copies: [ZooKeeperCopy], to name: String? = nil) -> String? {
+    package static func risk(among copies: [ZooKeeperCopy], to name: String? = nil) -> DataRisk? {
         let ranked = copies.sorted { $0.isNewer(than: $1) }
         let serving = ranked.filter { $0.isVoter && $0.isServing }
         let candidates = serving.isEmpty ? ranked.filter(\.isVoter) : serving
@@ -38,8 +38,11 @@ package struct ZooKeeperCopy: Hashable, Sendable {
             for other in ranked where other.name != copy.name && !other.isServing && other.name == name ?? other.name {
                 if let reason = copy.reasonToLackRecords(of: other, isNewestVoter: copy == candidates.first) {
                     let cause = copy.isServing ? "the quorum" : "the election"
-                    return "\(ProblemPhrase.dataRisk): \(cause) of \(copy.name) would erase data on \(other.name), "
-                        + "because \(reason)"
+                    return DataRisk(
+                        copy.isServing ? .staleQuorum : .staleElection,
+                        to: [copy.name, other.name],
+                        because: "\(cause) of \(copy.name) would erase data on \(other.name), because \(reason)"
+                    )
                 }
             }
         }

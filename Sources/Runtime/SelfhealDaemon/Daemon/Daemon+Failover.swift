@@ -142,7 +142,9 @@ extension Daemon {
                     self.raise(DaemonProblem.uncopiedRecords, .warning, losses.map(\.text).joined(separator: "\n"))
                 }
             }
-            await self.closeFollowUps(on: site)
+            if found.isCaughtUp, watch.mover == nil {
+                await self.closeFollowUps(on: site)
+            }
             await self.publish(found, to: site, &watch)
             let canary = found.loss == nil ? nil : await site.testWrites(to: direction.target)
             let isSettling = watch.movedAt.map { self.now.elapsed(since: $0) < site.settings.staleAfter } == true
@@ -161,7 +163,7 @@ extension Daemon {
         }
     }
 
-    /// Closes the problems that the runs of a failover have left before the last successful planned move.
+    /// Closes the problems that the runs of a failover have left before the last planned move, whose mirror has caught up.
     private func closeFollowUps(on site: FailoverSite) async {
         let failovers = self.movePlans.filter(\.isForMassFailure).map(\.runbook)
         for monitor in self.monitors {
@@ -170,7 +172,7 @@ extension Daemon {
             }
             guard !problems.isEmpty, let (cluster, time) = try? await site.lastSwitchover() else { continue }
             for problem in problems where problem.since < time {
-                let reason = "a planned move has made \(cluster) active, and it is mirrored again"
+                let reason = "a planned move has made \(cluster) active, and its mirror has caught up"
                 _ = await monitor.close(problem: problem.id, by: Engine.daemonName, because: reason)
             }
         }

@@ -60,6 +60,8 @@ struct DryRunDriver {
         if probes == nil {
             self.report.isOffline = true
             self.machine.assumeChange()
+        } else {
+            self.machine.sendSteadyProbes()
         }
     }
 

@@ -9,6 +9,9 @@ package import RunVocabulary
 
 /// The state of a pair of clusters, for a move from the source to the target.
 package struct Assessment: Sendable {
+    /// The writes that may be left to copy when a mirror counts as caught up.
+    private static let caughtUpPeriod = Milliseconds.seconds(10)
+
     package let direction: Direction
     /// The holder of the lock.
     package var lock: String?
@@ -46,6 +49,13 @@ package struct Assessment: Sendable {
     package var uncopied: Uncopied?
 
     package var isSourceServing: Bool { self.outage == nil }
+    var isMeasured: Bool { self.measurement != nil && self.loss?.isComplete == true && self.isCoordinatorRead }
+
+    package var isCaughtUp: Bool {
+        // A mirror that has just been started has written no offset sync yet.
+        let hasBegun = self.loss?.missing == 0 || self.measurement?.syncTopic != nil
+        return self.isMeasured && hasBegun && self.loss?.isWithinWrites(of: Self.caughtUpPeriod) == true
+    }
 }
 
 extension FailoverSite {

@@ -3,6 +3,7 @@
 
 import Failover
 import ProbeKafka
+import Probes
 import RunPlan
 import RunVocabulary
 
@@ -14,35 +15,29 @@ extension FailoverSite {
 
     /// Returns the fields of the probe with `purpose: writes`.
     func writes(to cluster: String) async -> [String: Fact] {
-        func facts(_ topics: Set<String>, _ remark: String, isUnknown: Bool = false) -> [String: Fact] {
-            [
-                "written_topics": .strings(topics.sorted().map(\.printable)), "writes": .string(remark),
-                "writes_unknown": .bool(isUnknown),
-            ]
-        }
-        guard self.context.measuresFences, let brokers = try? self.brokers(of: cluster).map(\.name) else {
-            return facts([], "")
+        guard let brokers = try? self.brokers(of: cluster).map(\.name) else {
+            return ProbeDescriptor.writes()
         }
         let isPrimary = (try? self.brokers(of: self.settings.primary).map(\.name)) == brokers
         let forward = Direction(from: self.settings.primary, to: self.settings.secondary, self.settings)
+        var hasAnswered = false
         do {
+            _ = try await self.connect(to: cluster)
+            hasAnswered = true
             let topics = try await self.writtenTopics(
                 ofTargetOf: isPrimary ? forward.reversed : forward,
                 named: cluster
             )
             let span = Self.comparisonPause * Self.comparisons
-            return facts(
-                topics,
+            return ProbeDescriptor.writes(
+                to: topics.sorted().map(\.printable),
                 topics.isEmpty ? "It took no write in \(span)" : "These topics still grow: \(topics.shortList)"
             )
         } catch {
             let problem = error as? FailoverProblem
-            let isUnreachable =
-                if case .connection? = (problem?.cause ?? error as? KafkaProblem)?.reason { true } else { false }
-            return facts(
-                [],
+            return ProbeDescriptor.writes(
                 "Its writes were not measured: \(problem?.message ?? "\(error)")",
-                isUnknown: !isUnreachable
+                isUnknown: hasAnswered || problem?.cause?.isUnreachable != true
             )
         }
     }
@@ -72,5 +67,16 @@ extension FailoverSite {
             site.context.measurement = { [measurement] _ in measurement }
         }
         return written
+    }
+}
+
+extension KafkaProblem {
+    /// Whether no connection could be opened; a broker that hangs or breaks an open one may still take writes.
+    fileprivate var isUnreachable: Bool {
+        switch self.reason {
+        case .connection(.refused), .connection(.timedOut), .connection(.unreachable), .connection(.nameNotFound):
+            self.action == "connect"
+        default: false
+        }
     }
 }

@@ -8,10 +8,10 @@ import RunVocabulary
 
 /// The adapters of the `failover` and `takeover` probes.
 extension LiveProbeRunner {
-    /// The writes that may be left to copy when a mirror counts as caught up.
-    private static let caughtUpPeriod = Milliseconds.seconds(10)
-
     func askPair(_ call: ProbeCall<String>, in inventory: Inventory, _ timeout: Milliseconds) async -> [String: Fact] {
+        guard !call.measuresWrites || self.failover?.measuresFences == true else {
+            return ProbeDescriptor.writes()
+        }
         let start = ContinuousClock.now
         do throws(FailoverProblem) {
             // The rest of the time is for the coordinator and Connect.
@@ -21,9 +21,9 @@ extension LiveProbeRunner {
             var facts: [String: Fact]
             if call.descriptor == .takeover {
                 facts = try await site.takeover(direction)
-            } else if call["purpose"] == "writes" {
+            } else if call.measuresWrites {
                 facts = await site.writes(to: direction.source)
-            } else if call["purpose"] == "addresses" {
+            } else if call.readsAddresses {
                 facts = try await site.addresses(direction)
             } else {
                 let isPlanned = call["purpose"] == "failback"
@@ -76,7 +76,6 @@ extension LiveProbeRunner {
         guard let loss = found.loss else {
             return facts
         }
-        let isMeasured = found.measurement != nil && loss.isComplete && found.isCoordinatorRead
         facts["loss"] = .string(loss.text)
         facts["skips"] = .strings(loss.skips.lines(withBounds: false))
         facts["findings"] = .string(question.findings(loss))
@@ -88,10 +87,10 @@ extension LiveProbeRunner {
         facts["tolerated"] = .bool(loss.isTolerated && found.consumerLag != nil)
         facts["allowance"] = .int(loss.allowance ?? -1)
         facts["covered"] = .bool(loss.isCovered(by: approvedLoss, skips: call["approved_skips"]))
-        facts["measured"] = .bool(isMeasured && found.measurement?.groupProblem == nil && found.consumerLag != nil)
-        // A mirror that has just been started has written no offset sync yet.
-        let hasBegun = loss.missing == 0 || found.measurement?.syncTopic != nil
-        facts["caught_up"] = .bool(isMeasured && hasBegun && loss.isWithinWrites(of: Self.caughtUpPeriod))
+        facts["measured"] = .bool(
+            found.isMeasured && found.measurement?.groupProblem == nil && found.consumerLag != nil
+        )
+        facts["caught_up"] = .bool(found.isCaughtUp)
         facts["groups_without_checkpoint"] = .strings(found.groupsWithoutCheckpoints)
         facts["consumer_lag_seconds"] = found.consumerLag.map { .int(($0.count + 999) / 1_000) }
         return facts

@@ -68,24 +68,26 @@ extension Rules {
         }
     }
 
-    struct DataRisk: Rule {
+    struct RiskToData: Rule {
         let name = "risk to data"
         let text =
             "A run pauses before a start that could make a stale Kafka replica lead or erase a voter's copy, unless an "
             + "approver has seen that very risk."
-        let asksAboutRisk = true
 
         func answer(to command: PendingCommand) -> Answer {
             guard let node = command.run.assessedNode(of: command.act),
                 let assessment = command.evidence.observations?.assessment,
-                let risk = command.finding(of: node, in: assessment)?.dataRisk,
-                !command.act.acceptedRisks.isSuperset(of: risk.findings)
+                let finding = command.finding(of: node, in: assessment), let risk = finding.dataRisk,
+                !command.act.acceptedRisks.isSuperset(of: finding.risks.map(\.id))
             else {
                 return .pass
             }
             let advice =
                 node.has(.kafkaBroker) ? "bring back the other brokers first if you can" : "back up the copies first"
-            return .ask("\(risk). Going on with the start of \(node.name) accepts that loss, so \(advice)")
+            return .ask(
+                "\(risk). Going on with the start of \(node.name) accepts that loss, so \(advice)",
+                risks: finding.risks.map(\.id)
+            )
         }
     }
 }

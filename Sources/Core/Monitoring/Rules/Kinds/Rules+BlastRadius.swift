@@ -79,18 +79,11 @@ extension Rules {
 
         /// Returns the reason to refuse the first change of a run or of a step that would be stopped halfway.
         private func certainExcess(of command: PendingCommand, _ limits: BlastRadiusLimits) -> String? {
-            let (run, act, binding) = (command.run, command.act, command.run.holdRules.binding)
-            guard limits.perRun != nil || limits.perDomain != nil else {
+            let (run, changes) = (command.run, command.act.certainChanges.joined())
+            guard !changes.isEmpty, limits.perRun != nil || limits.perDomain != nil else {
                 return nil
             }
-            // A retry leaves out what the earlier run has done.
-            var targets = Set(binding.retry == nil ? act.stepTargets : []).subtracting(binding.leftOut ?? [])
-            if !run.hasActed, run.changed.isEmpty {
-                let changes = CertainChanges(of: binding, from: act.step, resolved: act.resolvedTargets).changes
-                targets.formUnion(
-                    changes.filter { command.entry.applies(to: run.applicant(for: $0.effect)) }.map(\.node)
-                )
-            }
+            var targets = Set(changes.filter { command.entry.applies(to: run.applicant(for: $0.effect)) }.map(\.node))
             guard case let changed = command.changedTargets, !targets.isSubset(of: changed) else {
                 return nil
             }

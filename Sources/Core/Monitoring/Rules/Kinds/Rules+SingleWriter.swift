@@ -3,6 +3,7 @@
 
 import RunActions
 import RunCore
+import RunPlan
 import RunVocabulary
 
 extension Rules {
@@ -12,7 +13,6 @@ extension Rules {
         let text =
             "Without the lock of a move, a run pauses and asks before it [opens the passive Kafka "
             + "cluster](failover.md#one-writer), or points clients or a mirror against the coordinator's direction."
-        let asksAboutRisk = true
 
         func answer(to command: PendingCommand) -> Answer {
             guard let pair = command.run.pair, let redirection = pair.redirection(by: command.act),
@@ -21,16 +21,17 @@ extension Rules {
             else {
                 return .pass
             }
-            let cluster = redirection.cluster
+            let cluster = redirection.clusters.joined(separator: " and ")
             let harm =
                 switch redirection.kind {
-                case .opens, .opensBoth: "Opening \(cluster) can let both clusters take writes, which cannot be merged"
+                case .opens: "Opening \(cluster) can let both clusters take writes, which cannot be merged"
                 case .pointsClients: "Clients that are pointed at \(cluster) can write records that no consumer reads"
                 case .startsMirror:
                     "The mirror into \(cluster) can append old records after new ones, or copy in a loop"
                 }
-            let question = "\(state). \(harm)"
-            return command.act.acceptedRisks.isSuperset(of: question.findings) ? .pass : .ask(question)
+            let subjects = [redirection.kind.rawValue] + redirection.clusters + coordinator.subjects
+            let risk = DataRisk.ID(.secondWriter, to: subjects)
+            return command.act.acceptedRisks.contains(risk) ? .pass : .ask("\(state). \(harm)", risks: [risk])
         }
 
         private func objection(
@@ -43,12 +44,24 @@ extension Rules {
             case .otherMove(let holder): return "\(holder) holds the failover lock, and may be moving the clients"
             case .unreadable: return "the coordinator cannot be read, so the active cluster is unknown"
             // Before the first move, no fence is in place.
-            case .settled(nil) where redirection.kind == .opensBoth: return nil
+            case .settled(nil) where redirection.clusters.count > 1: return nil
             case .settled(let name):
                 let active = name.map { pair.member(named: $0) ?? $0 } ?? pair.primary
-                let isAgainst = (redirection.cluster == active) == (redirection.kind == .startsMirror)
+                let isAgainst = (redirection.clusters == [active]) == (redirection.kind == .startsMirror)
                 return isAgainst ? "\(active) is the active cluster" : nil
             }
+        }
+    }
+}
+
+extension CoordinatorState {
+    /// The values that identify it in a risk, so that an answer covers no other state.
+    fileprivate var subjects: [String] {
+        switch self {
+        case .ownMove: ["own_move"]
+        case .otherMove(let holder): ["other_move", holder]
+        case .settled(let active): ["settled", active ?? ""]
+        case .unreadable: ["unreadable"]
         }
     }
 }

@@ -209,3 +209,25 @@ extension Plan {
         }
     }
 }
+
+extension ProbeCall<String> {
+    /// Whether it finds out if clients still write to a fenced cluster.
+    package var measuresWrites: Bool { self.descriptor == .failover && self["purpose"] == "writes" }
+
+    /// Whether it reads only the addresses of a cluster, which no step of a run changes.
+    package var readsAddresses: Bool { self.descriptor == .failover && self["purpose"] == "addresses" }
+}
+
+extension ProbeDescriptor {
+    /// Returns the result of the probe `failover` with `purpose: writes`; by default, that of a site which measures none.
+    package static func writes(
+        to topics: [String] = [],
+        _ remark: String = "",
+        isUnknown: Bool = false
+    ) -> [String: Fact] {
+        [
+            "answered": .bool(true), "problem": .string(""), "written_topics": .strings(topics),
+            "writes": .string(remark), "writes_unknown": .bool(isUnknown),
+        ]
+    }
+}

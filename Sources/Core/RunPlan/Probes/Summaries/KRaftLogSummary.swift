@@ -32,7 +32,7 @@ private struct ControllerLogs: Sendable {
     var quorum: Int { Inventory.quorum(voters: self.all.count) }
     var copies: MetadataCopies { MetadataCopies(self.all.map { ($0.name, $0.log) }) }
 
-    var dataRisk: String { self.copies.risk.map { [$0].sentences } ?? "" }
+    var dataRisk: String { self.copies.risk.map { [$0.text].sentences } ?? "" }
 
     var holders: [SummarizedResult] {
         self.copies.newestFirst.compactMap { name in self.all.first { $0.name == name && $0.isListed } }

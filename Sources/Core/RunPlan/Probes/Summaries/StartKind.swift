@@ -44,7 +44,7 @@ enum StartKind: String {
         let reasons = objections.flatMap { $0.split(separator: "; ") }.map(String.init).filter {
             seen.insert($0).inserted
         }
-        let risks = reasons.filter(ProblemPhrase.dataRisk.begins)
+        let risks = reasons.filter { !DataRisk.ID.cited(in: $0).isEmpty }
         return Array((risks + reasons.filter { !risks.contains($0) }).prefix(self.reasonLimit))
     }
 }

@@ -92,7 +92,7 @@ private struct EnsembleResults: Sendable {
 
     var dataRisk: String {
         let copies = self.members.filter { $0.text("data") == "intact" }.map(Self.copy)
-        return ZooKeeperCopy.risk(among: copies).map { [$0].sentences } ?? ""
+        return ZooKeeperCopy.risk(among: copies).map { [$0.text].sentences } ?? ""
     }
 
     /// A silent member does not count, because an empty one could vote in its place.
