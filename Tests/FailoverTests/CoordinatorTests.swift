@@ -139,11 +139,11 @@ import Testing
     func `a dry run reads the lock and writes nothing`(kind: Coordinator.Kind) async throws {
         let coordinator = try await Coordinator(kind)
         let project = try Self.project(coordinator.keys())
-        let free = try await project.runBuiltin(Self.name, "action=take", options: ["--dry-run"])
+        let free = try await project.runBuiltin(Self.name, "action=take", options: ["--dry-run", "--expressions"])
         #expect(free.output.contains("would run on this machine"), "\(free)")
         #expect(try await coordinator.value("lock") == nil)
         try await coordinator.put("lock", "other")
-        let held = try await project.runBuiltin(Self.name, "action=take", options: ["--dry-run"])
+        let held = try await project.runBuiltin(Self.name, "action=take", options: ["--dry-run", "--expressions"])
         #expect(held.output.contains("would end as failed") && held.output.contains("held by other"), "\(held)")
     }
 

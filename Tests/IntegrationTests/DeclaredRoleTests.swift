@@ -48,7 +48,7 @@ import Testing
         withExtendedLifetime(closed) {}
     }
 
-    @Test(arguments: [[], ["--dry-run"]])
+    @Test(arguments: [[], ["--dry-run", "--expressions"]])
     func `a voter is not stopped while another one is down`(flags: [String]) async throws {
         try await Self.withMembers([200, 200, 503]) { project in
             let run = try await Selfheal.run(project.arguments(["run", "stop.yaml"] + flags))
@@ -60,7 +60,7 @@ import Testing
     @Test(arguments: [[200, 200, 200], [503, 200, 503]])
     func `a voter may be stopped if the quorum does not need it`(statuses: [Int]) async throws {
         try await Self.withMembers(statuses) { project in
-            let run = try await project.run("run", "stop.yaml", "--dry-run")
+            let run = try await project.run("run", "stop.yaml", "--dry-run", "--expressions")
             #expect(run.status == 0 && !"\(run)".contains("no quorum"), "\(run)")
         }
     }
@@ -68,7 +68,7 @@ import Testing
     @Test func `a failing monitor of something else does not make a voter expendable`() async throws {
         let disk = "monitoring: { monitors: [{ name: disk, http: { port: main, path: /disk } }] }"
         try await Self.withMembers([200, 200, 503], more: disk) { project in
-            let run = try await project.run("run", "stop.yaml", "--dry-run")
+            let run = try await project.run("run", "stop.yaml", "--dry-run", "--expressions")
             #expect("\(run)".contains("no quorum"), "\(run)")
         }
     }

@@ -26,7 +26,7 @@ import Testing
             """,
             "it.yaml": "runbook: it\ntargets: { box: { role: kafka_broker } }\nsteps:\n\(text)",
         ])
-        let run = try await project.run("run", "--dry-run", "it.yaml")
+        let run = try await project.run("run", "--dry-run", "--expressions", "it.yaml")
         #expect(run.status == 0, "\(run)")
         return run.output
     }
@@ -147,7 +147,7 @@ import Testing
             let step = "run: { targets: web, effect: changes, \(keys.replacing("SUDO", with: program)) }"
             let text = "runbook: it\ntargets: { web: { role: web } }\nsteps:\n- \(step)\n"
             _ = try Selfheal.write(text, "it.yaml", in: host.directory)
-            let run = try await host.project.run("run", "--dry-run", "it.yaml")
+            let run = try await host.project.run("run", "--dry-run", "--expressions", "it.yaml")
             #expect(run.output.contains(expected), "\(run)")
         }
     }

@@ -39,7 +39,7 @@ struct FileStepTests {
                   - { id: config, file: { \(place), path: ETC/x, content: "a\\n$HOME 'é'\\nz" } }
                   - { when: steps.config.outputs.changed, run: { targets: web, service: web, do: restart } }
                 """
-            let dry = try await Self.run(steps, host, "--dry-run")
+            let dry = try await Self.run(steps, host, "--dry-run", "--expressions")
             let diff = "@@ -1,3 +1,3 @@\n a\n-password=ancient\n-z\n+$HOME 'é'\n+z\n\\ No newline at end of file\n"
             #expect(dry.output.contains("write \(host.directory)/etc/x") && dry.output.contains(diff), "\(dry)")
             #expect(host.text(of: "etc/x") == "a\npassword=ancient\nz\n")
@@ -56,7 +56,7 @@ struct FileStepTests {
             )
             #expect(state == owner + "604\n700\nx\n")
             #expect(dry.output.contains("(restarts, "), "\(dry)")
-            let again = try await Self.run(steps, host, "--dry-run").output
+            let again = try await Self.run(steps, host, "--dry-run", "--expressions").output
             #expect(again.contains("would not change") && !again.contains("(restarts, "), "\(again)")
         }
     }
@@ -88,7 +88,9 @@ struct FileStepTests {
         try await Self.withHost { host in
             _ = try await Self.shell("ln -s x etc/link; mkdir etc/directory", host)
             let steps = "  - file: { targets: web, path: ETC/\(path), content: new }"
-            let (dry, run) = (try await Self.run(steps, host, "--dry-run"), try await Self.run(steps, host))
+            let (dry, run) = (
+                try await Self.run(steps, host, "--dry-run", "--expressions"), try await Self.run(steps, host)
+            )
             #expect(dry.output.contains("no diff for") && dry.output.contains(reason), "\(dry)")
             #expect(dry.output.contains("it would fail on web1"), "\(dry)")
             #expect(run.status != 0 && run.description.contains(reason), "\(run)")
@@ -103,7 +105,7 @@ struct FileStepTests {
                   - file: { targets: web, path: ETC/new, content: "${{ parameters.token }}" }
                 parameters: { token: { type: secret } }
                 """
-            let dry = try await Self.run(steps, host, "--param", "token=${TOKEN}", "--dry-run")
+            let dry = try await Self.run(steps, host, "--param", "token=${TOKEN}", "--dry-run", "--expressions")
             #expect(dry.output.contains(" a\n-<hidden>\n+password=<secret>\n z\n"), "\(dry)")
             let run = try await Self.run(steps, host, "--param", "token=${TOKEN}")
             #expect(run.status == 0 && "\(dry)\(run)".firstMatch(of: /hunter|ancient/) == nil, "\(run)")
@@ -119,7 +121,7 @@ struct FileStepTests {
         try await Self.withHost { host in
             _ = try await Self.shell("seq 300 >etc/long; seq 99999 >etc/large; printf 'a\\0' >etc/binary", host)
             let steps = ["long", "large", "binary"].map { "  - file: { targets: web, path: ETC/\($0), content: '' }" }
-            let dry = try await Self.run(steps.joined(separator: "\n"), host, "--dry-run")
+            let dry = try await Self.run(steps.joined(separator: "\n"), host, "--dry-run", "--expressions")
             for text in ["@@ -1,300 +0,0 @@\n-1\n", "-200\n… 100 more lines", "larger than 256 KiB", "not UTF-8 text"] {
                 #expect(dry.output.contains(text), "\(dry)")
             }

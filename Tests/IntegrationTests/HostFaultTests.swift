@@ -117,7 +117,7 @@ extension IntegrationTests {
             #expect(broken.status == 0)
             let before = self.lab.ledger
             let runbook = "\(Selfheal.repository)/runbooks/zookeeper_quorum_loss.yaml"
-            let run = try await Selfheal.run("run", runbook, "--dry-run", "--config", configuration)
+            let run = try await Selfheal.run("run", runbook, "--dry-run", "--expressions", "--config", configuration)
             #expect(run.status == 0, "\(run)")
             #expect(run.output.contains("would run on zk2:"), "\(run)")
             #expect(self.lab.ledger == before)
@@ -139,7 +139,7 @@ extension IntegrationTests {
                     run: { targets: "ensemble.slice(0, 2)", service: zookeeper, do: stop }
                 """
             let runbook = try Selfheal.write(text, "stop_two.yaml", in: self.lab.directory)
-            let run = try await Selfheal.run("run", runbook, "--dry-run", "--config", configuration)
+            let run = try await Selfheal.run("run", runbook, "--dry-run", "--expressions", "--config", configuration)
             #expect(run.output.contains("would run on zk1:") && run.output.contains("would refuse on zk2:"), "\(run)")
             #expect(run.output.contains("without zk2 there would be no quorum"), "\(run)")
         }

@@ -21,7 +21,7 @@ extension IntegrationTests {
                     with: "approve"
                 ),
             ])
-            let preview = "\(try await project.run("run", "job.yaml", "--dry-run"))"
+            let preview = "\(try await project.run("run", "job.yaml", "--dry-run", "--expressions"))"
             #expect(preview.contains("a scheduled start would now need an approval"), "\(preview)")
             #expect(preview.contains("default blast radius for jobs") == isRefused, "\(preview)")
         }

@@ -29,7 +29,7 @@ import Testing
         "- { id: ask, request: { method: GET, url: 'http://127.0.0.1:9/' } }\n\(Self.clean), when: steps.ask.result.status == 200 }",
     ])
     func `a command that depends on the result of another is shown under its condition`(steps: String) async throws {
-        let run = try await self.project(steps).run("run", "--dry-run", "it.yaml")
+        let run = try await self.project(steps).run("run", "--dry-run", "--expressions", "it.yaml")
         let line = /\nif .*:\n  would run on this machine: echo deleting  \(changes, step clean, assumed\)/
         #expect(run.status == 0 && run.output.contains(line), "\(run)")
         #expect(run.output.contains("1 conditional") && run.output.contains("With --run-reads"), "\(run)")
@@ -52,7 +52,7 @@ import Testing
             Set(try FileManager.default.contentsOfDirectory(atPath: project.directory))
         }
         let before = try files()
-        let plain = try await project.run("run", "--dry-run", "it.yaml")
+        let plain = try await project.run("run", "--dry-run", "--expressions", "it.yaml")
         #expect(plain.output.contains("use '${{ steps.early.results[0].stdout.trim() }}'"), "\(plain)")
         #expect(try files() == before)
         let run = try await project.run("run", "--dry-run", "--run-reads", "it.yaml", "--format", "json")

@@ -35,7 +35,7 @@ import Testing
         let project = try Self.project()
         let run = try await project.run("run", "always.yaml")
         #expect(run.complaint.contains("error[RB0530]") && run.status == 2, "\(run)")
-        let dryRun = try await project.run("run", "always.yaml", "--dry-run")
+        let dryRun = try await project.run("run", "always.yaml", "--dry-run", "--expressions")
         #expect(dryRun.output.contains("a real run cannot pass this step") && dryRun.status == 0, "\(dryRun)")
     }
 

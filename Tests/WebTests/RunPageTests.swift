@@ -126,6 +126,9 @@ import Testing
         }
         let shown = try await site.page("/runbooks/greet/plan", ["value.who": "you"], as: oli)
         #expect(shown.html.contains("hello you") && shown.html.contains("id=\"start\""))
+        #expect(shown.html.contains("Nothing was changed."))
+        let unseen = try await site.page("/runbooks/greet/plan", ["value.who": "you"], as: try await site.signIn("lin"))
+        #expect(unseen.html.contains("start:greet") && !unseen.html.contains("Nothing was changed."))
         // A cleared field does not return to its default.
         let cleared = try await site.page("/runbooks/greet/plan", ["value.who": ""], as: oli)
         #expect(cleared.html.contains("name=\"value.who\" value=\"\"") && !cleared.html.contains("hello world"))

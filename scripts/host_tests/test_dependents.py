@@ -66,7 +66,7 @@ class Dependents(FleetCase):
         units = ("between", "nickname", '"$UNIT"', '"$(echo keeper)"')
         for step in (RESTART, *({"run": action | {"script": f"sudo -n systemctl stop {unit}"}} for unit in units)):
             self.write_job(step)
-            self.assertIn("without broker1", self.selfheal("run", "job.yaml", "--dry-run"))
+            self.assertIn("without broker1", self.selfheal("run", "job.yaml", "--dry-run", "--expressions"))
             self.assertIn("without broker1", self.selfheal("run", "job.yaml", status=1))
         self.assertEqual(self.processes("broker"), self.before)
 

@@ -10,7 +10,7 @@ class DryRunTests(HostCase):
     def compare(self, unit: str, obstacle: str | None) -> None:
         self.configure({"systemctl": unit, "sudo": True})
         self.do("restart", status=1 if obstacle else 0)
-        prediction = " ".join(self.selfheal("run", "--dry-run", "job.yaml").split())
+        prediction = " ".join(self.selfheal("run", "--dry-run", "--expressions", "job.yaml").split())
         self.assertIn(obstacle or "would end as succeeded", prediction)
 
     def test_a_missing_unit(self) -> None:
@@ -22,7 +22,7 @@ class DryRunTests(HostCase):
         self.configure({"systemctl": "new", "sudo": True})
         install = {"run": {"targets": "web", "command": ["true"], "effect": "changes"}}
         self.run_steps(install, {"run": {"targets": "web", "service": "web", "do": "start"}}, status=1)
-        prediction = " ".join(self.selfheal("run", "--dry-run", "job.yaml").split())
+        prediction = " ".join(self.selfheal("run", "--dry-run", "--expressions", "job.yaml").split())
         self.assertIn("no unit 'new', unless an earlier step installs it", prediction)
         self.assertNotIn("no outcome is predicted", prediction)
 

@@ -48,7 +48,7 @@ class KafkaToolTests(HostCase):
 
         selfheal("run")
         self.assertEqual(self.read("calls"), self.calls(os.getuid(), "web1:9094"))
-        for preview in (selfheal("plan"), selfheal("run", "--dry-run")):
+        for preview in (selfheal("plan"), selfheal("run", "--dry-run", "--expressions")):
             self.assertEqual(preview.count("this machine for web1"), 2, preview)
 
     def test_a_step_with_files_never_runs_locally(self) -> None:

@@ -23,7 +23,7 @@ class Reach(FleetCase):
 
     def assert_refused(self, script: str) -> None:
         self.write_job(job(script))
-        self.assertIn("without keeper1", self.selfheal("run", "job.yaml", "--dry-run"), script)
+        self.assertIn("without keeper1", self.selfheal("run", "job.yaml", "--dry-run", "--expressions"), script)
         self.assertIn("without keeper1", self.selfheal("run", "job.yaml", status=1), script)
 
     def test_the_alias_of_a_unit_takes_its_node_down(self) -> None:

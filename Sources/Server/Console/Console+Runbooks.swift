@@ -9,8 +9,6 @@ import WebAPI
 /// The list of runbooks, a runbook's page, starting and simulating.
 extension Console {
     private static let historyLimit = 10
-    /// The number of entries of a job that the confirmation shows.
-    private static let jobLimit = 300
     /// The start of the name of a query item that fills in a parameter.
     private static let prefillPrefix = "with."
 
@@ -98,7 +96,8 @@ extension Console {
             return try await self.runbookPage(visit, refusal: refusal ?? error)
         }
         let defaults = runbook.parameters.compactMap { field in field.defaultText.map { (field.name, $0) } }
-        let job = plan.job ?? []
+        let (preview, problem) =
+            runbook.summary.mayStart ? await self.preview(of: name, options, as: principal) : (nil, nil)
         let (hosts, isSame) = (plan.hosts ?? [], form["confirmation"].map { $0 == plan.confirmation } ?? true)
         let gates = plan.steps.filter { $0.verb == "approve" }.count
         let fields: Fields = [
@@ -115,8 +114,7 @@ extension Console {
             "approvals": gates > 0 ? gates.counted("step") : nil,
             "best": plan.bestMilliseconds > 0 ? Fields.duration(plan.bestMilliseconds) : nil,
             "worst": Fields.duration(plan.worstMilliseconds),
-            "job": zip(job.prefix(Self.jobLimit), [nil] + job).map { Self.fields(of: $0, after: $1) },
-            "moreEntries": job.count > Self.jobLimit ? job.count - Self.jobLimit : nil, "ending": plan.ending,
+            "preview": preview.map { Fields($0) }, "previewProblem": problem,
             "steps": plan.steps.map { Fields($0) },
         ]
         return visit.page("plan", title: "Plan: \(runbook.summary.title)", fields, status: refusal?.httpStatus ?? 200)
@@ -171,22 +169,6 @@ extension Console {
             "skipped": runbook.skippedTimes?.counted("time"),
             "schedules": runbook.schedules?.joined(separator: ", "), "next": runbook.nextRunAt.map { Fields.time($0) },
             "last": runbook.lastRun.map { Fields($0) },
-        ]
-    }
-
-    private static func fields(of entry: JobEntry, after previous: JobEntry?) -> Fields {
-        let isSameBranch = entry.conditions == previous?.conditions ?? []
-        let isSameStep = isSameBranch && entry.title == previous?.title
-        // The title and the tag say what the notes of a terminal's line do.
-        let lines = entry.text.split(separator: "\n", omittingEmptySubsequences: false)
-        let notes = lines[0].ranges(of: "  (").last?.lowerBound
-        let head = lines[0][..<(notes ?? lines[0].endIndex)].trimmingPrefix("would run ")
-        return [
-            "branch": isSameBranch || entry.conditions.isEmpty ? nil : entry.conditions.joined(separator: ", "),
-            "isNested": !entry.conditions.isEmpty, "isCommand": entry.title != nil,
-            "title": isSameStep ? nil : entry.title, "effect": entry.effect, "isMutating": entry.effect != "reads",
-            "head": String(entry.kind == "command" || notes != nil && lines[0].hasSuffix(")") ? head : lines[0]),
-            "details": lines.count > 1 ? lines.dropFirst().joined(separator: "\n") : nil,
         ]
     }
 

@@ -11,6 +11,10 @@ struct DryRunFindings: Sendable {
             case falseGuard
             /// A condition that the run's own commands are meant to make true.
             case falseResult
+            /// A read that fails now, and that an earlier change elsewhere may affect.
+            case mayChange
+            /// One that succeeds now.
+            case passesForNow
             case cannotStart
             /// A step that cannot start, and without which the run can succeed.
             case needNotStart
@@ -22,7 +26,10 @@ struct DryRunFindings: Sendable {
         /// Whether the condition is unknown rather than false.
         let isUnknown: Bool
 
-        var text: String { "\(self.step): \(self.reason)" }
+        var text: String {
+            let isOpen = self.kind == .mayChange || self.kind == .passesForNow
+            return "\(self.step): \(self.reason)\(isOpen ? ", but the earlier changes may affect it" : "")"
+        }
     }
 
     private var findings: [Finding] = []
@@ -65,9 +72,16 @@ struct DryRunFindings: Sendable {
         return parts.isEmpty ? nil : parts.joined(separator: ", and ")
     }
 
+    var objections: [String] { self.texts(.falseGuard, .cannotStart) }
+
+    /// The findings that a reviewer should know; the expected result of a change is none.
+    var remarks: [String] {
+        self.texts(.mayChange, .passesForNow, .needNotStart) + self.overlapTexts.map { "at the same time: \($0)" }
+    }
+
     var lines: [String] {
         [
-            self.findings.filter { $0.kind == .falseGuard || $0.kind == .falseResult }.map {
+            self.findings.filter { [.falseGuard, .falseResult, .mayChange].contains($0.kind) }.map {
                 "  \($0.isUnknown ? "unknown:  " : "false now:") \($0.text)"
             },
             self.texts(.cannotStart, .needNotStart).map { "  blocked:   \($0)" },
@@ -77,7 +91,7 @@ struct DryRunFindings: Sendable {
 
     var members: [JSONMember] {
         [
-            JSONMember("false_now", .array(self.texts(.falseGuard, .falseResult).map { .string($0) })),
+            JSONMember("false_now", .array(self.texts(.falseGuard, .falseResult, .mayChange).map { .string($0) })),
             JSONMember("blocked", .array(self.texts(.cannotStart, .needNotStart).map { .string($0) })),
             JSONMember("at_once", .array(self.overlapTexts.map { .string($0) })),
         ]

@@ -31,8 +31,12 @@ package struct DryRunReport: Sendable {
         package let isAssumed: Bool
         /// The text as a terminal shows it: indented, and below the conditions that begin with it.
         package let shown: String
+        /// The text without its notes and details.
+        var brief = ""
         package var action: Action?
         package var fate: Fate?
+        /// Whether it writes a file that has that content already.
+        var changesNothing = false
     }
 
     /// The treatment of a command.
@@ -51,12 +55,13 @@ package struct DryRunReport: Sendable {
         case progress(String)
     }
 
-    let binding: RunBinding
+    package let binding: RunBinding
     private let room: Int
     private let showsExpressions: Bool
     package private(set) var entries: [Entry] = []
+    package internal(set) var rows: [Row] = []
     private var lines: [Line] = []
-    private var narration = Narration()
+    private(set) var narration = Narration()
     private var shownConditions: [String] = []
     /// The steps whose entry replaces the line about their result.
     private var described: Set<StepKey> = []
@@ -66,6 +71,10 @@ package struct DryRunReport: Sendable {
     private var seen: [ProbeReport] = []
     private(set) var hasAssumed = false
     private(set) var approvals: [String] = []
+    /// The approvals that too few people can give.
+    private(set) var shortages: [String] = []
+    /// The first step that was seen to fail, with its reason.
+    private(set) var firstFailure: String?
     /// The pauses on every path.
     private(set) var pauses = Milliseconds.zero
     private(set) var outcome: RunOutcome?
@@ -123,7 +132,8 @@ package struct DryRunReport: Sendable {
                 text: whole,
                 conditions: conditions,
                 isAssumed: self.hasAssumed,
-                shown: lines.joined(separator: "\n")
+                shown: lines.joined(separator: "\n"),
+                brief: self.withoutRunID(text)
             )
         )
     }
@@ -184,6 +194,7 @@ package struct DryRunReport: Sendable {
 
     /// Adds a command or a request, with further lines such as the diff of a file.
     package mutating func add(_ act: Action, _ fate: Fate, under conditions: [String], details: [String] = []) {
+        self.addRow(of: act, fate, under: conditions, details: details)
         let parts =
             act.setting.file.map { [$0.line(with: act.setting)] }
             ?? [self.withoutRepeatedScripts(act.command).text] + act.setting.details
@@ -204,7 +215,33 @@ package struct DryRunReport: Sendable {
         }
     }
 
+    /// Records that the last command writes a file that has that content already.
+    package mutating func noteNoChange() {
+        self.entries[self.entries.count - 1].changesNothing = true
+        self.rows[self.rows.count - 1].kind = .passed
+    }
+
+    /// Adds the failure of a read that was executed after a change.
+    ///
+    /// It is an objection unless an earlier change elsewhere `mayAffect` it.
+    package mutating func add(failure: String, of act: Action, mayAffect: Bool) {
+        let name = self.distinctName(of: act.step) + (act.target.map { " on \($0)" } ?? "")
+        self.findings.add(mayAffect ? .mayChange : .falseGuard, at: name, failure.shortened(to: self.room))
+        self.rows[self.rows.count - 1].kind = mayAffect ? .assumed : .failed
+    }
+
+    /// Records that a read has succeeded now, although an earlier change elsewhere may affect it.
+    package mutating func add(passingForNow act: Action) {
+        self.findings.add(.passesForNow, at: self.distinctName(of: act.step), "it succeeds now")
+    }
+
     package mutating func add(_ notice: Notice, under conditions: [String]) {
+        if let step = notice.step, self.state(of: step)?.origin != .implied, self.state(of: step) != nil,
+            !self.isInCall(step)
+        {
+            let text = "notifies \(notice.channels.joined(separator: ", "))"
+            self.rows.append(Row(kind: .assumed, step: step, text: text, conditions: conditions))
+        }
         let text = "would notify \(notice.channels.joined(separator: ", ")): \(notice.message)"
         self.add(.notification, at: notice.step, under: conditions, text)
         self.described.formUnion(notice.step.map { [$0] } ?? [])
@@ -222,7 +259,9 @@ package struct DryRunReport: Sendable {
         var details = gate.message.split(separator: "\n").map { "  | \($0)" }
         if gate.kind == .approval, let shortage = self.binding.shortage(of: gate.needed, from: gate.from) {
             details.append("  warning: a real run cannot pass this step, which \(shortage.text)")
+            self.shortages.append("\(self.name(of: gate.step)) \(shortage.text)")
         }
+        self.addRow(of: gate, under: conditions)
         self.add(
             gate.kind == .approval ? .approval : .manualStep,
             at: gate.step,
@@ -240,12 +279,16 @@ package struct DryRunReport: Sendable {
     }
 
     /// Adds an assumption, with the answer to its lookup if that was sent, or the present verdict on its guard.
+    ///
+    /// A guard `isAboutChanges` if it reads what the run would have changed by then.
     package mutating func add(
         _ assumption: Assumption,
         under conditions: [String],
         answer: [ProbeReport]? = nil,
-        verdict: String? = nil
+        verdict: String? = nil,
+        isAboutChanges: Bool = false
     ) {
+        self.addRow(of: assumption, under: conditions)
         let step = assumption.step
         let notes = [self.note(naming: step)]
         self.hasAssumed = true
@@ -262,7 +305,7 @@ package struct DryRunReport: Sendable {
                     to: self.room
                 )
                 self.findings.add(
-                    isGuard ? .falseGuard : .falseResult,
+                    isGuard && !isAboutChanges ? .falseGuard : .falseResult,
                     at: self.distinctName(of: step),
                     reason,
                     isUnknown: now.hasPrefix("unknown: ")
@@ -390,10 +433,26 @@ package struct DryRunReport: Sendable {
         let why = result.reason.map { " – \($0.replacing("\n", with: " ").shortened(to: self.room))" } ?? ""
         let head =
             "\(symbol) \(self.name(of: step).beforeClause) \(result.word)\(why)\(self.hasAssumed ? "  (assumed)" : "")"
+        if !self.isInCall(step) || result.kind == .failed && state.action.acting != nil {
+            self.addRow(of: result, at: step, state)
+        }
         self.lines.append(.progress(([head] + findings).joined(separator: "\n    ").printableLines))
     }
 
-    private func isInCall(_ key: StepKey) -> Bool {
+    private mutating func addRow(of result: Narration.Result, at step: StepKey, _ state: PlanState) {
+        if result.kind == .failed, state.routes.failed != state.routes.succeeded, self.firstFailure == nil {
+            self.firstFailure = "\(self.name(of: step)) \(result.word)\(result.reason.map { ": \($0)" } ?? "")"
+        }
+        // A loop or a call has its heading.
+        guard state.action.regions.isEmpty || result.kind == .skipped else {
+            return
+        }
+        let kind: Row.Kind = result.kind == .failed ? .failed : result.kind == .skipped ? .skipped : .passed
+        let text = result.kind == .decided || result.kind == .skipped ? result.word : ""
+        self.rows.append(Row(kind: kind, step: step, purpose: .result, text: text))
+    }
+
+    func isInCall(_ key: StepKey) -> Bool {
         key.enclosing.contains { self.narration.label(of: $0)?.state.action.verb == "call" }
     }
 

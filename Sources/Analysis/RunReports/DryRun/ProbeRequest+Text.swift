@@ -26,7 +26,7 @@ extension ProbeRequest {
 }
 
 extension ProbeRequest.Question {
-    fileprivate var text: String {
+    var text: String {
         switch self {
         case .ssh(let words): ShellWords.join(words.map { word in word.scriptSummary.map { "<\($0)>" } ?? word })
         case .http(let url, _, let path): "GET \(url ?? path)"

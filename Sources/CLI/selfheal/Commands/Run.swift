@@ -55,11 +55,14 @@ struct Run: AsyncParsableCommand {
     @Flag(help: "Probe, and print the whole job without changing anything. Commands and waits are assumed to succeed.")
     var dryRun = false
 
-    @Flag(help: "In a dry run, execute the commands and requests that only read, up to the first change.")
+    @Flag(
+        help:
+            "In a dry run, execute the commands and requests that only read, on each host that the run would not have changed yet."
+    )
     var runReads = false
 
-    @Option(help: "The output format of a dry run.")
-    var format = OutputFormat.text
+    @Option(help: "The output format of a dry run; markdown is for a change request.")
+    var format = DryRunFormat.text
 
     @Flag(help: "Print no progress.")
     var quiet = false
@@ -96,7 +99,13 @@ struct Run: AsyncParsableCommand {
             options.step = self.step ? true : nil
             (options.skipHeld, options.exclude) = self.leftOut.fields
             if self.dryRun {
-                return try await client.printDryRun(of: self.file, options, isQuiet: self.quiet, self.format)
+                return try await client.printDryRun(
+                    of: self.file,
+                    options,
+                    isQuiet: self.quiet,
+                    self.format,
+                    showsExpressions: self.expressions.isSet
+                )
             }
             return try await client.run(
                 self.file,
@@ -224,7 +233,7 @@ struct Run: AsyncParsableCommand {
             options
         )
         await StoreState(configuration: configuration).printFreezeNotice()
-        result.print(isQuiet: self.quiet, self.format)
+        result.print(isQuiet: self.quiet, self.format, showsExpressions: self.expressions.isSet)
     }
 
     /// Lets the store's daemon execute the run, and returns only if there is none.
@@ -247,14 +256,17 @@ struct Run: AsyncParsableCommand {
         let width = Terminal.width(of: STDERR_FILENO)
         let empty = DryRunReport(of: binding, width: width, showsExpressions: self.expressions.isSet)
         let dryRun = DryRun(binding: binding, configuration: configuration, runsReads: self.runReads)
+        let isCondensed = self.format.isCondensed(showingExpressions: self.expressions.isSet)
         let report = try await dryRun.run(empty) { line in
             switch line {
-            case .job(let text) where self.format == .text: Terminal.output(text)
-            case .progress(let text) where !self.quiet: Terminal.printMessage(text)
+            case .job(let text) where self.format == .text && !isCondensed: Terminal.output(text)
+            case .progress(let text) where !self.quiet && !isCondensed: Terminal.printMessage(text)
             case .job, .progress: break
             }
         }
-        Terminal.output(self.format == .json ? report.json.prettyText : report.summary.joined(separator: "\n"))
+        var result = DryRunResult(lines: [], summary: report.summary, json: report.json.prettyText)
+        result.preview = RunPreview(report, at: now)
+        result.print(isQuiet: self.quiet, self.format, showsExpressions: self.expressions.isSet)
     }
 
     private func loadConfiguration(toRun file: String) async throws -> (SelfhealConfiguration, isComplete: Bool) {

@@ -111,12 +111,18 @@ extension RemoteClient {
         Terminal.output(lines.joined(separator: "\n").printableLines)
     }
 
-    func printDryRun(of runbook: String, _ options: RunOptions, isQuiet: Bool, _ format: OutputFormat) async throws {
+    func printDryRun(
+        of runbook: String,
+        _ options: RunOptions,
+        isQuiet: Bool,
+        _ format: DryRunFormat,
+        showsExpressions: Bool
+    ) async throws {
         let result: DryRunResult = try await self.waiting(for: Document.timeLimit).post(
             ["runbooks", Self.name(of: runbook), "dry-run"],
             options
         )
-        result.print(isQuiet: isQuiet, format)
+        result.print(isQuiet: isQuiet, format, showsExpressions: showsExpressions)
     }
 
     /// Starts a run and follows it to its end; the run continues if this command is interrupted.
@@ -206,8 +212,12 @@ extension RemoteClient {
 }
 
 extension DryRunResult {
-    func print(isQuiet: Bool, _ format: OutputFormat) {
-        for line in self.lines where line.progress ? !isQuiet : format == .text {
+    func print(isQuiet: Bool, _ format: DryRunFormat, showsExpressions: Bool) {
+        // A daemon of an earlier version sends no preview.
+        if let preview = self.preview, format.isCondensed(showingExpressions: showsExpressions) {
+            return Terminal.output((format == .markdown ? preview.markdown : preview.text).printableLines)
+        }
+        for line in self.lines where line.progress ? !isQuiet : format != .json {
             (line.progress ? Terminal.printMessage : Terminal.output)(line.text.printableLines)
         }
         Terminal.output((format == .json ? self.json : self.summary.joined(separator: "\n")).printableLines)

@@ -124,9 +124,6 @@ package struct JobEntry: Hashable, Sendable, Codable {
     package var conditions: [String]
     /// The text as a terminal shows it, below the conditions that begin with it.
     package var shown: String
-    /// The step's name and the command's effect, for a command.
-    package var title: String?
-    package var effect: String?
 
     package init(kind: String, text: String, conditions: [String], shown: String) {
         (self.kind, self.text, self.conditions, self.shown) = (kind, text, conditions, shown)
@@ -299,6 +296,7 @@ package struct DryRunResult: Hashable, Sendable, Codable {
     package var summary: [String]
     /// The text of the document that `selfheal run --dry-run --format json` prints.
     package var json: String
+    package var preview: RunPreview?
 
     package init(lines: [Line], summary: [String], json: String) {
         (self.lines, self.summary, self.json) = (lines, summary, json)

@@ -89,7 +89,9 @@ extension ControlService {
             }
             var offered = report
             offered.hasSkippedRead = report.hasSkippedRead && offersReads
-            return DryRunResult(lines: lines, summary: offered.summary, json: report.json.prettyText)
+            var result = DryRunResult(lines: lines, summary: offered.summary, json: report.json.prettyText)
+            result.preview = RunPreview(offered, at: self.engine.clock.now)
+            return result
         }
     }
 

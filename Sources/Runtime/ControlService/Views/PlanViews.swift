@@ -49,16 +49,8 @@ extension PlanOutline {
         let report = await DryRun.offline(binding, width: room)
         self.ending = report.ending
         self.phases = PhaseOutline(of: binding.plan, sending: report.entries.compactMap(\.action))?.lines
-        self.job = report.entries.map { entry in
-            var view = JobEntry(
-                kind: entry.kind.rawValue,
-                text: entry.text,
-                conditions: entry.conditions,
-                shown: entry.shown
-            )
-            view.title = entry.action.map { report.name(of: $0.step).printable }
-            view.effect = entry.action?.effectClass.rawValue
-            return view
+        self.job = report.entries.map {
+            JobEntry(kind: $0.kind.rawValue, text: $0.text, conditions: $0.conditions, shown: $0.shown)
         }
     }
 }

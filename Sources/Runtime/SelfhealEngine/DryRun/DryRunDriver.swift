@@ -23,8 +23,7 @@ struct DryRunDriver {
     private let show: (DryRunReport.Line) -> Void
     /// The pauses and other delays that were not waited for.
     private var skipped = Milliseconds.zero
-    /// The targets of the changes that were not sent.
-    private var changed: Set<NodeName?> = []
+    private var changes = AssumedChanges()
     private var lastEntered: StepKey?
     /// The last step whose commands no other step's change precedes.
     private var lastUnaffected: StepKey?
@@ -94,6 +93,10 @@ struct DryRunDriver {
         var inbox: ArraySlice<RunEvent> = [.started(at: self.now)]
         for _ in 0..<Self.eventLimit {
             guard self.report.ending == nil, let event = inbox.popFirst() ?? self.skipToNextTimer() else {
+                return self.report
+            }
+            guard !Task.isCancelled else {
+                self.report.stop(at: self.lastEntered, because: "its time was over, so the rest was not looked at")
                 return self.report
             }
             if case .ended(let effect, _, _) = event {
@@ -180,6 +183,7 @@ struct DryRunDriver {
     private mutating func lookUp(_ assumption: Assumption, under conditions: [String]) async {
         var (answer, verdict): ([ProbeReport]?, String?) = (nil, nil)
         let state = self.report.state(of: assumption.step)
+        var isAboutChanges = false
         if let lookup = assumption.lookup {
             // The result of a wait or a command is that of a later time.
             answer = await self.lookups?.answer(
@@ -194,9 +198,11 @@ struct DryRunDriver {
             lookup.trace(state, through: sets.map { ($0.values, conditions.starts(with: $0.conditions)) })
             let sources = lookup.steps(readBy: state).compactMap { self.key(of: $0, seenFrom: assumption.step) }
             verdict = await self.lookups?.verdict(on: lookup, of: state, reading: sources)
+            let probed = self.lookups?.targets(of: sources) ?? []
+            isAboutChanges = self.changes.concern(lookup.nodes(readBy: state) + probed)
         }
         self.report.hasSkippedLookups = self.lookups?.hasSkipped == true
-        self.report.add(assumption, under: conditions, answer: answer, verdict: verdict)
+        self.report.add(assumption, under: conditions, answer: answer, verdict: verdict, isAboutChanges: isAboutChanges)
     }
 
     /// Returns the step of this name in the innermost list around the reader that has entered one.
@@ -209,6 +215,26 @@ struct DryRunDriver {
         step.map { self.machine.conditions(of: $0) } ?? []
     }
 
+    /// Returns the result with which the dry run goes on after a read on a host that it has not changed.
+    ///
+    /// A failure does not end it, so that it looks at the other hosts too.
+    private mutating func judge(_ result: CommandReport, of act: Action, under conditions: [String]) -> CommandReport {
+        self.report.add(act, .executed, under: conditions)
+        let isUnrelated = self.changes.areUnrelated(to: act.step) && conditions.isEmpty
+        let hasRoute = self.report.state(of: act.step).map { $0.routes.failed != .fail } ?? false
+        guard let failure = result.failure(of: act) else {
+            if !isUnrelated {
+                self.report.add(passingForNow: act)
+            }
+            return isUnrelated ? result : self.machine.assumeSuccess(of: act)
+        }
+        guard !isUnrelated || !hasRoute else {
+            return result
+        }
+        self.report.add(failure: failure, of: act, mayAffect: !isUnrelated)
+        return self.machine.assumeSuccess(of: act)
+    }
+
     /// Executes, refuses or assumes an action; `nil` if the dry run ends at it.
     private mutating func result(of act: Action) async -> CommandReport? {
         let conditions = self.conditions(of: act.step)
@@ -216,6 +242,11 @@ struct DryRunDriver {
             if let result = await reader.send(act, of: self.report.state(of: act.step)) {
                 self.report.add(act, .executed, under: conditions)
                 return result
+            }
+            self.report.add(skippedRead: act)
+        } else if let reader = self.reader, reader.canSend(act), !self.changes.hasChanged(act.target) {
+            if reader.commands != nil, let result = await reader.send(act, of: self.report.state(of: act.step)) {
+                return self.judge(result, of: act, under: conditions)
             }
             self.report.add(skippedRead: act)
         }
@@ -238,7 +269,7 @@ struct DryRunDriver {
         }
         let forecast = act.hasPlaceholder ? nil : await self.files?.forecast(for: act)
         let place = act.target?.text ?? "this machine"
-        let isStale = self.changed.contains { $0 == act.target || $0?.isPlaceholder == true }
+        let isStale = self.changes.hasChanged(act.target)
         var details = forecast?.lines ?? []
         if forecast != nil, isStale {
             details.append("this describes the file as it is now, without the earlier commands on \(place)")
@@ -275,7 +306,10 @@ struct DryRunDriver {
         switch isStale ? nil : forecast?.result {
         // The forecast does not compare the owner and the group.
         case .writes(false) where (act.setting.file?.owner ?? act.setting.file?.group) != nil: break
-        case .writes(let isChanged): output = "changed=\(isChanged)\n"
+        case .writes(true): output = "changed=true\n"
+        case .writes(false):
+            output = "changed=false\n"
+            self.report.noteNoChange()
         case .fails where conditions.isEmpty:
             self.report.stop(at: act.step, because: "it would fail on \(place)")
             return nil
@@ -283,7 +317,7 @@ struct DryRunDriver {
         }
         if act.effectClass.isMutating {
             self.machine.assumeChange()
-            self.changed.insert(act.target)
+            self.changes.add(act, in: self.machine.binding.inventory)
             self.changeWords[act.target, default: []].formUnion(StartConditions.names(in: act))
         }
         self.running.acts.append(act)
@@ -299,6 +333,7 @@ struct DryRunDriver {
             return []
         }
         if gate.kind == .manualStep {
+            self.changes.add(gate.step)
             self.machine.assumeChange()
             self.guardRails?.assumeUnknownChange()
             self.scheduleRails?.assumeUnknownChange()

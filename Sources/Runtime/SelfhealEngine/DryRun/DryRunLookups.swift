@@ -52,6 +52,11 @@ struct DryRunLookups {
         return reports
     }
 
+    /// Returns the targets of the probes of some steps; that of a probe without any is `nil`.
+    func targets(of steps: [StepKey]) -> [NodeName?] {
+        steps.compactMap { self.results[$0]?.0.order.targets }.flatMap { $0.isEmpty ? [nil] : $0 }
+    }
+
     /// Says what a guard is now; `sources` has the steps whose results it reads.
     mutating func verdict(on lookup: GuardLookup, of state: PlanState, reading sources: [StepKey]) async -> String? {
         let nodes = lookup.nodes(readBy: state)

@@ -1,0 +1,137 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+package import RunCore
+import RunPlan
+package import RunVocabulary
+
+/// The parts of the short preview, which shows titles and values, and no expressions.
+extension DryRunReport {
+    /// One thing that a visit of a step would do, or has been seen to do.
+    package struct Row: Sendable {
+        package enum Kind: Sendable { case skipped, passed, assumed, question, change, failed }
+        package enum Purpose: Sendable { case action, check, result }
+
+        package internal(set) var kind: Kind
+        package let step: StepKey
+        package var purpose = Purpose.action
+        package var hosts: [NodeName] = []
+        package var text = ""
+        /// Texts whose lines must be kept, such as a script or a diff.
+        package var blocks: [String] = []
+        var conditions: [String] = []
+
+        package var isConditional: Bool { !self.conditions.isEmpty }
+        /// Whether a loop around it has a list that the dry run does not know.
+        package var isInUndecidedLoop: Bool { self.conditions.contains { $0.hasPrefix("for each ") } }
+    }
+
+    package func label(of key: StepKey) -> StepLabel? {
+        self.narration.label(of: key)
+    }
+
+    mutating func addRow(of act: Action, _ fate: Fate, under conditions: [String], details: [String]) {
+        var scripts: [String] = []
+        func folded(_ text: String) -> String {
+            guard case let count = text.split(separator: "\n").count, count > 1 else {
+                return String(text.prefix { $0 != "\n" })
+            }
+            scripts.append(text)
+            return "<script of \(count) lines>"
+        }
+        let command: Action.Command =
+            switch act.command {
+            case .arguments(let words): .arguments(words.map { $0.contains("\n") ? folded($0) : $0 })
+            case .script(let text, let environment) where act.setting.file == nil:
+                .script(text: folded(text), environment: environment)
+            case .script, .request: act.command
+            }
+        let parts = act.setting.file.map { [$0.line(with: act.setting)] } ?? [command.text] + act.setting.details
+        let kind: Row.Kind =
+            switch fate {
+            case .assumed: act.effectClass.isMutating ? .change : .assumed
+            case .executed: .passed
+            case .refused: .failed
+            }
+        var row = Row(kind: kind, step: act.step, text: self.withoutRunID(parts.joined(separator: ", ")))
+        row.hosts = act.target.map { [$0.isPlaceholder ? "nodes chosen later" : $0] } ?? []
+        let diff = details.filter { !$0.hasPrefix("  ") || act.setting.file != nil }
+        row.blocks = scripts + (diff.isEmpty ? [] : [diff.joined(separator: "\n")])
+        row.conditions = conditions
+        self.rows.append(row)
+    }
+
+    mutating func addRow(of gate: Gate, under conditions: [String]) {
+        var row = Row(kind: .question, step: gate.step, text: gate.awaited, conditions: conditions)
+        row.blocks = gate.message.contains("\n") ? [self.withoutRunID(gate.message)] : []
+        self.rows.append(row)
+        if row.blocks.isEmpty, gate.message != self.label(of: gate.step)?.words {
+            self.rows.append(
+                Row(
+                    kind: .question,
+                    step: gate.step,
+                    purpose: .result,
+                    text: "“\(gate.message)”",
+                    conditions: conditions
+                )
+            )
+        }
+    }
+
+    /// Adds an assumption; of a called runbook, only the waits and the checks of commands are shown.
+    mutating func addRow(of assumption: Assumption, under conditions: [String]) {
+        var row = Row(kind: .assumed, step: assumption.step, conditions: conditions)
+        switch assumption.kind {
+        case .wait(let order, _, _): (row.hosts, row.text) = (order.knownTargets, "waits: \(order.briefText)")
+        case .verification(let order): (row.purpose, row.text) = (.check, "then checks: \(order.briefText)")
+        case .pause(let length): row.text = length.map { "pauses for \($0)" } ?? "pauses"
+        case _ where self.isInCall(assumption.step): return
+        case .probe(let order): (row.hosts, row.text) = (order.knownTargets, order.briefText)
+        case .check where self.state(of: assumption.step)?.check?.form == .ensure: break
+        case .ending(let outcome, _) where !outcome.isEarly:
+            (row.purpose, row.text) = (.result, "the run can end here as \(outcome.rawValue)")
+        case .check, .inputs, .ending, .repetition: return
+        }
+        self.rows.append(row)
+    }
+
+    /// The reasons that the run would not succeed now.
+    package var objections: [String] {
+        let refusals = self.entries.compactMap { entry -> String? in
+            guard let act = entry.action, case .refused(let reason) = entry.fate else { return nil }
+            return "\(self.name(of: act.step)) on \(act.target?.text ?? "this machine") is refused: \(reason)"
+        }
+        let found = refusals + self.findings.objections + self.shortages
+        let isUnexplained = found.isEmpty && self.outcome?.isEarly != false
+        return (isUnexplained ? [self.firstFailure ?? self.ending ?? "the dry run did not end"] : found).map(
+            \.printable
+        )
+    }
+
+    /// What is worth knowing, and does not speak against the run.
+    package var remarks: [String] {
+        let notes = self.entries.filter { $0.kind == .note && $0.step == nil }.map(\.brief)
+        let unchecked = self.entries.count { $0.fate == .assumed(isChecked: false) && $0.isChange }
+        let others: [String?] = [
+            unchecked == 0 ? nil : "the guard rails can judge \(unchecked.counted("change")) only during the run",
+            self.hasSkippedLookups ? "not all logins and later probes were tried, because they took too long" : nil,
+            self.hasSkippedRead
+                ? "with --run-reads, these are executed too: \(self.skippedReads.joined(separator: "; "))" : nil,
+        ]
+        return (notes + self.findings.remarks + others.compactMap { $0 }).map(\.printable)
+    }
+}
+
+extension DryRunReport.Entry {
+    /// Whether it is a command that would be sent, and would change something.
+    package var isChange: Bool {
+        guard case .assumed = self.fate else { return false }
+        return self.action?.effectClass.isMutating == true && !self.changesNothing
+    }
+}
+
+extension ProbeRequest {
+    fileprivate var knownTargets: [NodeName] { self.targets.filter { !$0.isPlaceholder } }
+    fileprivate var briefText: String { (self.targets.first.map(self.question(for:)) ?? self.question).text }
+}

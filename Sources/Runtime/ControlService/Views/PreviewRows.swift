@@ -1,0 +1,164 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlAPI
+import RunCore
+import RunPlan
+import RunReports
+import RunVocabulary
+
+/// Merges the rows of a dry run, so that each step of the plan appears once with all its hosts.
+struct PreviewRows {
+    /// The most different commands that one step shows.
+    private static let variantLimit = 20
+
+    /// One text of a step, with the hosts that have it.
+    private struct Variant {
+        let text: String
+        /// The text with each loop's variable in place of its element.
+        let general: String
+        var hosts: [NodeName]
+    }
+
+    private struct Merged {
+        var item: RunPreview.Item
+        /// The texts by their purpose, such as the command and its check.
+        var variants: [(purpose: DryRunReport.Row.Purpose, texts: [Variant])] = []
+        /// The elements of a loop, or those of the innermost loop around a step.
+        var elements: [NodeName] = []
+        var seenElements: Set<NodeName> = []
+        var pace: String?
+        var isConditional = true
+    }
+
+    private let report: DryRunReport
+    private var merged: [Merged] = []
+    private var positions: [String: Int] = [:]
+    private var shownBlocks: Set<String> = []
+
+    init(_ report: DryRunReport) {
+        self.report = report
+    }
+
+    mutating func add(_ row: DryRunReport.Row) {
+        var names = (self.report.label(of: row.step)?.iteration ?? "").split(separator: "), ")[...]
+        var (depth, variables) = (0, [(name: String, element: NodeName)]())
+        for key in row.step.withoutCleanup.withoutUndo.enclosing {
+            guard let (title, loop) = self.heading(of: key) else { continue }
+            let index = self.position(of: key.path + "/", RunPreview.Item(.group, depth: depth, title: title))
+            (depth, self.merged[index].isConditional) = (depth + 1, false)
+            guard let loop else { continue }
+            self.merged[index].pace = loop.computedSerial != nil ? nil : loop.serial.pace
+            if let name = names.popFirst(), let count = name.ranges(of: " (").last, !row.isInUndecidedLoop {
+                variables.append((loop.name, NodeName(String(name[..<count.lowerBound]))))
+                self.note(variables[variables.count - 1].element, at: index)
+            }
+        }
+        let title = self.report.label(of: row.step)?.words ?? row.step.stepName.text
+        let kind = RunPreview.Item.Kind(row.kind)
+        let index = self.position(of: row.step.path, RunPreview.Item(kind, depth: depth, title: title))
+        self.merged[index].item.kind = max(self.merged[index].item.kind, kind)
+        self.merged[index].isConditional = self.merged[index].isConditional && row.isConditional
+        variables.last.map { self.note($0.element, at: index) }
+        for block in row.blocks where self.shownBlocks.insert(block).inserted {
+            self.merged[index].item.blocks.append(block.printableLines)
+        }
+        let general = variables.reduce(row.text) { $0.replacing($1.element.text, with: "<\($1.name)>") }
+        self.add(Variant(text: row.text, general: general, hosts: row.hosts), for: row.purpose, at: index)
+    }
+
+    private mutating func note(_ element: NodeName, at index: Int) {
+        if self.merged[index].seenElements.insert(element).inserted {
+            self.merged[index].elements.append(element)
+        }
+    }
+
+    private mutating func add(_ variant: Variant, for purpose: DryRunReport.Row.Purpose, at index: Int) {
+        guard let slot = self.merged[index].variants.firstIndex(where: { $0.purpose == purpose }) else {
+            return self.merged[index].variants.append((purpose, [variant]))
+        }
+        if let same = self.merged[index].variants[slot].texts.lastIndex(where: { $0.text == variant.text }) {
+            self.merged[index].variants[slot].texts[same].hosts += variant.hosts
+        } else {
+            self.merged[index].variants[slot].texts.append(variant)
+        }
+    }
+
+    private mutating func position(of id: String, _ item: RunPreview.Item) -> Int {
+        if let known = self.positions[id] {
+            return known
+        }
+        self.positions[id] = self.merged.count
+        self.merged.append(Merged(item: item))
+        return self.merged.count - 1
+    }
+
+    /// Returns the heading of an iteration, a branch, a call or a list that ends a runbook.
+    private func heading(of key: StepKey) -> (title: String, loop: ForEachAction?)? {
+        guard let label = self.report.label(of: key.withoutTurn) else {
+            let titles: [StepName: String] = ["finally": "Finally", "on_failure": "After the failure"]
+            return titles[key.stepName].map { ($0, nil) }
+        }
+        switch label.state.action {
+        case .forEach(let loop): return (label.state.title ?? "For each \(loop.name)", loop)
+        case .parallel: return (label.state.title.map { "\($0), at the same time" } ?? "At the same time", nil)
+        default: return (label.words, nil)
+        }
+    }
+
+    var items: [RunPreview.Item] {
+        self.merged.map { merged in
+            var item = merged.item
+            if item.kind == .group {
+                let list = merged.elements.isEmpty ? nil : merged.elements.abbreviatedList
+                let words = [list, merged.pace].compactMap { $0 }.joined(separator: ", ")
+                item.title += words.isEmpty ? ":" : " (\(words)):"
+            } else if merged.isConditional {
+                item.title += " (if needed)"
+            }
+            item.title = item.title.printable
+            item.details = merged.variants.flatMap { Self.lines(of: $0.texts, in: merged) }.map(\.printable)
+            return item
+        }
+    }
+
+    private static func lines(of texts: [Variant], in merged: Merged) -> [String] {
+        var variants = texts
+        if texts.count > 1, texts.allSatisfy({ $0.general == texts[0].general }) {
+            variants = [Variant(text: texts[0].general, general: "", hosts: texts.flatMap(\.hosts))]
+        }
+        let lines = variants.prefix(self.variantLimit).compactMap { variant -> String? in
+            var seen: Set<NodeName> = []
+            let hosts = variant.hosts.filter { seen.insert($0).inserted }
+            // The loop's heading names them already.
+            let place = hosts.isEmpty || variants.count == 1 && seen == merged.seenElements ? "" : hosts.abbreviatedList
+            let parts = [place, variant.text].filter { !$0.isEmpty }
+            return parts.isEmpty ? nil : parts.joined(separator: ": ")
+        }
+        let more = variants.count - self.variantLimit
+        return lines + (more > 0 ? ["and \(more.counted("other")), which --expressions lists"] : [])
+    }
+}
+
+extension TargetCount {
+    fileprivate var pace: String {
+        switch self {
+        case .number(1): "one at a time"
+        case .percent(100): "all at once"
+        default: "\(self.text) at a time"
+        }
+    }
+}
+
+extension RunPreview.Item.Kind {
+    fileprivate init(_ kind: DryRunReport.Row.Kind) {
+        switch kind {
+        case .skipped: self = .skipped
+        case .passed: self = .passed
+        case .assumed: self = .assumed
+        case .question: self = .question
+        case .change: self = .change
+        case .failed: self = .failed
+        }
+    }
+}

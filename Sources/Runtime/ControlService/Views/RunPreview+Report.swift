@@ -1,0 +1,62 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ControlAPI
+import RunActions
+import RunCore
+import RunPlan
+package import RunReports
+package import RunVocabulary
+
+extension RunPreview {
+    /// Condenses a dry run that has ended.
+    package init(_ report: DryRunReport, at moment: Instant) {
+        self.init(heading: Self.heading(of: report.binding, at: moment).printable)
+        var rows = PreviewRows(report)
+        for row in report.rows {
+            rows.add(row)
+        }
+        let changes = report.entries.filter(\.isChange)
+        (self.items, self.remarks, self.objections) = (rows.items, report.remarks, report.objections)
+        self.rollback = changes.isEmpty ? nil : Self.rollback(of: changes, in: report)
+        self.ending = (report.ending ?? "nothing more would happen").asSentence
+        let hosts = Set(changes.compactMap(\.action?.target))
+        let isExact = changes.allSatisfy { $0.conditions.isEmpty } && !hosts.contains(where: \.isPlaceholder)
+        let known = hosts.count { !$0.isPlaceholder }
+        self.total =
+            (changes.isEmpty ? "No changes" : changes.count.counted("change"))
+            + (known == 0 ? "" : " on \(known.counted("host"))") + (isExact ? "" : ", depending on later results")
+            + ", \(self.objections.isEmpty ? "no objection" : self.objections.count.counted("objection")). Nothing was changed."
+    }
+
+    private static func heading(of binding: RunBinding, at moment: Instant) -> String {
+        let time = CivilDateTime(seconds: moment.milliseconds / 1_000)
+        let values = binding.plan.parameters.filter { $0.kind != .secret }.compactMap { parameter in
+            binding.parameters[parameter.name].flatMap { $0.text.isEmpty ? nil : "\(parameter.name)=\($0.text)" }
+        }
+        let cluster = binding.inventory.clusterName.isEmpty ? "" : " on \(binding.inventory.clusterName)"
+        return "Dry run of \(binding.plan.runbook)\(cluster), \(time.dateText) \(time.timeText.prefix(5)) UTC, "
+            + "for \(binding.requestedBy)\(values.isEmpty ? "" : ": " + values.joined(separator: ", "))"
+    }
+
+    private static func rollback(of changes: [DryRunReport.Entry], in report: DryRunReport) -> String {
+        let plan = report.binding.plan
+        var seen: Set<String> = []
+        let undone = changes.compactMap { $0.step.flatMap(report.label) }.filter { $0.state.undo != nil }
+            .map { "'\($0.words)'" }.filter { plan.undoesAnywhere && seen.insert($0).inserted }
+        let lists = [plan.onFailure.map { _ in "on_failure" }, plan.finally.map { _ in "finally" }].compactMap { $0 }
+        let parts = [
+            undone.isEmpty ? nil : "these are undone in reverse order: \(undone.joined(separator: ", "))",
+            lists.isEmpty
+                ? nil : "the steps under \(lists.joined(separator: " and ")) run, which 'selfheal plan' lists",
+        ].compactMap { $0 }
+        let none = plan.hasCleanup ? "only the cleanups run" : "nothing is undone"
+        return "After a failure, \(parts.isEmpty ? none : parts.joined(separator: "; then ")).".printable
+    }
+}
+
+extension String {
+    fileprivate var asSentence: String {
+        self.prefix(1).uppercased() + self.dropFirst() + (self.hasSuffix(".") ? "" : ".")
+    }
+}

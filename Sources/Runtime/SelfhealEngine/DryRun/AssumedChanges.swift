@@ -1,0 +1,48 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// The changes that a dry run has assumed, which decide what its later reads and probes are worth.
+struct AssumedChanges {
+    /// The nodes on the machines of the changes; `nil` stands for the engine's machine and for requests.
+    private var places: Set<NodeName?> = []
+    /// The nodes that a change is about without running there, such as those that it drains.
+    private var subjects: Set<NodeName> = []
+    private var hasRequest = false
+    private var hasUnknownTarget = false
+    private var steps: (first: StepKey, last: StepKey)?
+
+    mutating func add(_ act: Action, in inventory: Inventory) {
+        self.places.formUnion([act.target] + (act.target.map(inventory.nodes(onMachineOf:)) ?? []).map(\.name))
+        self.subjects.formUnion(act.traffic.drained + act.traffic.returned)
+        self.hasUnknownTarget = self.hasUnknownTarget || act.target?.isPlaceholder == true
+        if case .request = act.command {
+            self.hasRequest = true
+        }
+        self.add(act.step)
+    }
+
+    /// Records a step that changes something, or during which a person or time does.
+    mutating func add(_ step: StepKey) {
+        self.steps = (self.steps?.first ?? step, step)
+    }
+
+    func hasChanged(_ place: NodeName?) -> Bool {
+        self.hasUnknownTarget || self.places.contains(place)
+    }
+
+    /// Whether all changes belong to earlier iterations of a loop around the step.
+    ///
+    /// The step then came before any change in the first iteration, so it states a precondition.
+    func areUnrelated(to step: StepKey) -> Bool {
+        self.steps.map { $0.first.isInIteration(before: step) && $0.last.isInIteration(before: step) } ?? false
+    }
+
+    /// Whether a guard over these nodes reads what the run has changed; `nil` is a probe without a target.
+    func concern(_ nodes: [NodeName?]) -> Bool {
+        nodes.contains { $0.map { self.hasChanged($0) || self.subjects.contains($0) } ?? self.hasRequest }
+    }
+}

@@ -1,0 +1,98 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import ServerFixtures
+import TestSupport
+import Testing
+
+/// A dry run shows each step once, and objects only to what is wrong.
+@Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
+struct ShortPreviewTests {
+    private static let roll = """
+        runbook: deploy
+        parameters: { version: { type: string, default: "2.0" } }
+        targets: { web: { role: web } }
+        steps:
+          - { title: There are servers, ensure: size(web) > 0 }
+          - for_each: { as: server, in: web }
+            steps:
+              - title: Check the certificate
+                run: { targets: server, command: [test, -e, "DIR/${{ server.name }}.pem"], effect: reads }
+              - title: Install the <b>release
+                run: { targets: server, script: "cd DIR\\ntouch installed", effect: changes }
+                verify: { ssh: { command: [test, -e, DIR/installed] }, expect: result.exit_status == 0 }
+                undo: { run: { command: [rm, DIR/installed], effect: changes } }
+        on_failure: undo
+        """
+
+    /// Returns a dry run on three hosts, of which the `ready` ones have their certificates.
+    private func dryRun(of text: String = Self.roll, ready: [String], _ flags: String...) async throws -> String {
+        let host = try await ServiceHost()
+        defer { host.stop() }
+        for name in ["web1", "web2", "web3"] {
+            try await host.add(name, role: "web", port: 1, command: ["true"])
+        }
+        try host.configure()
+        // Nodes with one SSH endpoint are one machine, unless they say otherwise.
+        let file = "\(host.directory)/selfheal.yaml"
+        let configuration = try String(contentsOfFile: file, encoding: .utf8).replacing(/name: (web\d),/) {
+            "name: \($0.1), machine: \($0.1),"
+        }
+        _ = try Selfheal.write(configuration, "selfheal.yaml", in: host.directory)
+        for name in ready {
+            _ = try Selfheal.write("", "\(name).pem", in: host.directory)
+        }
+        _ = try Selfheal.write(text.replacing("DIR", with: host.directory), "it.yaml", in: host.directory)
+        let run = try await Selfheal.run(host.project.arguments(["run", "--dry-run", "it.yaml"] + flags))
+        #expect(run.status == 0 && !FileManager.default.fileExists(atPath: "\(host.directory)/installed"), "\(run)")
+        return run.output
+    }
+
+    @Test func `a correct roll has each step once and no objection`() async throws {
+        let output = try await self.dryRun(ready: ["web1", "web2", "web3"], "--run-reads")
+        let lines = output.split(separator: "\n")
+        #expect(lines[0].hasPrefix("Dry run of deploy on ") && output.contains("version=2.0"), "\(output)")
+        for text in [
+            "✓ There are servers", "For each server (web1, web2, web3, one at a time):", "✓   Check the certificate",
+            "/<server>.pem", "~   Install the <b>release", "│ touch installed", "are undone in reverse order",
+            "3 changes on 3 hosts, no objection. Nothing was changed.",
+        ] {
+            #expect(output.ranges(of: text).count == 1, "\(text) in \(output)")
+        }
+        #expect(lines.count <= 24 && lines.allSatisfy { $0.count <= 80 || !$0.drop { $0 == " " }.contains(" ") })
+    }
+
+    @Test func `a read is sent to every host that would still be unchanged`() async throws {
+        let output = try await self.dryRun(ready: ["web1", "web3"], "--run-reads")
+        #expect(output.contains("✗ Check the certificate on web2: it fails now with status 1"), "\(output)")
+        #expect(output.contains("3 changes on 3 hosts, 1 objection."), "\(output)")
+        #expect(try await self.dryRun(ready: ["web1", "web3"]).contains("no objection"))
+    }
+
+    @Test func `a read that a change elsewhere may affect is no objection`() async throws {
+        let text = """
+            runbook: copy
+            targets: { from: { nodes: [web1] }, to: { nodes: [web2] } }
+            steps:
+              - run: { targets: from, command: [touch, DIR/installed], effect: changes }
+              - { title: It has arrived, run: { targets: to, command: [test, -e, DIR/installed], effect: reads } }
+              - { title: It is there, run: { targets: from, command: [touch, DIR/installed], effect: reads } }
+            """
+        let output = try await self.dryRun(of: text, ready: [], "--run-reads").split(whereSeparator: \.isWhitespace)
+            .joined(separator: " ")
+        #expect(
+            output.contains("It has arrived on web2: it fails now with status 1, but the earlier changes may affect it")
+        )
+        #expect(output.contains("1 change on 1 host, no objection."), "\(output)")
+    }
+
+    @Test func `the Markdown for a change request keeps titles as text`() async throws {
+        let output = try await self.dryRun(ready: [], "--format", "markdown")
+        #expect(output.hasPrefix("## Dry run of deploy") && output.contains("### Rollback"), "\(output)")
+        #expect(
+            output.contains(#"**Install the \<b\>release**"#) && output.contains("touch installed\n    ```"),
+            "\(output)"
+        )
+    }
+}
