@@ -3,6 +3,7 @@
 
 import ControlAPI
 import RunVocabulary
+import WebAPI
 
 /// The dry run on the page that confirms a start.
 extension Console {

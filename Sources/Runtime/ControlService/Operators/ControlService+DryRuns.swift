@@ -7,6 +7,7 @@ import RunReports
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import SystemIO
 
 extension ControlService {
     private static let narrowestWidth = 40
