@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import RunVocabulary
+import RunVocabulary
 
 /// A way in which a command can lose or split data, and which a person must accept first.
 ///
