@@ -166,7 +166,7 @@ cases:
       - { row: cleo does not answer, answers: [*tolerated, *larger], people: { cleo: { answer: never } } }
       - { row: ada denies the larger loss, answers: [*late], people: { ada: { answer: deny } } }
       - { row: ada does not answer, answers: [*late], people: { ada: { answer: never } } }
-      - { row: the final loss cannot be measured, answers: [{ failover: east, from: 7m16s, silent: true }] }
+      - { row: the final loss cannot be measured, answers: [{ failover: east, from: 7m19s, silent: true }] }
       - { row: the offsets cannot be set, commands: [{ step: apply_offsets, fails: always }] }
       - { row: setting them hangs, commands: [{ step: apply_offsets, hangs: always }] }
       - { row: the canary is refused, commands: [{ step: canary, fails: always }] }

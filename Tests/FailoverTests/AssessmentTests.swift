@@ -233,6 +233,15 @@ import Testing
         #expect(readiness.risks.contains { $0.text.contains("no offset sync") } == shouldRun)
     }
 
+    @Test(arguments: [(95, "Clients write to west"), (60, "They have stopped for now.")])
+    func `writes to the passive cluster are called over once they have stopped`(last: Int64, words: String) throws {
+        var (measurement, topic) = (Self.measurement, PassiveTopic(ends: [5]))
+        topic.follow(PassiveTopic(ends: [0]), records: 5, nil, at: measurement.at + .seconds(last - 100))
+        measurement.topics["orders"]?.passive = topic
+        let risks = Readiness(try Self.direction(), TargetState(), measurement, at: Self.second(100)).risks
+        #expect(risks.contains { $0.kind == .passiveWrites && $0.text.contains(words) }, "\(risks)")
+    }
+
     @Test func `a mirror is silent only if that was read, and has returned with its next heartbeat`() throws {
         let settings = try Self.direction().settings
         var target = TargetState()

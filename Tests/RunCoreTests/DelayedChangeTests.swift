@@ -126,8 +126,9 @@ import Testing
         let act = try run.begin()
         try run.restart(after: .minutes(5))
         try run.ended(act, .exited(status: 0))
-        #expect(try run.probed(Self.exit(status)) == (status == 0 ? ["act install on web1"] : []))
-        #expect((run.machine.pause != nil) == (status != 0))
+        try run.probed(Self.exit(status))
+        #expect(run.acts.count == (status == 0 ? 2 : 1))
+        #expect((run.machine.pause?.text.contains("'It is idle' now fails") == true) == (status != 0))
     }
 
     @Test func `a takedown does not wait for the slow probe of a guard that it would not check`() throws {

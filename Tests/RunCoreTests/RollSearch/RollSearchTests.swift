@@ -51,8 +51,13 @@ import Testing
     }
 
     private static func violation(ofFaulty fleet: ModelFleet, _ roll: GeneratedRoll) -> String? {
-        guard let outcome = fleet.machine.outcome else {
-            return "the roll does not end"
+        // A guard that a lost node has made false stops the roll with a question.
+        let isAsking =
+            fleet.machine.pause?.text.contains("now fails") == true
+            && fleet.processes.values.contains { $0.lostAt != nil }
+        let outcome = fleet.machine.outcome
+        guard outcome != nil || isAsking else {
+            return "the roll does not end: \(fleet.machine.pause?.text ?? "it is not paused")"
         }
         let order = fleet.commands.filter { self.takedowns.contains($0.verb) }.map(\.node)
         for (lost, process) in fleet.processes.sorted(by: { $0.key < $1.key }) {
