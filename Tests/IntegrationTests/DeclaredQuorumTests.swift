@@ -114,7 +114,7 @@ import Testing
 
     private static func simulate(_ steps: String, in scenario: String) async throws -> Selfheal.Outcome {
         let files = ["roll.yaml": Self.runbook(steps), "scenario.yaml": "scenario: one\n" + scenario]
-        return try await Self.run("simulate", "roll.yaml", "--scenario", "scenario.yaml", files: files)
+        return try await Self.run("simulate", "roll.yaml", "--scenario", "scenario.yaml", "--verbose", files: files)
     }
 
     @Test(arguments: [(twoAtOnce, true, 1), (twoAtOnce, false, 0), (oneAtATime, true, 0)])

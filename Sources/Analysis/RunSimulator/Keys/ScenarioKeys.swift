@@ -235,6 +235,23 @@ extension KeyTable {
                 "The time for which the simulation continues after a run, to show what starts next."
             ),
             Key("alerts", .list(.table(.sentAlert)), "The alerts and webhooks that the daemon receives."),
+            Key("load", .table(.simulatedLoad), "A limit on the cluster's load, and the load over time."),
+        ]
+    )
+
+    static let simulatedLoad = KeyTable(
+        "load",
+        [
+            Key("above", .int(0...1_000_000_000), required: true, "Triggers wait while the load is above this."),
+            Key("readings", .list(.table(.loadLevel)), "The load over time. It is unknown before the first entry."),
+        ]
+    )
+
+    static let loadLevel = KeyTable(
+        "load_reading",
+        [
+            Key("at", .simulatedTime(from: .zero), required: true, "The time from which the load has this value."),
+            Key("value", .int(0...1_000_000_000), required: true, "The load."),
         ]
     )
 

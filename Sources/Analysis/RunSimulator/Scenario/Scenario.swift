@@ -423,6 +423,7 @@ extension Scenario {
         package var afterwards = Milliseconds.zero
         /// The alerts that arrive during the scenario.
         package var alerts: [SentAlert] = []
+        var load: Load?
 
         /// Creates the settings with the daemon's values.
         package init(_ settings: MonitorSettings = MonitorSettings()) {
@@ -457,6 +458,7 @@ extension Scenario {
         settings.panicThreshold = watch.panicThreshold
         settings.asksIfSeveralDown = watch.asksIfSeveralDown
         settings.repairsUnattended = watch.repairsUnattended
+        settings.load = watch.load?.rule
         return settings
     }
 }

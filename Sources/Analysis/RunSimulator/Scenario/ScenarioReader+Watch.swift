@@ -25,8 +25,32 @@ extension ScenarioReader {
             self.ask(ask, &watch)
         }
         watch.alerts = fields.elements("alerts").compactMap(self.sentAlert)
+        watch.load = fields.take("load").flatMap(self.load)
         fields.finish()
         return watch
+    }
+
+    private func load(_ node: YAMLNode) -> Scenario.Load? {
+        guard let fields = ScenarioFields(node, what: "'load'", keys: .simulatedLoad, self.mistakes) else {
+            return nil
+        }
+        defer { fields.finish() }
+        let limit = fields.require("above", because: "write above: 80").flatMap { fields.int(of: $0, "above") }
+        let levels = fields.elements("readings").compactMap(self.loadLevel).sorted { $0.since < $1.since }
+        return limit.map { Scenario.Load(limit: Int($0), levels: levels) }
+    }
+
+    private func loadLevel(_ node: YAMLNode) -> Scenario.Load.Level? {
+        guard let fields = ScenarioFields(node, what: "an entry of 'readings'", keys: .loadLevel, self.mistakes) else {
+            return nil
+        }
+        defer { fields.finish() }
+        let since = fields.require("at", because: "write at: 30s").flatMap { _ in fields.limitedDuration("at") }
+        let value = fields.require("value", because: "write value: 92").flatMap { fields.int(of: $0, "value") }
+        guard let since, let value else {
+            return nil
+        }
+        return Scenario.Load.Level(since: since, value: Int(value))
     }
 
     private func sentAlert(_ node: YAMLNode) -> Scenario.SentAlert? {

@@ -27,6 +27,8 @@ final class SimulatedDaemon {
     var runCount = 0
     /// The number of the last alert.
     var lastAlert: Int64 = 0
+    /// The load at the last poll, if it was known.
+    var load: Int?
     var isAsking = false
     var remarks = RunRemarks()
     var holds = NodeClaims()
@@ -76,6 +78,9 @@ extension Simulation {
             nodes: self.monitored.names.count
         )
         self.queue.add(.watchWakes(self.now), at: self.now)
+        if watch.load != nil {
+            self.queue.add(.loadPoll, at: self.now)
+        }
         for alert in watch.alerts {
             self.queue.add(.sent(alert), at: self.now + self.generator.length(in: alert.when))
         }
@@ -123,6 +128,18 @@ extension Simulation {
         self.reportToMonitor(
             .healthChecked([ProbeReport(target: self.monitored.names[place], facts: facts)], at: self.now)
         )
+    }
+
+    /// Reports the load once in each monitoring interval, as the daemon does.
+    mutating func pollLoad() {
+        let value = self.scenario.watch?.load?.value(at: self.now)
+        if let value, value != self.watch?.load {
+            self.note(.monitor, "the cluster load is \(value)", isDetail: false)
+        }
+        self.watch?.load = value
+        let answer: LoadReading.Answer = value.map { .number(Double($0)) } ?? .problem("the scenario has no reading")
+        self.reportToMonitor(.loadRead(LoadReading([Scenario.Load.query: answer], at: self.now)))
+        self.queue.add(.loadPoll, at: self.now + self.scenario.monitors.every)
     }
 
     // MARK: Decisions
@@ -296,7 +313,7 @@ extension Simulation {
         self.queue.removeAll { happening in
             switch happening {
             case .healthChecked, .silence, .answered, .checked, .begins, .ends, .votes, .notified, .withdrawn: true
-            case .fault, .start, .monitorRound, .watchWakes, .watchEnds, .sent, .monitored: false
+            case .fault, .start, .monitorRound, .watchWakes, .watchEnds, .loadPoll, .sent, .monitored: false
             }
         }
     }

@@ -209,7 +209,8 @@ extension Simulation {
         case .left(let key, let outcome, let reason): self.leave(key, outcome, reason)
         case .targetEnded(let key, let target, let outcome, let reason):
             let why = reason.map { ": \($0)" } ?? ""
-            self.note(.act, step: key, target: target, outcome.rawValue + why, shown: outcome.rawValue + why)
+            let (text, isDetail) = (outcome.rawValue + why, outcome == .succeeded || outcome == .skipped)
+            self.note(.act, step: key, target: target, text, shown: text, isDetail: isDetail)
             if let reason, ![.succeeded, .skipped, .cancelled].contains(outcome) {
                 self.narration.show(reason, of: target)
             }
@@ -222,7 +223,7 @@ extension Simulation {
             self.note(.note, step: key, target: target, "waiting: \(reason)")
         case .paused(let report) where report.occasion == .began: self.answer(report)
         case .waiting: break
-        case .warning(_, let text): self.note(.note, "warning: \(text)")
+        case .warning(_, let text): self.note(.note, "warning: \(text)", isDetail: false)
         case .halted(let key, let reason):
             let rest = self.unseen(reason)
             self.note(.note, step: key, "stopping early: \(reason)", shown: "stopping early\(rest)")
@@ -244,7 +245,7 @@ extension Simulation {
         case .ignored(let ignored): self.record(ignored)
         case .summary(let summary):
             for line in summary.isRemarkable ? summary.lines : [] {
-                self.note(.note, line)
+                self.note(.note, line, isDetail: false)
             }
         case .tookDown, .returned, .paused, .unpaused, .reused: break
         }

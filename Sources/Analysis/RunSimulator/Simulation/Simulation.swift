@@ -33,6 +33,7 @@ package struct Simulation {
         /// It is ignored if the alarm has since been reset.
         case watchWakes(Instant)
         case watchEnds(afterRun: Int)
+        case loadPoll
         indirect case sent(Scenario.SentAlert)
         /// A monitor probe of the node at this ``MonitoredNodes`` index.
         case monitored(Int, silent: Bool)
@@ -321,7 +322,7 @@ package struct Simulation {
     }
 
     private mutating func prepare() {
-        self.note(.clusterState, self.clusterState.summary)
+        self.note(.clusterState, self.clusterState.summary, isDetail: false)
         for fault in self.scenario.faults where self.generator.happens(fault.chance) {
             self.queue.add(.fault(fault), at: Instant(milliseconds: self.generator.length(in: fault.when).count))
         }
@@ -355,6 +356,7 @@ package struct Simulation {
         case .monitorRound: self.beginMonitorRound()
         case .watchWakes(let alarm): self.wakeWatch(alarm)
         case .watchEnds(let run): self.endWatch(afterRun: run)
+        case .loadPoll: self.pollLoad()
         case .sent(let alert): self.take(alert)
         case .monitored(let place, let isSilent): self.finishMonitoring(place, isSilent: isSilent)
         case .healthChecked(let request, let node): self.healthCheck(request, at: node)
@@ -463,10 +465,12 @@ package struct Simulation {
         step: StepKey? = nil,
         target: NodeName? = nil,
         _ text: String,
-        shown: String? = nil
+        shown: String? = nil,
+        isDetail: Bool? = nil
     ) {
         var entry = TimelineEntry(at: self.now, kind, step: step, target: target, text)
         (entry.label, entry.shown) = (step.flatMap(self.narration.label), shown)
+        entry.isDetail = isDetail ?? entry.isDetail
         self.timeline.append(entry)
     }
 

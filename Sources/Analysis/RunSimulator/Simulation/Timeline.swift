@@ -36,6 +36,8 @@ package struct TimelineEntry: Hashable, Sendable {
     var label: StepLabel?
     /// The text for people if it has a reason, without the parts that an earlier entry has.
     var shown: String?
+    /// Whether the brief timeline leaves it out.
+    var isDetail: Bool
 
     package init(at moment: Instant, _ kind: Kind, step: StepKey? = nil, target: NodeName? = nil, _ text: String) {
         self.at = moment
@@ -43,6 +45,7 @@ package struct TimelineEntry: Hashable, Sendable {
         self.step = step
         self.target = target
         self.text = text
+        self.isDetail = [.clusterState, .monitor, .step, .note].contains(kind)
     }
 }
 
@@ -211,7 +214,9 @@ extension SimulationResult {
     }
 
     /// The same, optionally with the key and the expressions of each step after its first line.
-    package func text(showsExpressions: Bool) -> String {
+    ///
+    /// The `remarks` are lines between the timeline and the verdict.
+    package func text(showsExpressions: Bool, remarks: [String] = []) -> String {
         var introduced: Set<StepKey> = []
         let moments = self.timeline.map { "T+\($0.at.sinceStart)" }
         let width = moments.map(\.count).max() ?? 0
@@ -225,10 +230,23 @@ extension SimulationResult {
             return line + margin + label.source.replacing("\n", with: margin)
         }
         lines.append("")
+        lines += remarks
         lines += self.assumptions.map { "assumed: \($0)" }
         lines += self.isSuccessful ? [] : self.advice.map { "help: \($0)" }
         lines.append(self.verdict)
         return lines.joined(separator: "\n")
+    }
+
+    /// The same result with only the faults, triggers, questions, commands, messages and endings in its timeline.
+    package var brief: SimulationResult {
+        var result = self
+        result.timeline = self.timeline.filter { !$0.isDetail }.map { entry in
+            var entry = entry
+            // An abridged message refers to reasons in entries that may be left out.
+            entry.shown = entry.kind.isMessage ? nil : entry.shown
+            return entry
+        }
+        return result
     }
 
     /// One sentence with the outcome, the duration and any data loss.

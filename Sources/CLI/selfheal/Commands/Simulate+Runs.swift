@@ -16,6 +16,7 @@ extension Simulate {
 
     func runMany(_ input: Input, _ given: [String: String]) async throws {
         let first = try await self.statistics(of: input.plan, input, given)
+        Terminal.printMessage(input.scenario.omittedStartRules)
         var second: SimulationStatistics?
         if let path = self.compare {
             var other = try RunbookFile.loadOrExit(path)

@@ -19,8 +19,11 @@ struct Simulate: AsyncParsableCommand {
             Without --scenario, the cluster has the configuration's nodes, or generated ones, and the fault that \
             fires the trigger. Everything else is assumed to go well, and the report lists each assumption.
 
-            Start approvals, cooldowns and rate limits are simulated if the scenario has a 'watch'. Locks are not \
-            simulated.
+            The timeline shows the faults, triggers, questions, commands, notifications and the ending. --verbose \
+            shows the rest.
+
+            Start approvals, cooldowns, rate limits and the load limit are simulated if the scenario has a 'watch'. \
+            The report names the start rules that were not simulated, such as locks.
 
             With --runs, it uses that many seeds from --seed on, and prints the distribution of outcomes, durations \
             and paths. The output does not depend on the number of cores. --svg FILE draws the distribution.
@@ -78,6 +81,9 @@ struct Simulate: AsyncParsableCommand {
 
     @OptionGroup var cluster: ClusterOption
 
+    @Flag(help: "Also show every step, and each change of the cluster. --expressions implies it.")
+    var verbose = false
+
     @OptionGroup var expressions: ExpressionsFlag
 
     @Option(help: "The output format.")
@@ -126,10 +132,12 @@ struct Simulate: AsyncParsableCommand {
         if let result, !input.isTestCase {
             diagnostics += scenario.unusedResults(besides: result.usedEntries, in: plan)
         }
-        if let result {
-            Terminal.output(
-                self.format == .json ? result.json.prettyText : result.text(showsExpressions: self.expressions.isSet)
-            )
+        if let result, self.format == .json {
+            Terminal.output(result.json.prettyText)
+            Terminal.printMessage(scenario.omittedStartRules)
+        } else if let result {
+            let shown = self.verbose || self.expressions.isSet ? result : result.brief
+            Terminal.output(shown.text(showsExpressions: self.expressions.isSet, remarks: [scenario.omittedStartRules]))
         }
         if !diagnostics.isEmpty {
             Terminal.write(renderer.render(diagnostics), to: STDERR_FILENO)

@@ -51,7 +51,7 @@ extension Rules {
     package struct Entry: Sendable {
         let rule: any Rule
         private let scopes: (manual: Scope, job: Scope, repair: Scope)
-        let stages: [Stage]
+        package let stages: [Stage]
 
         init(_ rule: any Rule, _ manual: Scope, _ job: Scope, _ repair: Scope, _ stages: [Stage]) {
             (self.rule, self.scopes, self.stages) = (rule, (manual, job, repair), stages)
