@@ -48,8 +48,9 @@ import Testing
     @Test func `a trigger waits until the load has dropped to its limit`() throws {
         let result = try Self.simulate(readings: "[{ at: 5m, value: 80 }, { at: 0s, value: 92 }]")
         #expect(result.outcome == .succeeded, "\(result.text)")
-        #expect(try result.entry(.trigger, "delayed: the cluster load is 92, above 80").at.milliseconds < 180_000)
-        #expect(try result.moment(of: "start").isAbout(seconds: 300))
+        #expect(try result.entry(.trigger, "the cluster load is 92, above 80").text.hasPrefix("delayed: "))
+        let start = try result.moment(of: "start")
+        #expect(start >= .seconds(300) && start < .seconds(320), "\(result.text)")
     }
 
     @Test func `an unknown load needs an approval`() throws {

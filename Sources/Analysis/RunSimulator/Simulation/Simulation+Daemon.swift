@@ -242,8 +242,10 @@ extension Simulation {
         case (_, .observed):
             self.note(.trigger, "fired; \(decision.reason)")
             self.finish(.notStarted(reason: decision.reason))
-        case (_, .held): self.note(.trigger, "delayed: \(decision.reason)")
-        case (_, .refused): self.note(.trigger, "not started: \(decision.reason)")
+        case (_, .held), (_, .refused):
+            // The rule's reason comes last, so the text is not shortened.
+            let text = "\(decision.kind == .held ? "delayed" : "not started"): \(decision.reason)"
+            self.note(.trigger, text, shown: text)
         case (_, .started), (_, .quiet), (_, .unknown): break
         }
     }

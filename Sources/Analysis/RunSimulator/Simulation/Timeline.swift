@@ -38,6 +38,8 @@ package struct TimelineEntry: Hashable, Sendable {
     var shown: String?
     /// Whether the brief timeline leaves it out.
     var isDetail: Bool
+    /// Whether a step without a title is named in words, and not by its key.
+    fileprivate var hidesKey = false
 
     package init(at moment: Instant, _ kind: Kind, step: StepKey? = nil, target: NodeName? = nil, _ text: String) {
         self.at = moment
@@ -244,6 +246,7 @@ extension SimulationResult {
             var entry = entry
             // An abridged message refers to reasons in entries that may be left out.
             entry.shown = entry.kind.isMessage ? nil : entry.shown
+            entry.hidesKey = entry.kind == .act
             return entry
         }
         return result
@@ -300,7 +303,7 @@ extension RunOutcome {
 extension TimelineEntry {
     fileprivate var line: String {
         let subject = self.target.map { "\($0): " } ?? ""
-        let name = self.label?.name ?? self.step?.text
+        let name = (self.hidesKey ? self.label?.caption : self.label?.name) ?? self.step?.text
         let text = self.shown?.onOneLine ?? (self.kind.isMessage ? self.text.onOneLine : self.text.onOneLine.shortened)
         return [name ?? "", subject + text].filter { !$0.isEmpty }.joined(separator: "  ")
     }
