@@ -9,6 +9,16 @@ given:
   start: { at: 10s }
 
 cases:
+  - case: "example: three of five brokers fail within 45 seconds, and are started one at a time"
+    cluster: { brokers: 5, partitions: 60 }
+    timeline: [{ at: 0s, kill: kafka1 }, { at: 30s, kill: kafka2 }, { at: 45s, kill: kafka4 }]
+    durations: { start_broker: 140s, catch_up: 65s }
+    monitors: { every: 15s, down_after: 1 }
+    start: on_trigger
+    expect:
+      outcome: succeeded
+      commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka4: start kafka }]
+
   - case: every broker is up
     expect: { outcome: not_needed, reason: every broker accepts connections, commands: [], notices: [] }
 

@@ -31,6 +31,14 @@ given:
     - { takeover: west, resumed: true }
 
 cases:
+  - case: "example: the primary datacenter is isolated, and the CTO approves the failover"
+    start: on_trigger
+    watch: { ask: { from: [role:on_call] } }
+    expect:
+      outcome: succeeded
+      path: [..., ask_cto, ..., fence_primary, ...]
+      reason: west has taken over
+
   - case: the decision matrix chooses the approver
     table:
       - row: the loss is too large or unknown

@@ -22,6 +22,23 @@ given:
   start: { at: 10s }
 
 cases:
+  - case: "example: a broker fails under high load, and is started when the load has dropped"
+    timeline: [{ at: 1m, kill: kafka2 }]
+    start: on_trigger
+    watch:
+      ask: { from: [role:sre] }
+      load: { above: 80, readings: [{ at: 0s, value: 92 }, { at: 5m, value: 70 }] }
+    expect: { outcome: succeeded, commands: [{ kafka2: script }, { kafka2: start kafka }] }
+
+  - case: no run starts while the load stays above its limit
+    timeline: [{ at: 1m, kill: kafka2 }]
+    start: on_trigger
+    watch:
+      ask: { from: [role:sre] }
+      load: { above: 80, readings: [{ at: 0s, value: 92 }] }
+    until: 20m
+    expect: { outcome: not_started, reason: "the cluster load is 92, above 80", commands: [] }
+
   - case: a node that is not a member, a controller or a broker
     parameters: { node: web1 }
     expect:

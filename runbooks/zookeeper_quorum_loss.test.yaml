@@ -24,6 +24,22 @@ given:
   start: { at: 10s }
 
 cases:
+  - case: "example: two of three members lose their disks, and the quorum is rebuilt"
+    timeline: [{ at: 20s, wipe: zk2 }, { at: 40s, wipe: zk3 }]
+    start: on_trigger
+    watch: { ask: { from: [role:sre] } }
+    expect:
+      outcome: succeeded
+      commands:
+        - { kafka1: stop kafka }
+        - { kafka2: stop kafka }
+        - ...
+        - { zk2: start zookeeper }
+        - { zk3: start zookeeper }
+        - { kafka1: start kafka }
+        - { kafka2: start kafka }
+      ends_within: 15m
+
   # ── Choosing the kind of recovery ──
   - case: the ensemble has its quorum
     expect: { outcome: not_needed, reason: the ensemble has its quorum, commands: [], notices: [] }
