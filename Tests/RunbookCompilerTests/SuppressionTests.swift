@@ -78,6 +78,12 @@ import Testing
         expectProblems([459, 416], in: runbook(script + stop))
     }
 
+    @Test(arguments: [402, 423, 445, 449, 471, 499])
+    func `a waiver that an earlier version needed is not reported as unused`(code: Int) {
+        let found = compile(MarkedSource(Self.stop("", "  # selfheal: allow RB0\(code) because of it"))).diagnostics
+        #expect(found.map(\.code.number) == [440], "\(found)")
+    }
+
     @Test func `an error cannot be suppressed`() {
         let text = "  - id: act\n    pause: 5s\n    # selfheal: allow ❶RB0201❶ because of it\n    next: ❷nowhere❷"
         expectProblems([458, 201], in: runbook(text))

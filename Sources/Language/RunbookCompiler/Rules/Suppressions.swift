@@ -49,7 +49,7 @@ package enum Suppressions {
     }
 
     /// The warnings that released versions report in more places, so that their comments must stay valid.
-    private static let relaxed: Set<UInt16> = [402, 414, 442, 445, 449]
+    private static let relaxed: Set<UInt16> = [402, 414, 423, 442, 445, 449, 471, 499]
 
     /// The warnings that appear only when the runbook is compared with a configuration.
     private static let mismatches = [Diagnostic.Code(530), Diagnostic.Code(592)]
