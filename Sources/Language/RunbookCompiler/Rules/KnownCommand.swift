@@ -49,7 +49,9 @@ struct KnownCommand: Hashable, Sendable {
         self.paths = paths
         self.prunesOldFiles =
             program == "find"
-            && (paths ?? []).allSatisfy { $0.count > 1 && (!Self.isData($0) || $0.contains("backup")) }
+            && (paths ?? []).allSatisfy {
+                $0.count > 1 && (!Self.isData($0) || $0.contains("backup") || Self.isDisposable($0))
+            }
             && zip(rest, rest.dropFirst()).contains {
                 ["-mtime", "-mmin", "-ctime", "-cmin", "-atime"].contains($0) && $1.hasPrefix("+")
             }
@@ -319,6 +321,15 @@ struct KnownCommand: Hashable, Sendable {
             "${LOGS", "/data", "log_dir", "data_dir",
         ]
         return marks.contains { path.contains($0) }
+    }
+
+    /// Whether a path names the logs or temporary files on a data volume, such as `/srv/data/log`.
+    ///
+    /// Kafka and ZooKeeper call their data logs, so their directories never count.
+    private static func isDisposable(_ path: String) -> Bool {
+        let parts = path.split(separator: "/")
+        return ["log", "logs", "tmp", "temp", "cache"].contains(parts.last ?? "") && !path.contains("kafka")
+            && !self.isData(path.replacing("/data/", with: "/"))
     }
 
     /// Whether a directory is safe to delete as a whole.
