@@ -187,6 +187,8 @@ import Testing
         locks: [cluster]
         \(properties)
         steps:
+          - id: make_room
+            run: { targets: "ensemble.filter(n, !n.answered)", command: [/opt/bin/make-room], effect: changes }
           - id: bring_back
             run: { targets: "ensemble.filter(n, !n.answered)", service: zookeeper, do: start }
 
@@ -214,6 +216,8 @@ import Testing
               - \(trigger)
             autonomy: automatic
             steps:
+              - id: make_room
+                run: { targets: "ensemble.filter(n, !n.answered)", command: [/opt/bin/make-room], effect: changes }
               - id: bring_back
                 run: { targets: "ensemble.filter(n, !n.answered)", service: zookeeper, do: start }
 

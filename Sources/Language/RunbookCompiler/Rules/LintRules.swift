@@ -83,6 +83,22 @@ struct LintRules {
             && regions.allSatisfy { Set($0.effects).isSubset(of: [.reads, .changes, .starts]) }
     }
 
+    /// Whether it is a repair with one change, which neither endangers data nor takes down a voter or a broker.
+    ///
+    /// Such a runbook has no order of steps for a lock to protect, or for a property to state.
+    var isOneStepRepair: Bool {
+        let lists = self.plan.regions.filter { $0.role != .undo && $0.role != .cleanup }
+        let changes = lists.flatMap(\.states).filter(\.makesChange)
+        guard !self.plan.isJob, changes.count == 1, let effect = changes[0].action.effect else {
+            return false
+        }
+        let quorums = (RoleTraits.builtIn + self.declaredQuorums).map(\.name)
+        let hasMembers =
+            !self.clusterMembers.isEmpty || self.plan.allSelections.contains { quorums.contains($0.role ?? "") }
+            || self.syntax.parameters.contains { quorums.contains($0.role?.value ?? "") }
+        return !effect.endangersData && !(effect.takesDown && hasMembers)
+    }
+
     func diagnostics() -> [Diagnostic] {
         let regions = self.regions()
         var found = MarginRules.check(regions, self)

@@ -232,7 +232,8 @@ enum TimeRules {
     private static func missingLock(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         // The deliveries of a webhook run side by side if their parameters differ.
         let overlaps = rules.syntax.alerts.contains { $0.isJob && !$0.parameters.isEmpty }
-        guard rules.syntax.locks.isEmpty, rules.isTriggered, overlaps || !rules.isOrdinaryJob(regions),
+        guard rules.syntax.locks.isEmpty, rules.isTriggered,
+            overlaps || !rules.isOrdinaryJob(regions) && !rules.isOneStepRepair,
             let act = regions.lazy.flatMap(\.acts).first(where: { $0.effect.isMutating })
         else {
             return []

@@ -172,7 +172,8 @@ enum TrustRules {
     /// Warns about an automatic runbook that declares no properties.
     private static func untried(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         guard rules.plan.autonomy == .automatic, rules.syntax.properties.isEmpty, rules.isTriggered,
-            let autonomy = rules.syntax.autonomy, rules.acts(regions), !rules.isOrdinaryJob(regions)
+            let autonomy = rules.syntax.autonomy, rules.acts(regions), !rules.isOrdinaryJob(regions),
+            !rules.isOneStepRepair
         else {
             return []
         }
