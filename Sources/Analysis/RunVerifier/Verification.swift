@@ -82,20 +82,28 @@ package struct Verification: Sendable {
 
     /// Explores every state, calling `shouldContinue` periodically with about the number of states so far.
     ///
-    /// The result does not depend on the degree of parallelism.
+    /// The result does not depend on the degree of parallelism. `onViolation` is called during the search, once for
+    /// each violated property.
     package func explore(
         with runner: ParallelRunner? = nil,
-        while shouldContinue: @escaping @Sendable (Int) -> Bool = { _ in true }
+        while shouldContinue: @escaping @Sendable (Int) -> Bool = { _ in true },
+        onViolation: ((EarlyViolation) -> Void)? = nil
     ) -> Exploration {
-        Exploration(of: self.explored(with: runner, while: shouldContinue))
+        Exploration(of: self.explored(with: runner, while: shouldContinue, onViolation: onViolation))
     }
 
     func explored(
         with runner: ParallelRunner? = nil,
-        while shouldContinue: @escaping @Sendable (Int) -> Bool = { _ in true }
+        while shouldContinue: @escaping @Sendable (Int) -> Bool = { _ in true },
+        onViolation: ((EarlyViolation) -> Void)? = nil
     ) -> Explorer {
         var explorer = Explorer(self.binding, self.assumptions, deadlinePolicy: self.deadlinePolicy)
-        explorer.explore(from: self.clusterStates, with: runner ?? Explorer.alone, while: shouldContinue)
+        explorer.explore(
+            from: self.clusterStates,
+            with: runner ?? Explorer.alone,
+            while: shouldContinue,
+            onViolation: onViolation.map(self.reporter)
+        )
         return explorer
     }
 

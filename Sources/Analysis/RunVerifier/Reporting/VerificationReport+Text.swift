@@ -83,8 +83,7 @@ extension VerificationReport {
             case .violated(let reason, _) where brevity == .firstProblems && item.property != shown?.property:
                 lines.append("✗ \(item.text): \(reason)")
             case .violated(let reason, let trace):
-                lines += ["✗ \(item.text)"] + (trace.map(self.lines) ?? []) + ["    ✗ \(reason)"]
-                lines += trace.map(self.remarks) ?? []
+                lines += Self.lines(ofViolated: item.text, reason: reason, trace)
             }
         }
         if brevity == .firstProblems, undecided.count > 3 {
@@ -100,7 +99,7 @@ extension VerificationReport {
             lines.append("! \(warning.text)\(isShort ? " (if \(causes.joined(separator: ", and ")))" : "")")
             if brevity == .whole {
                 lines +=
-                    self.lines(of: warning.trace)
+                    Self.lines(of: warning.trace)
                     + (warning.property == nil ? [] : ["    ! \(warning.trace.violation)"])
             }
             if warnings.dropFirst(index + 1).first?.help != warning.help {
@@ -112,8 +111,13 @@ extension VerificationReport {
         return lines + undecided + counted + claims
     }
 
+    static func lines(ofViolated property: String, reason: String, _ trace: Trace?) -> [String] {
+        let path = trace.map(Self.lines(of:)) ?? []
+        return ["✗ \(property)"] + path + ["    ✗ \(reason)"] + (trace.map(Self.remarks) ?? [])
+    }
+
     /// Says what a counterexample depends on besides its faults.
-    private func remarks(on trace: Trace) -> [String] {
+    private static func remarks(on trace: Trace) -> [String] {
         [
             trace.simulatorDifference.map { "the simulator does not reproduce this counterexample: \($0)" },
             trace.guesses.isEmpty
@@ -123,7 +127,7 @@ extension VerificationReport {
         ].compactMap { $0.map { "      \($0)" } }
     }
 
-    private func lines(of trace: Trace) -> [String] {
+    private static func lines(of trace: Trace) -> [String] {
         (trace.otherValue.map { ["    with \($0):"] } ?? [])
             + trace.lines.map { line in
                 let place = line.line.map { "\(line.runbook.map { "\($0), " } ?? "")line \($0)" } ?? ""

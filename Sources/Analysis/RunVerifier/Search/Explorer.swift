@@ -61,11 +61,15 @@ struct Explorer: Sendable {
     }
 
     /// Explores all states, calling `shouldContinue` periodically to check the memory limit.
+    ///
+    /// `onViolation` gets the first violation of each property after the layer that found it, with the search so far.
     mutating func explore(
         from clusterStates: [AbstractCluster],
         with runner: @escaping ParallelRunner,
-        while shouldContinue: @escaping @Sendable (Int) -> Bool
+        while shouldContinue: @escaping @Sendable (Int) -> Bool,
+        onViolation: ((Violation, Explorer) -> Void)? = nil
     ) {
+        var reported: Set<Property> = []
         let runState = self.setting.firstRunState
         let stateTables = self.parts.map { RunStateTable($0) }
         // Release the references, so that the shards are mutated in place.
@@ -98,6 +102,15 @@ struct Explorer: Sendable {
             self.ending = endings.first { $0 != .complete } ?? .complete
             guard self.ending == .complete else {
                 break
+            }
+            if let onViolation,
+                stateTables.contains(where: { $0.part.withLock { !reported.isSuperset(of: $0.violations.keys) } })
+            {
+                var snapshot = self
+                snapshot.parts = stateTables.map { $0.part.withLock { $0 } }
+                for violation in snapshot.violations where reported.insert(violation.property).inserted {
+                    onViolation(violation, snapshot)
+                }
             }
         }
         self.parts = stateTables.map { $0.part.withLock { $0 } }

@@ -6,7 +6,8 @@ import Glibc
 import RunVerifier
 import Synchronization
 
-/// Runs the verifier's searches on both cores, shows their progress, and ends them at the memory limit or on a signal.
+/// Runs the verifier's searches on both cores, shows their progress and violations, and ends them at the memory limit or
+/// on a signal.
 final class SearchMonitor: Sendable {
     private let megabytes: Int
     private let began = ContinuousClock.now
@@ -15,6 +16,11 @@ final class SearchMonitor: Sendable {
     private let shownAt = Atomic<Int64>(0)
     /// A terminal gets one line that is rewritten, and a log a new line at longer intervals.
     private let isTerminal = Terminal.isInteractive && Terminal.usesColour(on: STDERR_FILENO)
+    /// The violations that were found and are not printed yet.
+    private let unprinted = Mutex<[EarlyViolation]>([])
+
+    /// The time for which violations are held back, so that a quick verification prints them only in its report.
+    private static let quietTime = Duration.seconds(2)
 
     init(megabytes: Int) {
         self.megabytes = megabytes
@@ -47,11 +53,20 @@ final class SearchMonitor: Sendable {
             }
         }
         var heading = heading
+        // Several searches may find the same violation; one that needs no guess is still news.
+        var neededGuess: [Property: Bool] = [:]
         return try verify { search in
             heading.take().map { Terminal.output($0) }
             var exploration = search.explore(
                 with: { count, body in DispatchQueue.concurrentPerform(iterations: count, execute: body) },
-                while: { self.shouldContinue(at: $0) }
+                while: { self.shouldContinue(at: $0) },
+                onViolation: { violation in
+                    let known = neededGuess[violation.property]
+                    if known == nil || known == true && !violation.needsGuess {
+                        neededGuess[violation.property] = violation.needsGuess
+                        self.unprinted.withLock { $0.append(violation) }
+                    }
+                }
             )
             if !exploration.isComplete, self.isInterrupted.load(ordering: .relaxed) {
                 exploration.ending = .interrupted
@@ -60,7 +75,22 @@ final class SearchMonitor: Sendable {
         }
     }
 
+    private func printViolations() {
+        let violations = self.unprinted.withLock { unprinted in
+            defer { unprinted = [] }
+            return unprinted
+        }
+        guard !violations.isEmpty else {
+            return
+        }
+        let lines = violations.map(\.text) + ["The search continues; Ctrl-C ends it and prints the report."]
+        Terminal.printMessage((self.isTerminal ? "\r\u{1B}[K" : "") + lines.joined(separator: "\n"))
+    }
+
     private func shouldContinue(at states: Int) -> Bool {
+        if ContinuousClock.now - self.began >= Self.quietTime {
+            self.printViolations()
+        }
         let (taken, seconds) = (Self.residentMegabytes, (ContinuousClock.now - self.began).components.seconds)
         let due = self.isTerminal ? seconds : seconds - seconds % 10
         if self.shownAt.max(due, ordering: .relaxed).oldValue < due {
