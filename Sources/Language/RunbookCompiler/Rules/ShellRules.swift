@@ -9,6 +9,10 @@ import RunbookSource
 /// Lint rules for the traps of the shell: ignored errors, values that become code, and the newline that ends output.
 enum ShellRules {
     static func check(_ act: RuleRegion.Action, parameters: [ParameterSyntax]) -> [Diagnostic] {
+        // The other rules would misread the rest of the script.
+        if let quote = self.unclosedQuote(in: act.syntax) {
+            return [quote]
+        }
         switch act.syntax.command {
         case .script(let script) where act.effect.isMutating:
             let line = ShellScript(script.text).firstUncheckedCommand
@@ -41,6 +45,29 @@ enum ShellRules {
             at: span,
             help: "\(help), and write '|| true' after each command that may fail; 'set +e' says that all may"
         )
+    }
+
+    // MARK: Quotes
+
+    private static func unclosedQuote(in run: RunSyntax) -> Diagnostic? {
+        var span: SourceSpan?
+        if case .script(let script)? = run.command, let offset = QuoteScanner.unclosedQuote(in: script.text),
+            ShellScript(script.text).shell != nil
+        {
+            span = script.span(of: offset..<offset + 1)
+        } else if case .command(let words)? = run.command, let program = self.shellProgram(in: words)?.program,
+            !program.text.holds("${{"), let offset = QuoteScanner.unclosedQuote(in: program.text)
+        {
+            span = program.span(of: offset..<offset + 1)
+        }
+        return span.map {
+            .advice(
+                Diagnostic.Code(485),
+                "this quote is never closed, so the shell stops with a syntax error",
+                at: $0,
+                help: "close it, or look for a missing quote above it; write an apostrophe inside double quotes"
+            )
+        }
     }
 
     // MARK: Values
