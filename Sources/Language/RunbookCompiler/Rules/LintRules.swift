@@ -114,6 +114,7 @@ struct LintRules {
                 found += evidence.check(act)
                 found += TimeRules.check(act)
                 found += FileRules.check(act)
+                found += ReadingRules.check(act)
                 found += CommonMistakeRules.check(act, in: region)
             }
         }
