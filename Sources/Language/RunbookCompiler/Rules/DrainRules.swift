@@ -6,7 +6,7 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// Warns about a well-known drain command without `drains`, which hides the drain from `verify` and from holds.
+/// Lint rules for drains: one that is not declared, and one that is never ended.
 enum DrainRules {
     static let marks: [StaticString] = ["drain", "disable", "maint", "deregister"]
 
@@ -20,6 +20,37 @@ enum DrainRules {
     private static let socketClients: Set<String> = ["socat", "nc", "ncat"]
 
     static func check(_ region: RuleRegion, in plan: Plan) -> [Diagnostic] {
+        self.undeclared(region, in: plan) + self.neverReturned(region, in: plan)
+    }
+
+    /// Warns about a node that is drained and then started or restarted, in a runbook that returns no node.
+    ///
+    /// A drain without a start may be the runbook's purpose, and a hook may hold the return.
+    private static func neverReturned(_ region: RuleRegion, in plan: Plan) -> [Diagnostic] {
+        guard !region.effects.isDisjoint(with: [.starts, .restarts]),
+            let drain = region.states.firstIndex(where: { $0.drains != nil }),
+            let start = region.acts.first(where: { $0.index > drain && [.starts, .restarts].contains($0.effect) }),
+            (plan.assumptions?.leftStopped ?? []).isEmpty,
+            !plan.regions.contains(where: { list in
+                list.role != .undo && list.states.contains { $0.returns != nil || $0.action.verb == "call" }
+            })
+        else {
+            return []
+        }
+        let name = region.steps[drain].name
+        return [
+            .advice(
+                Diagnostic.Code(487),
+                "'\(name.value)' drains a node, and no step returns it to service after '\(start.step.name.value)'",
+                at: name.span,
+                help:
+                    "give the step a 'cleanup' with 'returns: NODE'; if the node is meant to stay drained, add 'assume: { left_stopped: [SELECTION] }'"
+            )
+        ]
+    }
+
+    /// Warns about a well-known drain command without `drains`, which hides the drain from `verify` and from holds.
+    private static func undeclared(_ region: RuleRegion, in plan: Plan) -> [Diagnostic] {
         // Without a selection, `drains` could name no node. One declaration covers a drain of several steps.
         guard !plan.selections.isEmpty,
             let (act, name) = region.acts.lazy.compactMap({ act in self.drain(in: act).map { (act, $0) } }).first,
