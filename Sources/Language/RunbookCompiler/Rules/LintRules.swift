@@ -129,6 +129,7 @@ struct LintRules {
         found += more + TrustRules.check(regions, rest.after(more))
         found += HandlerRules(self).check(regions) + regions.flatMap { CleanupRules.check($0, in: self.plan) }
         found += regions.flatMap { DrainRules.check($0, in: self.plan) }
+        found += regions.flatMap { LateApprovalRules.check($0, self) }
         found += EmptiedRoleRules.check(regions, self.after(found))
         return found + UndoRules.check(self, lists: self.lists) + RollbackRules.check(self.plan, lists: self.lists)
     }
