@@ -244,6 +244,7 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0486.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0487.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0488.md" suffix(, 0,)
+#embed "../../../docs/diagnostics/RB0489.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0499.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0500.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0501.md" suffix(, 0,)

@@ -127,6 +127,7 @@ struct LintRules {
         let rest = self.after(found)
         let more = QuorumRules.check(regions, rest) + CommonMistakeRules.check(regions, rest)
         found += more + TrustRules.check(regions, rest.after(more))
+        found += BecomeRules.check(regions)
         found += HandlerRules(self).check(regions) + regions.flatMap { CleanupRules.check($0, in: self.plan) }
         found += regions.flatMap { DrainRules.check($0, in: self.plan) }
         found += regions.flatMap { LateApprovalRules.check($0, self) }
