@@ -83,6 +83,22 @@ struct LintRules {
             && regions.allSatisfy { Set($0.effects).isSubset(of: [.reads, .changes, .starts]) }
     }
 
+    /// Whether it is a repair with one change, which neither endangers data nor takes down a voter or a broker.
+    ///
+    /// Such a runbook has no order of steps for a lock to protect, or for a property to state.
+    var isOneStepRepair: Bool {
+        let lists = self.plan.regions.filter { $0.role != .undo && $0.role != .cleanup }
+        let changes = lists.flatMap(\.states).filter(\.makesChange)
+        guard !self.plan.isJob, changes.count == 1, let effect = changes[0].action.effect else {
+            return false
+        }
+        let quorums = (RoleTraits.builtIn + self.declaredQuorums).map(\.name)
+        let hasMembers =
+            !self.clusterMembers.isEmpty || self.plan.allSelections.contains { quorums.contains($0.role ?? "") }
+            || self.syntax.parameters.contains { quorums.contains($0.role?.value ?? "") }
+        return !effect.endangersData && !(effect.takesDown && hasMembers)
+    }
+
     func diagnostics() -> [Diagnostic] {
         let regions = self.regions()
         var found = MarginRules.check(regions, self)
@@ -98,6 +114,7 @@ struct LintRules {
                 found += evidence.check(act)
                 found += TimeRules.check(act)
                 found += FileRules.check(act)
+                found += ReadingRules.check(act)
                 found += CommonMistakeRules.check(act, in: region)
             }
         }
@@ -110,8 +127,10 @@ struct LintRules {
         let rest = self.after(found)
         let more = QuorumRules.check(regions, rest) + CommonMistakeRules.check(regions, rest)
         found += more + TrustRules.check(regions, rest.after(more))
+        found += BecomeRules.check(regions)
         found += HandlerRules(self).check(regions) + regions.flatMap { CleanupRules.check($0, in: self.plan) }
         found += regions.flatMap { DrainRules.check($0, in: self.plan) }
+        found += regions.flatMap { LateApprovalRules.check($0, self) }
         found += EmptiedRoleRules.check(regions, self.after(found))
         return found + UndoRules.check(self, lists: self.lists) + RollbackRules.check(self.plan, lists: self.lists)
     }
