@@ -45,6 +45,7 @@ extension IntegrationTests {
 
             let declined = try await onTerminal("exec \(command)", typing: "no\n")
             #expect(declined.status == 1 && declined.output.contains("Wipe the cache?"), "\(declined)")
+            #expect(declined.output.contains("Requested by ann."), "\(declined)")
             let confirmed = try await onTerminal("exec \(command)", typing: "yes\n")
             #expect(confirmed.status == 0 && confirmed.output.contains("ann approved 'one'"), "\(confirmed)")
 
@@ -57,6 +58,31 @@ extension IntegrationTests {
             let last = try await hint(for: "three")
             #expect(try await project.run("approve", last.run, "three", "--digest", last.digest).status == 0)
             #expect(try await engine.end().status == 0)
+        }
+
+        @Test func `the prompt of a run shows the request`() async throws {
+            let project = try Project([
+                "selfheal.yaml": """
+                cluster: { name: demo, nodes: [{ name: web1, host: 127.0.0.1 }] }
+                people: [{ name: ann, unix_user: \(NSUserName()), roles: [sre] }]
+                security: { requester_may_approve: true }
+                """,
+                "it.yaml": """
+                runbook: it
+                parameters: { cache: { type: string } }
+                steps: [{ approve: { message: Wipe it?, from: ['role:sre'], timeout: 5m, on_timeout: refused } }]
+                """,
+            ])
+            let words = [Selfheal.path] + project.arguments(["run", "it.yaml", "--param", "cache=pages", "--force"])
+            let run = try await Running(
+                ["--quiet", "--return", "--command", "exec \(words.joined(separator: " "))", "/dev/null"],
+                program: "/usr/bin/script",
+                environment: ["SHELL": "/bin/sh"],
+                input: "yes\n"
+            ).end()
+
+            #expect(run.status == 0 && run.output.contains("Override: --force"), "\(run)")
+            #expect(run.output.contains("Requested by ann (cache=pages)."), "\(run)")
         }
     }
 }

@@ -25,25 +25,29 @@ import WatchSettings
             channels: String = "chat, sms",
             before: String = "pause: 1ms",
             severity: String = "critical",
-            sources: [NoticeSource]? = nil
+            sources: [NoticeSource]? = nil,
+            reportsTo: String? = nil,
+            adjust: (inout RunBinding) -> Void = { _ in }
         ) throws {
             let plan = try PlanFixture.plan(
                 """
                 runbook: drill
                 severity: \(severity)
+                \(reportsTo.map { "report_to: [\($0)]" } ?? "")
                 steps:
                   - { id: first, \(before) }
                   - id: allow
                     approve: { message: Go?, from: [role:sre], channels: [\(channels)], timeout: 15m, on_timeout: refused }
                 """
             )
-            let binding = RunBinding(
+            var binding = RunBinding(
                 run: "run-1",
                 plan: plan,
                 parameters: [:],
                 inventory: MonitorFixture.inventory(nodes: 1),
                 requestedBy: "lin"
             )
+            adjust(&binding)
             var level = EscalationPolicy.Level(after: .zero)
             level.channels = ["pager"]
             var rules = EscalationRules(policies: [EscalationPolicy(name: "sre", levels: [level])])
@@ -101,6 +105,34 @@ import WatchSettings
 
         let question = try #require(drill.changes.added.last { $0.channel == "sms" && $0.message.step == "allow" })
         #expect((question.message.worsening != nil) == (role == "cto"))
+    }
+
+    private static let request = """
+        Override: --force lets it change held nodes, and start beside an unfinished run.
+        Requested by lin (version=2.0).
+        """
+
+    private static func force(_ binding: inout RunBinding) {
+        (binding.parameters, binding.forcedAt) = (["version": .string("2.0")], Instant(milliseconds: 0))
+    }
+
+    @Test func `a question, its reminder, its page and the ending have the request`() throws {
+        var drill = try Drill(adjust: Self.force)
+        #expect(Set(drill.changes.added.map(\.channel)) == ["chat", "sms", "pager"])
+        #expect(drill.changes.added.contains { $0.message.id.hasSuffix("-unanswered") })
+        #expect(drill.changes.added.allSatisfy { $0.message.text.contains("Go?\n\(Self.request)\n") })
+        try drill.deny()
+
+        #expect(drill.changes.added.last?.message.text.hasSuffix(Self.request) == true)
+    }
+
+    @Test(arguments: [nil, "chat"]) func `the report of a failure has the request`(channel: String?) throws {
+        let change = "run: { local: true, command: [migrate], effect: changes }, timeout: 1m, if_failed: fail"
+        let drill = try Drill(before: change, reportsTo: channel, adjust: Self.force)
+        let message = try #require(drill.changes.added.first?.message)
+
+        #expect(message.step == (channel == nil ? nil : "report_to"))
+        #expect(message.text.contains("\n\(Self.request)"), "\(message.text)")
     }
 
     @Test func `a denial withdraws the pages and ends the incident`() throws {

@@ -168,6 +168,7 @@ import Testing
         try run.restart()
         let after = try #require(run.machine.openGates.first?.gate)
         #expect(after.digest == before.digest && after.message == before.message)
-        #expect(after.briefing == "May it?\nIt fixes." && before.briefing.contains("Affected hosts"))
+        #expect(after.briefing(request: nil) == "May it?\nIt fixes.")
+        #expect(before.briefing(request: nil).contains("Affected hosts"))
     }
 }

@@ -50,7 +50,7 @@ import Testing
         #expect(witness.effects.contains(.openGate(gate)))
         let lead =
             isSlow ? "The forecast was not ready in time. An approval lets it" : "If you approve, Selfheal expects to"
-        #expect(gate.briefing.hasPrefix("May we?\n\(lead) run 'act' on "))
+        #expect(gate.briefing(request: nil).hasPrefix("May we?\n\(lead) run 'act' on "))
         #expect(journal.events.map(\.record.kind) == ["run.started", "gate.forecasted"] && hosts.ledger.isEmpty)
         #expect(await driver.handle.submit { .cancelRequested(by: "ada", because: "", at: $0) })
         #expect(try await outcome == .cancelled)

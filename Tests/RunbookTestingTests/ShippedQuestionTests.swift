@@ -16,6 +16,8 @@ import Testing
 @Suite struct ShippedQuestionTests {
     /// The message's title has the rest of the 80 words.
     private static let wordLimit = 72
+    /// The line with the requester and the parameters has a limit of its own.
+    private static let (requestLead, requestLimit) = ("Requested by ", 16)
 
     @Test(arguments: try TestFixture.shipped().filter { $0.hasPrefix("runbooks/") })
     func `a question is short, and has no ids, expressions or empty lists`(path: String) throws {
@@ -35,6 +37,8 @@ import Testing
             let texts = asked.map(\.text)
             let longest = try #require(texts.max { Self.words(in: $0) < Self.words(in: $1) })
             #expect(Self.words(in: longest) <= Self.wordLimit, "\(step): \(longest)")
+            let requests = texts.flatMap { $0.split(separator: "\n") }.filter { $0.hasPrefix(Self.requestLead) }
+            #expect(requests.first { $0.split(separator: " ").count > Self.requestLimit } == nil)
             #expect(texts.first { text in forbidden.contains { text.contains($0) } } == nil)
         }
     }
@@ -62,9 +66,10 @@ import Testing
         ]
     }
 
-    /// Counts the words outside commands and risks to data.
+    /// Counts the words outside commands, risks to data and the request.
     private static func words(in text: String) -> Int {
-        text.split(separator: "\n").filter { !$0.hasPrefix("Risk") }.flatMap { $0.split(separator: ". ") }
+        text.split(separator: "\n").filter { !$0.hasPrefix("Risk") && !$0.hasPrefix(self.requestLead) }
+            .flatMap { $0.split(separator: ". ") }
             .filter { DataRisk.ID.cited(in: String($0)).isEmpty }
             .flatMap { $0.split(separator: " ").prefix { $0 != "selfheal" } }.count
     }
@@ -79,10 +84,16 @@ import Testing
             scenario.watch?.entryApprovers = [.role("sre")]
         }
         var simulation = Simulation.prepare(plan, in: scenario, seed: test.seeds.lowerBound, given: [:]).simulation
+        let requester = scenario.start == .onTrigger ? RunBinding.daemonName : "ada"
         simulation?.onGate = { gate, simulation in
+            guard var binding = simulation.machine?.binding else {
+                Issue.record("a gate has opened without a run")
+                return
+            }
+            binding.requestedBy = requester
             var gate = gate
             gate.forecast = Self.forecast(at: gate, in: simulation)
-            let question = (step: gate.step.stepName, text: Notice(asking: gate, of: "r1").message)
+            let question = (step: gate.step.stepName, text: Notice(asking: gate, of: binding).message)
             found.withLock { $0.append(question) }
         }
         simulation?.walk()

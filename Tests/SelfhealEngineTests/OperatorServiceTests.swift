@@ -72,9 +72,11 @@ import Testing
         let run = try self.atGate()
         let gate = try #require(try await run.machine().openGates.first?.gate)
         let question = OperatorRequest.question(run: "run-1", step: nil)
+        let message = gate.briefing(request: RequestSummary(of: try await run.machine().binding).text)
+        #expect(message.hasPrefix("May we?\nRequested by "))
         #expect(
             try await self.perform(question, as: "ada-user", on: run)
-                == .success(.question(run: run.id, gate: "allow", message: gate.briefing, digest: gate.digest))
+                == .success(.question(run: run.id, gate: "allow", message: message, digest: gate.digest))
         )
         #expect(try await self.perform(question, as: "mallory", on: run).failure?.kind == .forbidden)
         for wrong in ["", String(gate.shortDigest.dropLast()), "0123456789ab", "sha256:other"] {

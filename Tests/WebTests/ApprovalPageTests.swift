@@ -4,6 +4,7 @@
 import Foundation
 import RunVocabulary
 import ServerFixtures
+import TestSupport
 import Testing
 
 @Suite struct ApprovalPageTests {
@@ -38,6 +39,35 @@ import Testing
         ] {
             #expect(html.contains(text), "\(text) in \(html)")
         }
+    }
+
+    @Test func `the page and the API have the requester, the whole values and the override`() async throws {
+        let runbook = """
+            runbook: clean
+            parameters: { note: { type: string } }
+            steps:
+              - { id: ask, approve: { message: Go?, from: [role:sre], timeout: 30m, on_timeout: refused } }
+              - { id: wipe, run: { local: true, command: [echo, "${{ parameters.note }}"], effect: wipes } }
+            """
+        let site = try Site(files: ["clean.yaml": runbook])
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (oli, long) = (try await site.token(for: "oli"), String(repeating: "x", count: 200))
+        let body: JSON = ["parameters": ["note": .string("<b>\(long)")], "force": true]
+        let run = try #require(try await site.call("/runbooks/clean/start", body, as: oli).json["run"]?.stringValue)
+        var request: JSON?
+        try await waitUntil("the run asks") {
+            request = try await site.call("/runs/\(run)", as: oli).json["gates"]?[0]?["request"]
+            return request != nil
+        }
+
+        #expect(request?["requested_by"]?.stringValue == "oli")
+        #expect(request?["parameters"]?["note"]?.stringValue == "<b>\(long)")
+        #expect(request?["overrides"]?[0]?.stringValue?.hasPrefix("Override: --force") == true)
+        let html = try await site.page("/runs/\(run)/approval", as: site.signIn("lin")).html
+        let card = try #require(html.firstMatch(of: /(?s)id="requested">.*?<\/section>/)).0
+        #expect(card.contains("Requested by oli") && card.contains("note = &lt;b&gt;\(long)"), "\(card)")
+        #expect(html.contains(#"override">Override: --force"#), "\(html)")
     }
 
     @Test func `a gate names the hosts that it covers, and says when they have recovered`() async throws {

@@ -406,7 +406,7 @@ package struct RunDriver: Sendable {
                 return
             }
             work.addTask { [binding = self.binding] in
-                let notice = Notice(asking: gate, of: binding.run)
+                let notice = Notice(asking: gate, of: binding)
                 let deliveries = await dependencies.messenger.notify(notice, of: binding, at: dependencies.clock.now)
                 if deliveries.contains(where: { $0.problem != nil }) {
                     inbox.post { .notified(notice.id, deliveries: deliveries, at: $0) }

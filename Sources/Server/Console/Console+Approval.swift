@@ -86,11 +86,17 @@ extension Console {
             fields["isConditional"] = step.prospect == "conditional"
             return fields
         }
+        let request = gate.request.map { request -> Fields in
+            [
+                "requester": request.requestedBy.printable, "parameters": Fields.pairs(request.parameters),
+                "overrides": request.overrides.map(\.printable),
+            ]
+        }
         let idle = gate.steps.count - steps.count
         let question = Fields.prose(parts: gate.question ?? [MessagePart(text: gate.message, isLiteral: false)])
         return [
             "isStart": gate.isStart ?? false, "paragraphs": question, "effects": lines,
-            "forecast": gate.forecast?.printableLines,
+            "forecast": gate.forecast?.printableLines, "request": request,
             "omitted": summary.omitted == 0 ? nil : summary.omitted.counted("more step"),
             "idle": idle == 0 ? nil : idle.counted("step"), "left": Fields.duration(max(0, gate.deadline - now)),
             "laterCount": gate.laterSteps.flatMap { $0.isEmpty ? nil : $0.count.counted("more step") },

@@ -178,7 +178,7 @@ final class RemoteSession: Sendable {
         TerminalApprovals(
             run: run,
             person: self.configuration.localPrincipal,
-            gates: { self.machine.withLock { $0?.openGates.map(\.gate) ?? [] } },
+            machine: { self.machine.withLock { $0 } },
             answer: { try await self.line.send($0) }
         )
     }

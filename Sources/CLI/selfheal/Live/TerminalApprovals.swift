@@ -19,19 +19,19 @@ struct TerminalApprovals {
     let run: RunID
     /// The user at the terminal.
     let person: Principal
-    /// Returns the run's open gates.
-    let gates: @Sendable () async -> [Gate]
+    /// Returns the run's current state.
+    let machine: @Sendable () async -> RunMachine?
     let answer: @Sendable (OperatorRequest) async throws -> OperatorAnswer
 
     init(
         run: RunID,
         person: Principal,
-        gates: @escaping @Sendable () async -> [Gate],
+        machine: @escaping @Sendable () async -> RunMachine?,
         answer: @escaping @Sendable (OperatorRequest) async throws -> OperatorAnswer
     ) {
         self.run = run
         self.person = person
-        self.gates = gates
+        self.machine = machine
         self.answer = answer
     }
 
@@ -40,7 +40,7 @@ struct TerminalApprovals {
         self.init(
             run: run,
             person: control.engine.configuration.localPrincipal,
-            gates: { (try? await control.engine.reach(run).machine().openGates.map(\.gate)) ?? [] },
+            machine: { try? await control.engine.reach(run).machine() },
             answer: { try await control.answer($0) }
         )
     }
@@ -53,6 +53,10 @@ struct TerminalApprovals {
             return nil
         }
         return Task { await self.watch() }
+    }
+
+    private func gates() async -> [Gate] {
+        await self.machine()?.openGates.map(\.gate) ?? []
     }
 
     private func watch() async {
@@ -76,6 +80,9 @@ struct TerminalApprovals {
         let user = Person(name: self.person.name, roles: self.person.roles)
         guard gate.kind == .approval || gate.from.isEmpty || gate.from.contains(where: user.fits) else {
             return
+        }
+        if let binding = await self.machine()?.binding {
+            Terminal.printMessage(RequestSummary(of: binding).text)
         }
         let watcher = Task { await self.endPromptWhenClosed(gate.step) }
         defer {

@@ -76,21 +76,25 @@ extension IncidentNotice {
             )
             self.init(.critical, parts.text, .failure)
         case .refused(let run, let reason):
-            self.init(failureOf: run, Briefing("\(run.name) did not start, and no action was taken: \(reason)").text)
+            let situation = "\(run.name) did not start, and no action was taken: \(reason)"
+            self.init(failureOf: run, Briefing(situation, request: run.request).text)
         case .authored(let notice): self.init(notice.severity, notice.message, .requested)
         case .reported(let run, let notice) where run.remarks.isDenied && notice.severity != .info:
-            self.init(.info, notice.message.replacing("Failed at ", with: "Stopped at ", maxReplacements: 1))
+            self.init(
+                .info,
+                run.report(notice.message.replacing("Failed at ", with: "Stopped at ", maxReplacements: 1))
+            )
             self.isQuiet = true
         case .reported(let run, let notice) where notice.severity == .critical:
             let text = run.remarks.addingErrors(to: notice.message)
             let hasCommand = run.isManual || text.contains("selfheal ")
-            self.init(failureOf: run, hasCommand ? text : "\(text)\n\(run.binding.run.showCommand)")
+            self.init(failureOf: run, run.report(text, command: hasCommand ? nil : run.binding.run.showCommand))
             self.isQuiet = run.remarks.concernsOnlyItsStarter
         case .reported(let run, let notice):
-            self.init(notice.severity, notice.message)
+            self.init(notice.severity, run.report(notice.message))
             self.isQuiet = run.remarks.concernsOnlyItsStarter
         case .asked(let run, let gate):
-            let request = Notice(asking: gate, of: run.binding.run)
+            let request = Notice(asking: gate, of: run.binding)
             self.init(request.severity, request.message, gate.kind == .failure ? .failure : nil)
         case .gateClosed(_, let isApproval, let ending, let isAnswered):
             self.init(.info, "\(isApproval ? "Approval" : "Question") closed: \(ending)", isAnswered ? .answer : nil)
@@ -99,11 +103,9 @@ extension IncidentNotice {
             let id = run.binding.run
             self.init(failureOf: run, Briefing("Run \(id) needs an operator: \(reason)", command: id.showCommand).text)
         case .failed(let run, let outcome):
-            let parts = run.remarks.briefing("\(run.name) \(outcome.rawValue)", of: run.binding.run, outcome)
-            self.init(failureOf: run, parts.text)
+            self.init(failureOf: run, run.ending("\(run.name) \(outcome.rawValue)", outcome))
         case .ended(let run, let outcome):
-            let id = run.binding.run
-            self.init(.info, run.remarks.briefing("Run \(id) ended as \(outcome.rawValue)", of: id, outcome).text)
+            self.init(.info, run.ending("Run \(run.binding.run) ended as \(outcome.rawValue)", outcome))
         case .trouble(let text, let severity): self.init(severity, text)
         case .heartbeat(let text): self.init(.info, "Heartbeat: \(text)", .requested)
         }
@@ -152,6 +154,19 @@ extension IncidentEvent.Start {
         }
         let situation = self.troubles.isEmpty ? "Trigger: \(self.trigger)" : self.troubles
         return history.briefing(situation, action: action, orElse: "selfheal why \(self.runbook)").text
+    }
+}
+
+extension RunIncident {
+    /// Adds the request to the runbook's report, whose words stay unchanged.
+    fileprivate func report(_ text: String, command: String? = nil) -> String {
+        [text, self.request, command].compactMap { $0 }.joined(separator: "\n")
+    }
+
+    fileprivate func ending(_ situation: String, _ outcome: RunOutcome) -> String {
+        var parts = self.remarks.briefing(situation, of: self.binding.run, outcome)
+        parts.request = self.request
+        return parts.text
     }
 }
 

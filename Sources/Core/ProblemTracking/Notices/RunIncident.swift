@@ -21,6 +21,9 @@ package struct RunIncident: Sendable {
 
     var name: String { "Run \(self.binding.run) of '\(self.binding.plan.runbook)'" }
 
+    /// The requester, the parameters and the overrides, for the messages that report its result.
+    var request: String? { RequestSummary(of: self.binding).briefForResult }
+
     /// Takes one of the `effects` of an event, and returns what it means for the incident.
     package mutating func follow(_ effect: RunEffect, among effects: [RunEffect], of event: RunEvent) -> [IncidentEvent]
     {

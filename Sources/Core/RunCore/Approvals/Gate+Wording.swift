@@ -29,8 +29,11 @@ extension Vote.Decision {
 
 extension Gate {
     /// The text that people are asked, in which a forecast replaces the whole scope.
-    package var briefing: String {
-        let lines = (self.forecast == nil ? self.message : self.question).split(whereSeparator: \.isNewline)
+    ///
+    /// `request` is a text of the run's ``RequestSummary``. It precedes the scope, which can be long.
+    package func briefing(request: String?) -> String {
+        let parts = [self.question, request ?? "", self.forecast == nil ? self.scopeText : ""]
+        let lines = parts.flatMap { $0.split(whereSeparator: \.isNewline) }
         // The message can state a risk to data, so its words must arrive unchanged.
         return Briefing(
             risk: lines.filter { !$0.allSatisfy(\.isWhitespace) }.joined(separator: "\n"),

@@ -11,6 +11,8 @@ package struct Briefing: Hashable, Sendable {
     package var risk: String?
     /// The work that was or will be done, with its nodes.
     package var action: String?
+    /// The requester, the parameters and the overrides, which are shown unchanged.
+    package var request: String?
     /// The deadline, and the result of a denial or of no answer.
     package var deadline: String?
     /// One labelled command, such as `For details: selfheal show 01J9`.
@@ -21,11 +23,12 @@ package struct Briefing: Hashable, Sendable {
         error: String? = nil,
         risk: String? = nil,
         action: String? = nil,
+        request: String? = nil,
         deadline: String? = nil,
         command: String? = nil
     ) {
         (self.situation, self.error, self.risk) = (situation, error, risk)
-        (self.action, self.deadline, self.command) = (action, deadline, command)
+        (self.action, self.request, self.deadline, self.command) = (action, request, deadline, command)
     }
 
     /// The text of a message, with a line for each part.
@@ -50,7 +53,8 @@ package struct Briefing: Hashable, Sendable {
             return text.last.map { ".?!\n".contains($0) || endsInCommand ? text : text + "." }
         }
         let parts = [
-            fresh(self.situation), fresh(self.error), self.risk, fresh(self.action), fresh(self.deadline), self.command,
+            fresh(self.situation), fresh(self.error), self.risk, fresh(self.action), self.request,
+            fresh(self.deadline), self.command,
         ]
         return parts.compactMap { $0 }.filter { !$0.isEmpty }
     }

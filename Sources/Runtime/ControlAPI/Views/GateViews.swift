@@ -34,6 +34,31 @@ package struct PlannedChange: Hashable, Sendable, Codable {
     }
 }
 
+/// The requester, the parameters and the overrides of the run that a gate asks about.
+package struct RequestDetail: Hashable, Sendable, Codable {
+    package var requestedBy: String
+    /// The complete values of the parameters that are not secret.
+    package var parameters: [String: String]
+    /// A sentence for each override, such as `--force`.
+    package var overrides: [String]
+    /// All of these as a prompt shows them.
+    package var text: String
+
+    package init(requestedBy: String, parameters: [String: String], overrides: [String], text: String) {
+        self.requestedBy = requestedBy
+        self.parameters = parameters
+        self.overrides = overrides
+        self.text = text
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case requestedBy = "requested_by"
+        case parameters = "parameters"
+        case overrides = "overrides"
+        case text = "text"
+    }
+}
+
 /// A part of a message.
 package struct MessagePart: Hashable, Sendable, Codable {
     package var text: String

@@ -393,6 +393,8 @@ package struct GateDetail: Hashable, Sendable, Codable {
     package var isStart: Bool?
     /// The expected changes, and on a second line the result of a denial; the digest does not cover it.
     package var forecast: String?
+    /// `nil` only from an older daemon.
+    package var request: RequestDetail?
 
     package init(
         step: String,
@@ -444,5 +446,6 @@ package struct GateDetail: Hashable, Sendable, Codable {
         case changes = "changes"
         case isStart = "is_start"
         case forecast = "forecast"
+        case request = "request"
     }
 }

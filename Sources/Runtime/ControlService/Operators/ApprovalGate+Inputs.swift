@@ -8,7 +8,7 @@ import RunVocabulary
 
 /// Presents a gate's inputs to an approver, and checks the approver's values.
 extension ApprovalGate {
-    func question(in run: RunID) -> ControlResult {
+    func question(in binding: RunBinding) -> ControlResult {
         let agreed = self.agreed.texts
         let inputs = self.gate.inputs.map {
             QuestionInput(
@@ -21,9 +21,9 @@ extension ApprovalGate {
         }
         let earlier = self.agreed.isEmpty ? "" : "\nApproved by \(self.earlierApprovals)"
         return .question(
-            run: run,
+            run: binding.run,
             gate: self.gate.shownName,
-            message: self.gate.briefing + earlier,
+            message: self.gate.briefing(request: RequestSummary(of: binding).text) + earlier,
             digest: self.gate.digest,
             inputs: inputs,
             awaited: self.gate.kind.noun

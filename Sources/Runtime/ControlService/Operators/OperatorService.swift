@@ -60,9 +60,8 @@ package struct OperatorService: Sendable {
             if !self.configuration.allowsSpeakingForOthers {
                 try principal.requireOperator()
             }
-            return try GateChoice(step: step, digest: nil).gate(in: try await run.machine(), of: run.id).question(
-                in: run.id
-            )
+            let machine = try await run.machine()
+            return try GateChoice(step: step, digest: nil).gate(in: machine, of: run.id).question(in: machine.binding)
         case .vote(_, let step, let decision, let digest, let comment, let other, let inputs):
             let (name, roles) = try self.voter(principal, casting: decision, speakingFor: other)
             let cast = Cast(

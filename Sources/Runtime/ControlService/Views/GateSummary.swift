@@ -41,6 +41,17 @@ extension PlannedChange {
     }
 }
 
+extension RequestDetail {
+    init(_ request: RequestSummary) {
+        self.init(
+            requestedBy: request.requester.text,
+            parameters: Dictionary(request.parameters.map { ($0.name, $0.value) }) { $1 },
+            overrides: request.overrides.map(\.text),
+            text: request.text
+        )
+    }
+}
+
 extension StepOutline {
     /// Describes a step that a gate covers, with its change if it makes one.
     init(_ step: PlanPreview.Step, making change: PlannedChange?, in plan: Plan) {

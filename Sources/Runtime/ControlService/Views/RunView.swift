@@ -246,6 +246,7 @@ struct RunView: Sendable {
             detail.question = MessagePart.parts(of: asking?.text ?? gate.message, from: template)
             (detail.changes, detail.isStart) = (changes.compactMap { $0 }, isStart)
             detail.forecast = gate.forecast
+            detail.request = RequestDetail(RequestSummary(of: self.machine.binding))
             detail.kind = gate.kind.rawValue
             detail.answers = gate.kind == .approval ? nil : gate.answers.map(\.rawValue)
             return detail
