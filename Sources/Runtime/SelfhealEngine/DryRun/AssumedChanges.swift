@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunActions
+import RunCore
 import RunPlan
 import RunVocabulary
 
