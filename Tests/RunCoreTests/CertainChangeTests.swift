@@ -48,6 +48,14 @@ import Testing
         ("- { set: { some: SERVING } }\n- ONE\n- SOME", 3),
         ("- ONE\n- { set: { some: \"all.filter(n, n.name != 'web3')\" } }\n- SOME", 2),
         ("- ONE\n- { set: { some: SERVING } }\n- SOME", 1),
+        ("- ONE\n- { if: size(all) > 1, then: [ALL] }", 3),
+        ("- ONE\n- { if: size(run.id) > 1, then: [{ pause: 1s }] }\n- ALL", 3),
+        ("- { for_each: { as: n, in: all }, steps: [{ if: size(run.id) > 1, then: [EACH], else: [EACH] }] }", 3),
+        (
+            "- ONE\n- { probe: { targets: all, tcp: { port: 80 } }, if_failed: [{ pause: 1s }, { finish: { outcome: failed } }] }\n- ALL",
+            3
+        ),
+        ("- ONE\n- { call: { runbook: inner }, if_failed: continue }", 1),
         ("- { set: { some: all } }\n- ONE\n- { when: size(run.id) > 1, set: { some: one } }\n- SOME", 1),
     ])
     func `only the changes that no path avoids are certain`(steps: String, count: Int) throws {

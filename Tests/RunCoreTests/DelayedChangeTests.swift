@@ -106,7 +106,7 @@ import Testing
         try run.probed(Self.exit(0))
         try run.execute()
         let read = delay == Self.dump ? try run.begin() : nil
-        try run.clock(after: .seconds(1))
+        try run.clock(after: .seconds(15))
         try run.probed(Self.exit(isOwnWork ? 1 : 0))
         try run.clock(after: .minutes(5))
         if let read {
@@ -131,15 +131,49 @@ import Testing
         #expect((run.machine.pause?.text.contains("'It is idle' now fails") == true) == (status != 0))
     }
 
-    @Test func `a takedown does not wait for the slow probe of a guard that it would not check`() throws {
-        let stop = Self.stop.replacing("targets: first", with: "targets: 'web[2]'")
-        var run = try Self.started(Self.probe + Self.probed + Self.install + "  - pause: 2s\n" + stop)
+    @Test func `a change that needs the monitors does not wait for the probe of a guard that it would not check`()
+        throws
+    {
+        let other = Self.install.replacing("id: install", with: "id: other").replacing("first", with: "'web[2]'")
+        var run = try Self.started(Self.probe + Self.probed + Self.install + "  - pause: 16s\n" + other + Self.stop)
         try run.probed(Self.exit(0))
         try run.work()
-        try run.clock(after: .seconds(1))
+        try run.clock(after: .seconds(15))
         #expect(run.openLines.count == 1 && run.openLines[0].hasPrefix("probe"))
         try run.clock(after: .seconds(1))
-        #expect(try run.look() == ["act stop web on web3"])
+        try run.look()
+        #expect(run.acts.last?.target == "web3")
+    }
+
+    @Test(arguments: ["local: true", "targets: 'brokers[0]'"], ["changes", "starts"])
+    func `a node that is lost during a slow change elsewhere holds up a takedown`(place: String, effect: String) throws
+    {
+        var run = try Self.started(
+            Self.ensure + "  - run: { \(place), command: [slow], effect: \(effect) }\n" + Self.stop
+        )
+        let act = try run.begin()
+        try run.clock(after: .minutes(5))
+        try run.ended(act, .exited(status: 0))
+        try run.keepLooking(down: ["web2"])
+        #expect(run.acts.count == 1 && run.machine.pause?.text.contains("'All serve' now fails") == true)
+    }
+
+    @Test func `an outage just after a change excuses no guard`() throws {
+        let local = "  - run: { local: true, command: [prepare], effect: changes }\n"
+        var run = try Self.started(Self.ensure + local + "  - pause: 30s\n" + Self.install)
+        try run.work()
+        try run.restart(after: .minutes(5))
+        try run.keepLooking(down: ["web2"])
+        #expect(run.acts.count == 1 && run.machine.pause?.text.contains("'All serve' now fails") == true)
+    }
+
+    @Test func `a node that the run has drained leaves the guard`() throws {
+        let drain = "  - run: { local: true, command: [drain], effect: changes, drains: first }\n"
+        var run = try Self.started(Self.ensure + drain + "  - pause: 5m\n" + Self.stop)
+        try run.work()
+        try run.clock(after: .seconds(15))
+        try run.look()
+        #expect(try run.keepLooking(down: ["web1"]) == ["act stop web on web1"])
     }
 
     @Test func `a change between a probe and its guard does not end the guard`() throws {

@@ -161,10 +161,12 @@ import WatchSettings
             "run: { targets: nodes, expect_targets: 1..9, CHANGE }",
             "run: { targets: \"nodes.filter(n, ALWAYS)\", expect_targets: 1..9, CHANGE }",
             "{ for_each: { as: n, in: \"nodes.filter(n, ALWAYS)\" }, steps: [run: { targets: n, CHANGE }] }",
+            "{ for_each: { as: n, in: nodes }, steps: [run: { local: true, CHANGE }, run: { targets: n, CHANGE }] }",
             "{ for_each: { as: x, in: \"['x']\" }, steps: [{ when: ALWAYS, run: { targets: nodes, CHANGE } }] }",
         ] {
             let driven = try await self.drive(try Self.binding(step: step), limits)
-            #expect(driven.sent.count == (reason == nil ? 4 : 0) && driven.refused.first == reason, "\(step)")
+            let count = step.contains("local") ? 8 : 4
+            #expect(driven.sent.count == (reason == nil ? count : 0) && driven.refused.first == reason, "\(step)")
         }
     }
 

@@ -8,89 +8,136 @@ import RunVocabulary
 
 /// The targets that a run changes from a step on, unless it fails.
 ///
-/// The search evaluates targets, lists and arguments with the values that the run has. It leaves out what depends on
-/// later probes or results, and stops at the first step after which the path does.
+/// The search follows every route forwards, and keeps the changes that all paths to a good ending share. It evaluates
+/// conditions, targets and arguments with the values that the run has, unless they depend on later probes or results.
 private struct CertainChanges {
+    typealias Changes = Set<Action.CertainChange>
+
+    /// What all paths to one step have in common.
+    private struct Path {
+        var changes: Changes = []
+        var variables: NamedValues
+
+        mutating func meet(_ other: Path) {
+            self.changes.formIntersection(other.changes)
+            for entry in self.variables.entries + other.variables.entries
+            where self.variables[entry.name] != other.variables[entry.name] {
+                self.variables.set(entry.name, to: CertainChanges.undetermined)
+            }
+        }
+    }
+
     /// The most steps that one search visits, counting each iteration.
     private static let stepLimit = 20_000
-    private static let undetermined = CELValue.unknown(CELUnknown("known only later"))
+    fileprivate static let undetermined = CELValue.unknown(CELUnknown("known only later"))
 
-    private(set) var changes: Set<Action.CertainChange> = []
     private var context: RunContext
     /// The steps that the search has passed, whose results from an earlier visit would be outdated.
     private var passed: Set<String> = []
     private var stepCount = 0
 
     /// `resolved` has the targets or the elements of the step, which has just begun.
-    init(from step: PlannedStep, resolved: [CELValue], includingLaterSteps: Bool, _ context: RunContext) {
-        self.context = context
-        if includingLaterSteps {
-            self.add(step.id.region, from: step.id.index, begun: resolved)
-        } else if !context.plan.mayFinish(in: step.state) {
-            self.add(step, begun: resolved)
+    static func search(from step: PlannedStep, resolved: [CELValue], _ context: RunContext) -> Changes {
+        var search = Self(context: context)
+        if !context.hasChanged, let changes = search.changes(in: step.id.region, from: step.id.index, begun: resolved) {
+            return changes
         }
+        let routes = step.state.routes
+        let isTolerated = step.state.mayStopEarly && [routes.failed, routes.refused].contains(routes.succeeded)
+        return isTolerated || context.plan.mayFinish(in: step.state) ? [] : search.changes(of: step, begun: resolved)
     }
 
-    /// Adds the steps of a list that follow each other; `begun` is set if the first one has passed its `when`.
-    private mutating func add(_ region: RegionID, from first: Int = 0, begun: [CELValue]? = nil) {
-        let states = self.context.plan[region].states
-        var (next, visited) = (Destination.state(first), first - 1)
-        // A route back is not followed, so that the path ends.
-        while case .state(let index) = next, index > visited, index < states.count, self.stepCount < Self.stepLimit {
-            let (state, begun) = (states[index], index == first ? begun : nil)
-            (visited, next, self.stepCount) = (index, state.routes.succeeded, self.stepCount + 1)
-            var others = [state.routes.failed, state.routes.timedOut, state.routes.refused]
-            let isCertain = begun != nil || state.when.map { self.value(of: $0) == .bool(true) } ?? true
-            if case .choose(let guarding) = state.action {
-                guard guarding.form == .ensure, let passed = guarding.branches.first else { return }
-                (next, others) = (passed.next, [guarding.otherwise, guarding.ifUnknown ?? .fail])
-            } else if state.action.verb == "finish" || self.context.plan.mayFinish(in: state) {
-                return
-            } else if case .set(let values) = state.action {
-                self.set(values, isCertain: isCertain)
-            } else if isCertain {
-                self.add(self.context.step(StateID(region: region, index: index)), begun: begun)
+    /// Returns `nil` if every path fails; `begun` is set if the first step has passed its `when`.
+    private mutating func changes(in region: RegionID, from first: Int = 0, begun: [CELValue]? = nil) -> Changes? {
+        let (states, scope) = (self.context.plan[region].states, self.context.scopes.count - 1)
+        var open = [first: Path(variables: self.context.scopes[scope].variables)]
+        var common: Changes?
+        while let index = open.keys.min(), let before = open.removeValue(forKey: index) {
+            func follow(_ destinations: [Destination?], with path: Path) {
+                for destination in destinations where destination != .fail {
+                    // A route back ends the path, as the end of the list does.
+                    if case .state(let next)? = destination, next > index {
+                        open[next, default: path].meet(path)
+                    } else {
+                        common = common?.intersection(path.changes) ?? path.changes
+                    }
+                }
             }
-            self.passed.insert(state.step.text)
-            guard others.allSatisfy({ $0 == next || states.fails(at: $0) }) else { return }
+            guard index < states.count, self.stepCount < Self.stepLimit else {
+                follow([nil], with: before)
+                continue
+            }
+            let (state, begun) = (states[index], index == first ? begun : nil)
+            (self.context.scopes[scope].variables, self.stepCount) = (before.variables, self.stepCount + 1)
+            let condition = begun == nil ? state.when.map { self.value(of: $0) } ?? .bool(true) : .bool(true)
+            follow(condition == .bool(true) ? [] : [state.routes.succeeded], with: before)
+            defer { self.passed.insert(state.step.text) }
+            var after = before
+            switch state.action {
+            case _ where condition == .bool(false): break
+            case .choose(let action): follow(self.destinations(of: action), with: before)
+            case .finish(let outcome, _): follow(outcome.isEarly ? [] : [nil], with: before)
+            case _ where self.context.plan.mayFinish(in: state): follow([nil], with: before)
+            case .set(let values):
+                for named in values {
+                    after.variables.set(named.name, to: self.value(of: named.value))
+                }
+                follow([state.routes.succeeded], with: after)
+            default:
+                after.changes.formUnion(
+                    self.changes(of: self.context.step(StateID(region: region, index: index)), begun: begun)
+                )
+                follow([state.routes.succeeded], with: after)
+                let others = [state.routes.failed, state.routes.timedOut, state.routes.refused]
+                follow(others, with: state.mayStopEarly ? before : after)
+            }
         }
+        return common
     }
 
-    private mutating func add(_ step: PlannedStep, begun: [CELValue]?) {
+    private func destinations(of action: ChooseAction) -> [Destination] {
+        var found: [Destination] = []
+        for branch in action.branches {
+            switch self.value(of: branch.when) {
+            case .bool(true): return found + [branch.next]
+            case .bool(false): continue
+            default: found += [branch.next] + [action.ifUnknown].compactMap { $0 }
+            }
+        }
+        return found + [action.otherwise]
+    }
+
+    private mutating func changes(of step: PlannedStep, begun: [CELValue]?) -> Changes {
+        var found: Changes = []
         switch step.state.action {
+        case _ where !step.containsChange: break
         case .run(let action) where step.isMutating:
             let nodes = (begun ?? self.list(action.targets?.nodes)).filter { !self.context.isLeftOut($0) }
             for node in nodes.compactMap(NodeValue.nodeName) where !node.isPlaceholder {
-                self.changes.insert(.init(node, effect: step.effect(on: node, self.context) ?? action.effect))
+                found.insert(.init(node, effect: step.effect(on: node, self.context) ?? action.effect))
             }
         case .forEach(let loop):
             for element in begun ?? self.list(loop.elements) where !self.context.isLeftOut(element) {
                 var variables: NamedValues = [:]
                 variables.set(loop.name, to: element)
-                self.add(loop.body, in: Scope(variables: variables))
+                found.formUnion(self.changes(in: loop.body, within: Scope(variables: variables)))
             }
         case .parallel(let action) where action.join == .all:
             for branch in action.branches {
-                self.add(branch.body, in: Scope())
+                found.formUnion(self.changes(in: branch.body, within: Scope()))
             }
         case .call(let call):
             let frame = Frame(of: call, in: self.context) { [self] in self.value(of: $0, isNow: begun != nil) }
-            self.add(call.regions.main, in: Scope(frame: frame))
+            found = self.changes(in: call.regions.main, within: Scope(frame: frame))
         default: break
         }
+        return found
     }
 
-    private mutating func add(_ region: RegionID, in scope: Scope) {
+    private mutating func changes(in region: RegionID, within scope: Scope) -> Changes {
         self.context.scopes.append(scope)
-        self.add(region)
-        self.context.scopes.removeLast()
-    }
-
-    private mutating func set(_ values: [NamedExpression], isCertain: Bool) {
-        let results = values.map { isCertain ? self.value(of: $0.value) : Self.undetermined }
-        for (named, result) in zip(values, results) {
-            self.context.scopes[self.context.scopes.count - 1].variables.set(named.name, to: result)
-        }
+        defer { self.context.scopes.removeLast() }
+        return self.changes(in: region) ?? []
     }
 
     private func list(_ expression: Expression?) -> [CELValue] {
@@ -124,9 +171,9 @@ extension RunContext {
             return
         }
         let resolved = elements + targets.map { NodeValue.value(of: $0, in: self) }
-        let search = CertainChanges(from: step.planned, resolved: resolved, includingLaterSteps: !self.hasChanged, self)
+        let changes = CertainChanges.search(from: step.planned, resolved: resolved, self)
         // The limits count the target of each command anyway.
-        self.foreseenChanges[step.key] = search.changes.count > 1 ? search.changes : nil
+        self.foreseenChanges[step.key] = changes.count > 1 ? changes : nil
     }
 
     /// Returns the changes that follow from a step and from those around it, if none of them has changed anything yet.
@@ -160,11 +207,7 @@ extension Plan {
     }
 }
 
-extension [PlanState] {
-    fileprivate func fails(at destination: Destination) -> Bool {
-        guard case .state(let index) = destination else {
-            return destination == .fail
-        }
-        return if case .finish(let outcome, _) = self[index].action { outcome.isEarly } else { false }
-    }
+extension PlanState {
+    /// Whether it can fail or be refused before its changes, by a `require` or by one of its own steps.
+    fileprivate var mayStopEarly: Bool { self.require != nil || !self.action.regions.isEmpty }
 }

@@ -41,7 +41,9 @@ struct Premise: Hashable, Sendable {
     var nodeFacts: [ProbeReport] = []
     /// The nodes whose facts the run itself may have altered since; they cannot make it false.
     var altered: Set<NodeName?> = []
-    /// The nodes of a guard that the run has since taken down, started or promoted; they keep their earlier facts for good.
+    /// Those of them that a change or a wait was about; no other node has stopped serving by the run's own work.
+    var concerned: Set<NodeName?> = []
+    /// The nodes of a guard that the run has since taken out, started or promoted; they keep their earlier facts for good.
     var exempt: Set<NodeName?> = []
     /// Whether a change may have had effects on all its nodes, and no probe has found it true since.
     var isDormant = false
@@ -90,10 +92,11 @@ struct Premise: Hashable, Sendable {
 
     /// Whether a change must check it: it applies to the change, and is older than `fresh`.
     ///
-    /// The time of the run's own changes counts only for the guards of a takedown, so that a job does not probe as it works.
+    /// The run's own changes postpone no guard of a takedown, and all others, so that a job does not probe as it works.
     func isDue(for change: Change, lastChangeAt: Instant, _ context: RunContext) -> Bool {
+        let isStrict = self.isGuard && !change.removed.isEmpty
         let isReliedOn = change.needsStop && change.affected.contains { self.subject == .stop($0) }
-        guard !change.isCompletion || isReliedOn, !self.isDormant || self.isDoubtful,
+        guard !change.isCompletion || isReliedOn, !self.isDormant || self.isDoubtful || isStrict,
             !self.step.isInIteration(before: change.lane.step), !change.lane.step.isInIteration(before: self.step)
         else {
             return false
@@ -101,7 +104,7 @@ struct Premise: Hashable, Sendable {
         guard let checkedAt = self.checkedAt, self.lapse == nil else {
             return true
         }
-        let since = self.isGuard && !change.removed.isEmpty ? checkedAt : max(checkedAt, lastChangeAt)
+        let since = isStrict ? checkedAt : max(checkedAt, lastChangeAt)
         return (!self.mayBeReversed || change.effect != .changes) && context.now.elapsed(since: since) > context.fresh
     }
 
@@ -123,11 +126,22 @@ struct Premise: Hashable, Sendable {
         self.lapse = self.lapse(given: facts, context)
         if self.lapse == nil {
             (self.facts, self.altered) = (facts, asked == round ? [] : self.altered)
+            self.concerned.formIntersection(self.altered)
             (self.isDormant, self.isExcused, self.isDoubtful) = (self.isDormant && !self.altered.isEmpty, false, false)
         } else if !self.isDoubtful {
             let altered = self.altered.union(changes.flatMap(self.nodes(alteredBy:)))
-            let unaltered = zip(self.facts, facts).map { old, new in altered.contains(new.target) ? old : new }
-            self.isExcused = self.lapse(given: unaltered, context) == nil
+            let concerned = self.concerned.union(changes.flatMap(\.concerned).map(Optional.some))
+            func holds(excusing isOwn: (_ old: ProbeReport, _ new: ProbeReport) -> Bool) -> Bool {
+                let mixed = zip(self.facts, facts).map { altered.contains($1.target) && isOwn($0, $1) ? $0 : $1 }
+                return self.lapse(given: mixed, context) == nil
+            }
+            let isExplained = holds { _, _ in true }
+            self.isExcused =
+                !self.isGuard || context.plan.hasFullStop || !context.binding.follows(.keepsGuards)
+                ? isExplained
+                : holds { $0.health != .serving || $1.health == .serving || concerned.contains($1.target) }
+            // The loss of a node that may depend on a changed one holds up only a takedown.
+            self.isDormant = self.isDormant || isExplained && !self.isExcused
             self.lapse = self.isExcused ? nil : self.lapse
         }
         self.checkedAt = self.lapse == nil ? context.now : self.checkedAt

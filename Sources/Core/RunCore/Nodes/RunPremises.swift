@@ -12,8 +12,6 @@ struct RunPremises: Hashable, Sendable {
     private static let guardLimit = 100
     /// The number of lapses that a question names.
     private static let lapseLimit = 10
-    /// The gap after a change in which the guards are not probed, so that a quick series of steps sends no probes.
-    private static let shortestGap = Milliseconds.seconds(1)
 
     /// The guards, the trigger and the evidence; the premise of a stop is in the record of its node.
     private var ofRun: [Premise] = []
@@ -135,17 +133,17 @@ struct RunPremises: Hashable, Sendable {
             guard var kept = premise.take() else { return }
             switch kept.subject {
             case .trigger: return
-            case .passed where change.effect != .changes:
+            case .passed:
                 // The effects of a stop, a start or a promotion spread to other nodes, and take their time.
-                guard context.binding.follows(.keepsGuards), !kept.step.isInIteration(before: change.lane.step) else {
-                    return
-                }
-                let related = context.inventory.nodes(sharingFateWith: change.affected)
-                kept.exempt.formUnion(kept.nodes.filter { $0.map(related.contains) ?? false })
-                kept.isDormant = true
+                let (spreads, keeps) = (change.effect != .changes, context.binding.follows(.keepsGuards))
+                guard !spreads || keeps && !kept.step.isInIteration(before: change.lane.step) else { return }
+                let related = context.inventory.nodes(sharingFateWith: spreads ? change.affected : [])
+                let out = Set(related + (keeps ? change.traffic.drained : []))
+                kept.exempt.formUnion(kept.nodes.filter { $0.map(out.contains) ?? false })
+                kept.concerned.formUnion(change.concerned.map(Optional.some) + [nil])
+                kept.isDormant = kept.isDormant || kept.isOverProbes || spreads
                 // The results of one probe are compared with each other, so that none of them can be left out.
                 guard kept.isOverProbes ? kept.exempt.isEmpty : !kept.probedNodes.isEmpty else { return }
-            case .passed: kept.isDormant = kept.isDormant || kept.isOverProbes
             case .stop(let node) where kept.isLoose ? change.restored.contains(node) : !context.ledger[node].isKeptDown:
                 return
             case .stop, .verified, .evidence: break
@@ -161,6 +159,7 @@ struct RunPremises: Hashable, Sendable {
         self.update(&context) { premise, _ in
             guard let own = premise else { return }
             let awaited = own.nodes.filter { $0.map(nodes.contains) ?? (nodes.isEmpty && own.isGuard) }
+            premise?.concerned.formUnion(awaited)
             premise?.alter(own.isOverProbes && !awaited.isEmpty ? own.nodes : awaited)
         }
     }
@@ -194,7 +193,7 @@ struct RunPremises: Hashable, Sendable {
         // Begun work is finished on the evidence that it began with.
         self.outdate(keepingEvidence: context.hasChanged || !self.changesInProgress.isEmpty, &context)
         for (index, own) in self.ofRun.enumerated() where own.isGuard && context.binding.follows(.keepsGuards) {
-            self.ofRun[index].isDoubtful = !own.isExcused && (own.isDormant || !self.changesInProgress.isEmpty)
+            self.ofRun[index].isDoubtful = !own.isExcused && !(own.altered.isEmpty && self.changesInProgress.isEmpty)
         }
         if context.isRepair, !context.hasChanged, context.plan.needsFiringTrigger {
             self.doubt = TriggerDoubt(context)
@@ -238,7 +237,7 @@ struct RunPremises: Hashable, Sendable {
     /// Returns the premises to probe so that the run can tell a later lapse from its own work.
     ///
     /// It probes all as it begins to wait for an operator, and a new stop at once. The guards are probed whenever no change
-    /// follows the last one; while the run holds a node, they first get time to settle, and in a full stop they wait.
+    /// follows the last one, once its effects have had time to show; while a full stop lasts, they wait.
     mutating func requestAltered(in round: Int, awaitsOperator: Bool, _ context: inout RunContext) -> [Premise] {
         let checksAll = context.binding.follows(.rechecksEveryStop)
         let beginsToWait = awaitsOperator && !self.awaitsOperator
@@ -247,8 +246,9 @@ struct RunPremises: Hashable, Sendable {
             return []
         }
         let (isIdle, holdsNode) = (self.changesInProgress.isEmpty, !context.ledger.all(.held).isEmpty)
-        let mayProbe = isIdle && !(holdsNode && context.plan.assumptions?.fullStop?.isEmpty == false)
-        let settledAt = self.lastChangeAt + (holdsNode ? NodeRecord.settlingTime : Self.shortestGap)
+        let mayProbe = isIdle && !(holdsNode && context.plan.hasFullStop)
+        let settledAt =
+            self.lastChangeAt + (holdsNode ? NodeRecord.settlingTime : min(NodeRecord.settlingTime, context.fresh))
         self.update(&context) { premise, _ in
             guard var own = premise else { return }
             own.mayBeReversed = own.mayBeReversed && !awaitsOperator
@@ -260,8 +260,7 @@ struct RunPremises: Hashable, Sendable {
                 let isUnseen = !premise.altered.isEmpty || checksAll && premise.facts.allSatisfy(\.facts.isEmpty)
                 return isUnseen && premise.round == nil && (awaitsOperator || premise.isDormant)
             }
-            let isUnrelated = !holdsNode && premise.isDormant && premise.exempt.isEmpty && !premise.isOverProbes
-            return premise.isUnseenGuard && mayProbe && (isUnrelated || settledAt <= context.now)
+            return premise.isUnseenGuard && mayProbe && settledAt <= context.now
         }
         self.hasChanges = self.ofRun.contains(where: \.isUnseenGuard)
         self.probeAt = self.hasChanges && mayProbe ? settledAt : nil
@@ -318,14 +317,5 @@ struct RunPremises: Hashable, Sendable {
         let isObsolete = context.isTriggered && !context.hasChanged && self.changesInProgress.isEmpty
         let reason = "after the delay, " + (lapses.prefix(Self.lapseLimit) + more).joined(separator: "; ")
         return Pause(isObsolete ? .obsolete : .changed, reason: reason)
-    }
-}
-
-extension Inventory {
-    /// Returns the nodes on the machines of some nodes, and the voters of their quorums.
-    fileprivate func nodes(sharingFateWith names: [NodeName]) -> [NodeName] {
-        let nodes = names.flatMap(self.nodes(onMachineOf:))
-        let voters = nodes.flatMap { node in self.quorums(of: node).flatMap(self.cluster(of: node).voters) }
-        return (nodes + voters).map(\.name)
     }
 }

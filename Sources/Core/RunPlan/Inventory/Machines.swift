@@ -34,6 +34,13 @@ extension Inventory {
         }
         return [node] + self.nodes.filter { $0.name != name && $0.sharesMachine(with: node) }
     }
+
+    /// Returns the nodes on the machines of some nodes, and the voters of their quorums.
+    package func nodes(sharingFateWith names: [NodeName]) -> [NodeName] {
+        let nodes = names.flatMap(self.nodes(onMachineOf:))
+        let voters = nodes.flatMap { node in self.quorums(of: node).flatMap(self.cluster(of: node).voters) }
+        return (nodes + voters).map(\.name)
+    }
 }
 
 extension PlanAction {

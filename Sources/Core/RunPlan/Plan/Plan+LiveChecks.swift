@@ -19,3 +19,8 @@ extension Plan {
         return checks.isEmpty ? nil : checks.joined(separator: ", and ")
     }
 }
+
+extension Plan {
+    /// Whether it declares a stop of nodes on which any other node may depend.
+    package var hasFullStop: Bool { self.assumptions?.fullStop?.isEmpty == false }
+}

@@ -98,8 +98,12 @@ extension Rules {
 
         private func limit(of command: PendingCommand) -> Answer {
             let (run, limits) = (command.run, self.limits(command.evidence.limits))
-            guard limits != BlastRadiusLimits(), let target = command.act.changedTarget(in: run.inventory) else {
+            guard limits != BlastRadiusLimits(), command.act.effectClass.isMutating else {
                 return .pass
+            }
+            // A local command counts for no limit, but can be the first change, such as a drain.
+            guard let target = command.act.changedTarget(in: run.inventory) else {
+                return .refuse(if: self.certainExcess(of: command, limits))
             }
             let changed = command.changedTargets.filter { run.isInOneCluster($0, target) }
             if !changed.contains(target), let reason = limits.refusal(of: target, after: changed, in: run.inventory) {
