@@ -74,6 +74,32 @@ import WatchSettings
         #expect(watching.notices.allSatisfy { $0.escalation?.worsening == nil })
     }
 
+    @Test(arguments: [0, 10])
+    func `nodes that fall silent share one alert with the daemon's doubt about its network`(refusing: Int) {
+        var watching = MonitorFixture([], nodes: 50)
+        for number in 1...50 {
+            watching.answer(number <= refusing ? Self.down : MonitorFixture.silence, from: "n\(number)")
+        }
+        watching.wait(.minutes(30))
+        #expect(
+            watching.notices.contains { $0.message.contains("own network") && $0.message.contains("selfheal status") }
+        )
+        #expect(Set(watching.notices.map(\.incident)).count == 1)
+        #expect(watching.notices.allSatisfy { $0.escalation?.worsening == nil })
+    }
+
+    @Test func `a page about several nodes has a probe's words`() {
+        var watching = MonitorFixture([], nodes: 9)
+        for node in ["n1", "n2"] {
+            watching.answer(["serving": .bool(false), "problem": .string("connection refused")], from: node)
+        }
+        watching.wait(.minutes(3))
+        #expect(
+            watching.notices.first?.message.contains("Cause on n1: connection refused") == true,
+            "\(watching.notices)"
+        )
+    }
+
     @Test func `status asks for an operator only until the node serves again`() {
         var watching = MonitorFixture([], down: ["n1"])
         watching.wait(.minutes(3))

@@ -107,7 +107,7 @@ extension History {
             named: named,
             subjects: subjects,
             run: run?.id,
-            isAboutConnectivity: message.incident == "connectivity"
+            isAboutConnectivity: message.text.contains("may be the cause, so")
         )
     }
 

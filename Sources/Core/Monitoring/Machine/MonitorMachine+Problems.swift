@@ -148,18 +148,18 @@ extension MonitorMachine {
                 ? "hung (\(hung.abbreviatedList)). A service that they share"
                 : "unreachable. Selfheal's own network connection"
             let failover = self.spanningAttempts.filter { self.inventory[$0.key] != nil }.values.min()
-            self.problems.raise(
+            self.problems.raiseWithOutages(
                 name,
-                .critical,
                 "\(unseen) of \(all) nodes are \(situation) may be the cause, so "
                     + (self.label == nil
                         ? "no run starts until more nodes respond."
                         : "no run of this cluster alone starts until more nodes respond. "
-                            + (failover.map { "Now: \($0)" } ?? "A watched failover can still start."))
+                            + (failover.map { "Now: \($0)." } ?? "A watched failover can still start."))
+                    + " For details: selfheal status"
             )
         } else if !isSuspect, isOpen, self.hasProbedAllNodes {
             let observation = "More than half of the nodes are reachable again"
-            self.problems.record(.recovered(observation), in: name)
+            self.problems.record(.recovered(observation), in: self.problems.open[Problem.Key(.daemon, name)]?.incident)
             self.problems.clear(name, "\(observation).")
         }
     }

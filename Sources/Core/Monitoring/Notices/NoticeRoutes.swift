@@ -60,7 +60,10 @@ package struct NoticeRoutes: Sendable {
 
     /// Returns a title that begins with the cluster, the subject and the harm.
     static func title(_ headline: String, in cluster: String?) -> String {
-        (cluster.flatMap { $0.isEmpty ? nil : "\($0): " } ?? "") + headline.prefix(150)
+        let words =
+            headline.count <= 150
+            ? headline : headline.prefix(150).split(separator: " ").dropLast().joined(separator: " ") + " …"
+        return (cluster.flatMap { $0.isEmpty ? nil : "\($0): " } ?? "") + words
     }
 
     /// Returns the key under which the pages of an incident's own escalation are cancelled.

@@ -21,6 +21,12 @@ extension OutageSurvey {
         details.cause = self.nodes.cause(
             among: isUnattributed ? self.nodes.all(.withFinding).sorted() : nodes + symptoms.flatMap(\.nodes)
         )
+        // The page about a single node has its probe's words already.
+        if details.cause == nil, nodes.count > 1,
+            let node = nodes.sorted().first(where: { !self.nodes[$0].reason.isEmpty })
+        {
+            details.cause = "Cause on \(node): \(self.nodes[node].reason.prefix(200).printable)"
+        }
         return details
     }
 

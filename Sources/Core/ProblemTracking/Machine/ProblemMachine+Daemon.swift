@@ -25,6 +25,20 @@ extension ProblemMachine {
         self.record(.trouble(message, severity), of: key, avoiding: channels)
     }
 
+    /// Opens a critical problem that may explain the latest outage of nodes, with which it shares one alert.
+    package mutating func raiseWithOutages(_ name: String, _ message: String) {
+        let key = Problem.Key(.daemon, name)
+        let incident = self.latestFailure.flatMap { self.open[$0] }.flatMap {
+            $0.outage?.isExcused == false ? $0.incident : nil
+        }
+        self.observe(key, as: .daemon, .critical, message, since: self.now, incident: incident ?? name)
+        self.obstruct(key, .unhandled, "")
+        self.record(.trouble(message, .critical), of: key)
+        for outage in self.problems(of: .node) where outage.incident == incident {
+            self.open[outage.key]?.outage?.sharesAlert = true
+        }
+    }
+
     package mutating func clear(_ name: String, _ message: String) {
         self.close(Problem.Key(.daemon, name), message)
     }

@@ -22,7 +22,7 @@ extension FailoverSite {
         let forward = Direction(from: self.settings.primary, to: self.settings.secondary, self.settings)
         var hasAnswered = false
         do {
-            _ = try await self.connect(to: cluster)
+            _ = try await self.connect(to: cluster, prefersOpenPort: true)
             hasAnswered = true
             let topics = try await self.writtenTopics(
                 ofTargetOf: isPrimary ? forward.reversed : forward,

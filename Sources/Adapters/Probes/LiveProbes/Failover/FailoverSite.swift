@@ -82,11 +82,14 @@ package struct FailoverSite: Sendable {
         return brokers
     }
 
-    func connect(to cluster: String) async throws(FailoverProblem) -> MirroredCluster {
+    func connect(to cluster: String, prefersOpenPort: Bool = false) async throws(FailoverProblem) -> MirroredCluster {
         let broker = try self.brokers(of: cluster)[0]
         return try await self.explaining("\(cluster) cannot be reached") {
             let (probe, brokers) = try self.runner.kafkaCluster(of: broker, in: self.inventory, self.timeout)
-            return try await MirroredCluster(ClusterAccess(probe, brokers: brokers, using: self.runner.prober))
+            return try await MirroredCluster(
+                ClusterAccess(probe, brokers: brokers, using: self.runner.prober),
+                prefersOpenPort: prefersOpenPort
+            )
         }
     }
 

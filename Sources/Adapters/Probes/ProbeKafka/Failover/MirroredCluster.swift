@@ -29,11 +29,14 @@ package final class MirroredCluster {
     private(set) var topics: [String: MetadataRequest.Topic] = [:]
 
     /// Connects to the first broker that answers.
-    package init(_ access: ClusterAccess) async throws(KafkaProblem) {
+    ///
+    /// If none does, it throws the first one's problem, or with `prefersOpenPort` that of one which accepts connections.
+    package init(_ access: ClusterAccess, prefersOpenPort: Bool = false) async throws(KafkaProblem) {
         let deadline = ContinuousClock.now + access.probe.timeout
         var quick = access.probe
         quick.timeout = min(access.probe.timeout, Self.contactTime * 3)
-        let contact = await quick.contact(access.brokers, all: false, using: access.prober).first
+        let contacts = await quick.contact(access.brokers, all: false, using: access.prober)
+        let contact = contacts.first { prefersOpenPort && $0.problem?.action != "connect" } ?? contacts.first
         if let problem = contact?.problem { throw problem }
         self.client = access.probe.client(
             at: contact?.broker ?? access.probe.endpoint,
