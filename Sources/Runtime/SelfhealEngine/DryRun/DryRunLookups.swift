@@ -54,7 +54,8 @@ struct DryRunLookups {
 
     /// Returns the targets of the probes of some steps; that of a probe without any is `nil`.
     func targets(of steps: [StepKey]) -> [NodeName?] {
-        steps.compactMap { self.results[$0]?.0.order.targets }.flatMap { $0.isEmpty ? [nil] : $0 }
+        let lists: [[NodeName]] = steps.compactMap { self.results[$0]?.0.order.targets }
+        return lists.flatMap { list -> [NodeName?] in list.isEmpty ? [nil] : list.map(Optional.some) }
     }
 
     /// Says what a guard is now; `sources` has the steps whose results it reads.
