@@ -30,8 +30,8 @@ struct ShortPreviewTests {
     private func dryRun(of text: String = Self.roll, ready: [String], _ flags: String...) async throws -> String {
         let host = try await ServiceHost()
         defer { host.stop() }
-        for name in ["web1", "web2", "web3"] {
-            try await host.add(name, role: "web", port: 1, command: ["true"])
+        for number: UInt16 in 1...3 {
+            try await host.add("web\(number)", role: "web", port: number, command: ["true"])
         }
         try host.configure()
         // Nodes with one SSH endpoint are one machine, unless they say otherwise.

@@ -66,7 +66,7 @@ import Testing
         #expect(request?["overrides"]?[0]?.stringValue?.hasPrefix("Override: --force") == true)
         let html = try await site.page("/runs/\(run)/approval", as: site.signIn("lin")).html
         let card = try #require(html.firstMatch(of: /(?s)id="requested">.*?<\/section>/)).0
-        #expect(card.contains("Requested by oli") && card.contains("note = &lt;b&gt;\(long)"), "\(card)")
+        #expect(card.contains("Requested by oli") && card.contains("note = &#60;b&#62;\(long)"), "\(card)")
         #expect(html.contains(#"override">Override: --force"#), "\(html)")
     }
 

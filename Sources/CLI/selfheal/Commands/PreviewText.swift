@@ -45,7 +45,7 @@ extension RunPreview {
         for block in item.blocks.map({ $0.split(separator: "\n") }) {
             lines += block.prefix(self.blockLimit).flatMap { line in
                 let margin = line.prefix { $0 == " " }
-                return self.wrap(String(line), after: "\(indent)│ \(margin)")
+                return self.wrap(String(line), after: String(margin), width: self.width - indent.count - 2).map { "\(indent)│ \($0)" }
             }
             if block.count > self.blockLimit {
                 lines.append("\(indent)│ … \(block.count - self.blockLimit) more lines; see --format markdown")
@@ -55,10 +55,10 @@ extension RunPreview {
     }
 
     /// Breaks a text between words; its further lines are indented as far as `lead` is long, or by `indent`.
-    private static func wrap(_ text: String, after lead: String = "", indent: Int? = nil) -> [String] {
+    private static func wrap(_ text: String, after lead: String = "", indent: Int? = nil, width: Int = Self.width) -> [String] {
         var lines: [String] = []
         for word in text.split(whereSeparator: \.isWhitespace) {
-            if let last = lines.last, last.count + 1 + word.count <= self.width {
+            if let last = lines.last, last.count + 1 + word.count <= width {
                 lines[lines.count - 1] += " \(word)"
             } else {
                 lines.append((lines.isEmpty ? lead : String(repeating: " ", count: indent ?? lead.count)) + word)
