@@ -158,6 +158,19 @@ import Testing
         #expect(run.acts.count == 1 && run.machine.pause?.text.contains("'All serve' now fails") == true)
     }
 
+    @Test func `a slow change elsewhere does not excuse a guard over a probe`() throws {
+        let slow = "  - run: { targets: 'brokers[0]', command: [slow], effect: changes }\n"
+        var run = try Self.started(Self.probe + Self.probed + slow + Self.stop)
+        try run.probed(Self.exit(0))
+        try run.look()
+        let act = try run.begin()
+        try run.clock(after: .minutes(5))
+        try run.ended(act, .exited(status: 0))
+        try run.look()
+        try run.probed(Self.exit(1))
+        #expect(run.acts.count == 1 && run.machine.pause?.text.contains("'It is idle' now fails") == true)
+    }
+
     @Test func `an outage just after a change excuses no guard`() throws {
         let local = "  - run: { local: true, command: [prepare], effect: changes }\n"
         var run = try Self.started(Self.ensure + local + "  - pause: 30s\n" + Self.install)

@@ -64,10 +64,7 @@ struct Premise: Hashable, Sendable {
     var nodes: [NodeName?] { self.facts.map(\.target) }
     var probedNodes: [NodeName] { self.nodes.filter { !self.exempt.contains($0) }.compactMap { $0 } }
 
-    var isGuard: Bool {
-        if case .passed = self.subject { true } else { false }
-    }
-
+    var isGuard: Bool { if case .passed = self.subject { true } else { false } }
     var isOverProbes: Bool { self.isGuard && !self.probes.isEmpty }
 
     /// Whether it is a guard that the run may have altered, and that no probe has been asked about since.
@@ -84,10 +81,16 @@ struct Premise: Hashable, Sendable {
         return self.nodes.filter { node in isEverywhere || node.map(concerned.contains) ?? true }
     }
 
+    /// Whether it is a guard over probes, and a plain change of other nodes has ended too late to excuse it.
+    func isApart(from change: Change, _ context: RunContext) -> Bool {
+        let isStale = self.checkedAt.map { context.now.elapsed(since: $0) > context.fresh } ?? false
+        let isElsewhere =
+            !change.concerned.isEmpty && self.nodes.allSatisfy { $0.map(change.concerned.contains) == false }
+        return self.isOverProbes && isStale && isElsewhere && change.effect == .changes
+    }
+
     mutating func alter(_ nodes: [NodeName?]) {
-        if !nodes.isEmpty {
-            (self.altered, self.round) = (self.altered.union(nodes), nil)
-        }
+        (self.altered, self.round) = (self.altered.union(nodes), nodes.isEmpty ? self.round : nil)
     }
 
     /// Whether a change must check it: it applies to the change, and is older than `fresh`.

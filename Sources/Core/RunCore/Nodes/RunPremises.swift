@@ -23,7 +23,7 @@ struct RunPremises: Hashable, Sendable {
     private var hasChanges = false
     private var awaitsOperator = false
     private var lastChangeAt = Instant(milliseconds: 0)
-    /// The time at which the altered guards are probed, unless another change begins first.
+    /// The time at which the altered guards are probed, unless another change ends first.
     private(set) var probeAt: Instant?
     /// Set while the run's first change must wait for the daemon's view of the trigger.
     var doubt: TriggerDoubt?
@@ -130,7 +130,7 @@ struct RunPremises: Hashable, Sendable {
     mutating func record(_ change: Change, _ context: inout RunContext) {
         (self.lastChangeAt, self.doubt, self.hasChanges) = (context.now, nil, true)
         self.update(&context) { premise, context in
-            guard var kept = premise.take() else { return }
+            guard premise?.isApart(from: change, context) == false, var kept = premise.take() else { return }
             switch kept.subject {
             case .trigger: return
             case .passed:
@@ -202,9 +202,8 @@ struct RunPremises: Hashable, Sendable {
 
     private mutating func outdate(keepingEvidence: Bool, _ context: inout RunContext) {
         self.update(&context) { premise, _ in
-            if !keepingEvidence || premise?.subject != .evidence {
-                premise?.checkedAt = nil
-            }
+            guard !keepingEvidence || premise?.subject != .evidence else { return }
+            premise?.checkedAt = nil
         }
     }
 
@@ -236,8 +235,8 @@ struct RunPremises: Hashable, Sendable {
 
     /// Returns the premises to probe so that the run can tell a later lapse from its own work.
     ///
-    /// It probes all as it begins to wait for an operator, and a new stop at once. The guards are probed whenever no change
-    /// follows the last one, once its effects have had time to show; while a full stop lasts, they wait.
+    /// It probes all as it begins to wait for an operator, and a new stop at once. The guards are probed once the
+    /// effects of the last change have had time to show; while a full stop lasts, they wait.
     mutating func requestAltered(in round: Int, awaitsOperator: Bool, _ context: inout RunContext) -> [Premise] {
         let checksAll = context.binding.follows(.rechecksEveryStop)
         let beginsToWait = awaitsOperator && !self.awaitsOperator
@@ -245,15 +244,14 @@ struct RunPremises: Hashable, Sendable {
         guard awaitsOperator || checksAll && self.hasChanges else {
             return []
         }
-        let (isIdle, holdsNode) = (self.changesInProgress.isEmpty, !context.ledger.all(.held).isEmpty)
-        let mayProbe = isIdle && !(holdsNode && context.plan.hasFullStop)
+        let holdsNode = !context.ledger.all(.held).isEmpty
+        let mayProbe = !(holdsNode && context.plan.hasFullStop)
         let settledAt =
             self.lastChangeAt + (holdsNode ? NodeRecord.settlingTime : min(NodeRecord.settlingTime, context.fresh))
         self.update(&context) { premise, _ in
-            guard var own = premise else { return }
-            own.mayBeReversed = own.mayBeReversed && !awaitsOperator
-            own.round = beginsToWait && own.isDormant ? nil : own.round
-            premise = own
+            guard let own = premise, awaitsOperator else { return }
+            premise?.mayBeReversed = false
+            premise?.round = beginsToWait && own.isDormant ? nil : own.round
         }
         let premises = self.request(in: round, &context) { premise, context in
             guard premise.isGuard, !awaitsOperator else {
