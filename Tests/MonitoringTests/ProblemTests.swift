@@ -36,7 +36,10 @@ import WatchSettings
         watching.wait(.minutes(5))
         let page = try #require(watching.notices.first)
         #expect(watching.notices.count == 1 && page.severity == .critical)
-        #expect(page.message.contains("Not serving: n1, n2.\nNothing is healing them"), "\(page.message)")
+        #expect(
+            page.message.contains("Not serving: n1, n2.\nCause on n1: connection refused.\nNothing is healing them"),
+            "\(page.message)"
+        )
         Self.recover(&watching)
         #expect(watching.resolved == [] && watching.notified.last == "n1 is up again.")
         #expect(watching.closeProblem()?.contains("still observes it") == true)
