@@ -20,7 +20,7 @@ extension RunPreview {
     private static let width = 80
     /// The column at which a short detail follows its title.
     private static let detailColumn = 34
-    /// The most lines of a script, a diff or a message that a terminal shows.
+    /// The most lines of a script or a diff that a terminal shows; a question is shown whole.
     private static let blockLimit = 12
 
     var text: String {
@@ -42,13 +42,14 @@ extension RunPreview {
         }
         let indent = String(repeating: " ", count: lead.count + 2)
         lines += details.flatMap { self.wrap($0, after: indent, indent: indent.count + 2) }
+        let limit = item.kind == .question ? Int.max : self.blockLimit
         for block in item.blocks.map({ $0.split(separator: "\n") }) {
-            lines += block.prefix(self.blockLimit).flatMap { line in
+            lines += block.prefix(limit).flatMap { line in
                 let margin = line.prefix { $0 == " " }
                 return self.wrap(String(line), after: String(margin), width: self.width - indent.count - 2).map { "\(indent)│ \($0)" }
             }
-            if block.count > self.blockLimit {
-                lines.append("\(indent)│ … \(block.count - self.blockLimit) more lines; see --format markdown")
+            if block.count > limit {
+                lines.append("\(indent)│ … \(block.count - limit) more lines; see --format markdown")
             }
         }
         return lines
