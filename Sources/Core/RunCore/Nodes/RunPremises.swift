@@ -245,7 +245,8 @@ struct RunPremises: Hashable, Sendable {
             return []
         }
         let holdsNode = !context.ledger.all(.held).isEmpty
-        let mayProbe = !(holdsNode && context.plan.hasFullStop)
+        let isJobAtWork = !self.changesInProgress.isEmpty && context.ledger.watched.isEmpty
+        let mayProbe = !isJobAtWork && !(holdsNode && context.plan.hasFullStop)
         let settledAt =
             self.lastChangeAt + (holdsNode ? NodeRecord.settlingTime : min(NodeRecord.settlingTime, context.fresh))
         self.update(&context) { premise, _ in
