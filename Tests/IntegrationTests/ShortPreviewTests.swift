@@ -34,12 +34,6 @@ struct ShortPreviewTests {
             try await host.add("web\(number)", role: "web", port: number, command: ["true"])
         }
         try host.configure()
-        // Nodes with one SSH endpoint are one machine, unless they say otherwise.
-        let file = "\(host.directory)/selfheal.yaml"
-        let configuration = try String(contentsOfFile: file, encoding: .utf8).replacing(/name: (web\d),/) {
-            "name: \($0.1), machine: \($0.1),"
-        }
-        _ = try Selfheal.write(configuration, "selfheal.yaml", in: host.directory)
         for name in ready {
             _ = try Selfheal.write("", "\(name).pem", in: host.directory)
         }

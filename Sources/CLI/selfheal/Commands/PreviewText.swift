@@ -46,7 +46,9 @@ extension RunPreview {
         for block in item.blocks.map({ $0.split(separator: "\n") }) {
             lines += block.prefix(limit).flatMap { line in
                 let margin = line.prefix { $0 == " " }
-                return self.wrap(String(line), after: String(margin), width: self.width - indent.count - 2).map { "\(indent)│ \($0)" }
+                return self.wrap(String(line), after: String(margin), width: self.width - indent.count - 2).map {
+                    "\(indent)│ \($0)"
+                }
             }
             if block.count > limit {
                 lines.append("\(indent)│ … \(block.count - limit) more lines; see --format markdown")
@@ -56,7 +58,12 @@ extension RunPreview {
     }
 
     /// Breaks a text between words; its further lines are indented as far as `lead` is long, or by `indent`.
-    private static func wrap(_ text: String, after lead: String = "", indent: Int? = nil, width: Int = Self.width) -> [String] {
+    private static func wrap(
+        _ text: String,
+        after lead: String = "",
+        indent: Int? = nil,
+        width: Int = Self.width
+    ) -> [String] {
         var lines: [String] = []
         for word in text.split(whereSeparator: \.isWhitespace) {
             if let last = lines.last, last.count + 1 + word.count <= width {

@@ -3,12 +3,11 @@
 
 import RunActions
 import RunCore
-import RunPlan
 import RunVocabulary
 
 /// The changes that a dry run has assumed, which decide what its later reads and probes are worth.
 struct AssumedChanges {
-    /// The nodes on the machines of the changes; `nil` stands for the engine's machine and for requests.
+    /// The targets of the changes; `nil` stands for the engine's machine and for requests.
     private var places: Set<NodeName?> = []
     /// The nodes that a change is about without running there, such as those that it drains.
     private var subjects: Set<NodeName> = []
@@ -16,8 +15,8 @@ struct AssumedChanges {
     private var hasUnknownTarget = false
     private var steps: (first: StepKey, last: StepKey)?
 
-    mutating func add(_ act: Action, in inventory: Inventory) {
-        self.places.formUnion([act.target] + (act.target.map(inventory.nodes(onMachineOf:)) ?? []).map(\.name))
+    mutating func add(_ act: Action) {
+        self.places.insert(act.target)
         self.subjects.formUnion(act.traffic.drained + act.traffic.returned)
         self.hasUnknownTarget = self.hasUnknownTarget || act.target?.isPlaceholder == true
         if case .request = act.command {

@@ -317,7 +317,7 @@ struct DryRunDriver {
         }
         if act.effectClass.isMutating {
             self.machine.assumeChange()
-            self.changes.add(act, in: self.machine.binding.inventory)
+            self.changes.add(act)
             self.changeWords[act.target, default: []].formUnion(StartConditions.names(in: act))
         }
         self.running.acts.append(act)
