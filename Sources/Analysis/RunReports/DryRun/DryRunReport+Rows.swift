@@ -109,7 +109,7 @@ extension DryRunReport {
         )
     }
 
-    /// What is worth knowing, and does not speak against the run.
+    /// The findings that are not objections.
     package var remarks: [String] {
         let notes = self.entries.filter { $0.kind == .note && $0.step == nil }.map(\.brief)
         let unchecked = self.entries.count { $0.fate == .assumed(isChecked: false) && $0.isChange }

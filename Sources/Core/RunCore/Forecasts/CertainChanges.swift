@@ -13,7 +13,7 @@ import RunVocabulary
 private struct CertainChanges {
     typealias Changes = Set<Action.CertainChange>
 
-    /// What all paths to one step have in common.
+    /// The changes and variables that all paths to one step share.
     private struct Path {
         var changes: Changes = []
         var variables: NamedValues

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a run would do now: each step once, the rollback and the objections.
+/// The short form of a dry run: each step once, the rollback and the objections.
 package struct RunPreview: Hashable, Sendable, Codable {
     /// A step with all its targets and iterations, or the heading of a loop or a call.
     package struct Item: Hashable, Sendable, Codable {
@@ -47,9 +47,9 @@ package struct RunPreview: Hashable, Sendable, Codable {
     /// The runbook, the cluster, the time, the requester and the parameters that are not secret.
     package var heading: String
     package var items: [Item] = []
-    /// What a failure would lead to; `nil` if the run would change nothing.
+    /// The steps that follow a failure, in words; `nil` if the run would change nothing.
     package var rollback: String?
-    /// Facts that are worth knowing, and do not speak against the run.
+    /// The findings that are not objections.
     package var remarks: [String] = []
     /// The reasons that the run would not succeed now.
     package var objections: [String] = []
