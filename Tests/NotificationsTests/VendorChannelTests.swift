@@ -43,7 +43,7 @@ import Testing
             events.map { $0["event_action"]?.stringValue } == ["trigger", "resolve", "trigger", "resolve"]
         )
         #expect(events.prefix(2).map { $0["dedup_key"]?.stringValue } == ["r-7", "r-7"])
-        #expect(events[0]["payload"]?["summary"]?.stringValue?.hasPrefix("Approve or reject: Restore a quorum") == true)
+        #expect(events[0]["payload"]?["summary"]?.stringValue?.hasPrefix("Approve or deny: Restore a quorum") == true)
         #expect(events[0]["links"]?[0]?["href"]?.stringValue == OutboxMessage.approvalPage)
         #expect(!events[0].text.contains("https://evil"))
     }
@@ -120,7 +120,7 @@ import Testing
         #expect(mock.accepted.map { $0["To"]?.stringValue } == ["+12025550101", "+12025550102"])
         let text = try #require(mock.accepted[0]["Body"]?.stringValue)
         #expect(
-            text.hasPrefix("Approve or reject: Restore a quorum")
+            text.hasPrefix("Approve or deny: Restore a quorum")
                 && text.hasSuffix("...\n" + OutboxMessage.approvalPage)
         )
         #expect(text.utf8.count <= 459 && text.contains("&to=1") && text.ranges(of: "://").count == 1)
@@ -205,7 +205,7 @@ import Testing
         let card = try #require(mock.accepted[0]["attachments"]?[0]?["content"])
         let runs = try #require(card["body"]?.arrayValue).map { $0["inlines"]?[0] }
         #expect(runs.allSatisfy { $0?["type"] == "TextRun" } && !card.text.contains("{{DATE"))
-        #expect(runs[0]?["text"] == "Approve or reject: Restore a quorum")
+        #expect(runs[0]?["text"] == "Approve or deny: Restore a quorum")
         #expect(card["actions"]?.arrayValue?.map { $0["url"]?.stringValue } == [OutboxMessage.approvalPage])
     }
 
@@ -226,7 +226,7 @@ import Testing
         }
         let (mail, reply, other) = (try await sink.next(), try await sink.next(), try await sink.next())
         #expect(mail.defects == [] && mail.to == ["lin@example.org"])
-        #expect(mail.body.hasPrefix("Approve or reject: \(OutboxMessage.approvalPage)"))
+        #expect(mail.body.hasPrefix("Approve or deny: \(OutboxMessage.approvalPage)"))
         #expect(mail.body.contains(OutboxMessage.markup) && mail.body.contains("cluster: shop"))
         #expect(mail.html.contains("&lt;!channel&gt;") && mail.html.contains("&lt;\u{338}b"))
         #expect(mail.html.ranges(of: "<a ").count == 1 && mail.html.contains("href=\"\(OutboxMessage.approvalPage)\""))

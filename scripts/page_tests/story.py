@@ -165,7 +165,7 @@ class Story(Case):
         run_id = self.wait_for_question(runbook)
 
         def is_asked() -> bool:
-            return any(run_id in each.text and "[ Reject ]" in each.text for each in self.phone.received("slack"))
+            return any(run_id in each.text and "[ Deny ]" in each.text for each in self.phone.received("slack"))
 
         self.observe(REPORT_AFTER, until=is_asked)
         self.expect("the approver is asked in Slack", is_asked(), run_id)

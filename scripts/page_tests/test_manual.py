@@ -84,7 +84,7 @@ class Incidents(Incident):
         self.configure(shop.configuration(), [RESTART], report_after="5m")
         with self.on_call():
             shop.control("web2", "stop")
-            self.sms("^Approve or reject")
+            self.sms("^Approve or deny")
             self.show_command("start", 'maintenance start web2 --for 2h --reason "new disk"', "started")
             self.wait_for_runs(1)
             self.show_state("status", "status")

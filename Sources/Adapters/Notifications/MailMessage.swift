@@ -50,7 +50,7 @@ struct MailMessage: Hashable, Sendable {
         let text = summary.notice.plainText
         guard let link = summary.link else { return text }
         guard case .approvalRequest = summary.notice.kind else { return "\(text)\n\n\(link.label): \(link.url)" }
-        return "Approve or reject: \(link.url)\n\n\(text)"
+        return "Approve or deny: \(link.url)\n\n\(text)"
     }
 
     private static func html(_ summary: NoticeSummary) -> String {

@@ -43,7 +43,7 @@ struct NoticeSummary {
     private static func lead(of notice: OutboxMessage) -> String {
         switch (notice.kind, notice.severity) {
         case (.approvalRequest, _):
-            notice.answers.map { $0.contains("done") ? "Manual step" : "Decision needed" } ?? "Approve or reject"
+            notice.answers.map { $0.contains("done") ? "Manual step" : "Decision needed" } ?? "Approve or deny"
         case (.approvalClosed, _): notice.answers == nil ? "Approval closed" : "Question closed"
         case (.runHealed, _), (.runEnded, _): "Run ended"
         case (.resolved, _): "Resolved"

@@ -130,7 +130,7 @@ package struct SlackApprovals: Sendable {
             step: click.ballot.step,
             decision: click.decision,
             digest: click.ballot.digest,
-            comment: click.decision == .denied ? "rejected in Slack" : "",
+            comment: click.decision == .denied ? "denied in Slack" : "",
             speakingFor: nil
         )
         return try await self.control.perform(request, as: listed)

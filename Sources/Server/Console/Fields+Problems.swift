@@ -177,8 +177,8 @@ extension Fields {
             return Row()
         }
         let success = problem.source == "run" ? "succeeded, and needs a follow-up" : "succeeded"
-        let declined = "was declined" + (ending.message.map { " (\($0.printableLines))" } ?? "")
-        let verb = ending.isDismissed ? declined : self.endingVerbs[ending.outcome] ?? success
+        let dismissed = "was ended by an operator" + (ending.message.map { " (\($0.printableLines))" } ?? "")
+        let verb = ending.isDismissed ? dismissed : self.endingVerbs[ending.outcome] ?? success
         var row = Row(subject: (problem.title ?? problem.runbook ?? run, verb), run: run, endedAt: ending.at)
         (row.quote, row.note) = (ending.isDismissed ? nil : ending.message, ending.request)
         if problem.state == "pending" {

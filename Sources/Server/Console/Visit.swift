@@ -12,7 +12,7 @@ struct Visit: Sendable {
     static let signInCookie = "selfheal_sign_in"
     /// The confirmations that a redirect can name, so that a link cannot put its own text on a page.
     private static let confirmations = [
-        "approved": "Your approval is recorded.", "rejected": "Your rejection is recorded.",
+        "approved": "Your approval is recorded.", "rejected": "Your denial is recorded.",
         "answered": "Your answer is recorded.",
         "acknowledged": "The remaining pages are cancelled.",
         "cancelled": "The run is being cancelled.", "settled": "The command is settled.",

@@ -147,7 +147,7 @@ struct SlackMessage {
         guard let answers = summary.notice.answers else {
             return [
                 button("Approve", SlackBallot.approveAction, style: "primary"),
-                button("Reject", SlackBallot.rejectAction, style: "danger"),
+                button("Deny", SlackBallot.rejectAction, style: "danger"),
             ]
         }
         return self.answerButtons.filter { answers.contains($0.answer) }.map {

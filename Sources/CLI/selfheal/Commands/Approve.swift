@@ -34,7 +34,7 @@ struct Approve: AsyncParsableCommand {
     func run() async throws {
         let prompt = VotePrompt(
             text: "Approve?",
-            declined: "No vote was cast. To refuse the request, use 'selfheal deny'.",
+            declined: "No vote was cast. To deny the request, use 'selfheal deny'.",
             isConfirmed: self.yes
         )
         let inputs = try self.inputs.namedValues(of: "--input")
