@@ -45,6 +45,33 @@ import WatchSettings
         #expect(launch.reason.contains("with node n2"))
     }
 
+    @Test func `the reason names the node once`() throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: heal
+            parameters: { node: { type: string } }
+            targets:
+              nodes: { role: node }
+              chosen: { nodes: ["${{ parameters.node }}"] }
+            triggers:
+              - for_each: { as: node, in: nodes }
+                condition: node.health == 'down'
+                parameters: { node: node.name }
+                for: 2m
+            autonomy: automatic
+            mass_failure: true
+            steps:
+              - id: mend
+                run: { targets: chosen, command: [mend], effect: changes }
+            """
+        )
+        var watching = MonitorFixture([plan])
+        watching.answer(Self.down, from: "n2")
+        watching.wait(.minutes(3))
+        let launch = try #require(watching.launches.first)
+        #expect(launch.reason.hasSuffix(", with node n2: health = down"), "\(launch.reason)")
+    }
+
     @Test func `each node must be down for the whole duration`() throws {
         var watching = MonitorFixture([try Self.plan()])
         watching.answer(Self.down, from: "n2")

@@ -46,7 +46,7 @@ extension MonitorMachine {
     {
         let values = runbook.conditions.valuesText(of: firing.place)
         guard let title = firing.trigger.title, !values.isEmpty else {
-            return "The trigger is true\(firing.parameterText)\(values)"
+            return "The trigger is true\(firing.parameterText(followedBy: values))"
         }
         return title + (found.isEmpty ? values : ": \(found.abbreviatedList)")
     }

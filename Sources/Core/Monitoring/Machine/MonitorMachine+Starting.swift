@@ -22,8 +22,8 @@ extension MonitorMachine {
         }
         let isFree = obstacle?.wait == nil || self.runAlreadyHealing(runbook.name, firing) != nil
         let held = self.now.elapsed(since: firing.since).rounded
-        let reason =
-            "the trigger has been true for \(held)\(firing.parameterText)\(runbook.conditions.valuesText(of: firing.place))"
+        let values = runbook.conditions.valuesText(of: firing.place)
+        let reason = "the trigger has been true for \(held)\(firing.parameterText(followedBy: values))"
         if isFree {
             self.runbooks[index].spend(firing.place)
             self.holdUntil[runbook.name] = nil

@@ -494,6 +494,17 @@ package struct WatchedRunbook: Hashable, Sendable {
         var parameterText: String {
             self.parameters.map { ", with \($0.key) \($0.value.text)" }.sorted().joined()
         }
+
+        /// Returns ``parameterText`` and then the condition's values, without naming the node twice in a row.
+        func parameterText(followedBy values: String) -> String {
+            let parameters = self.parameterText
+            guard let name = self.parameters.values.map(\.text).first(where: { parameters.hasSuffix(" \($0)") }),
+                values.hasPrefix(": \(name): ")
+            else {
+                return parameters + values
+            }
+            return parameters + String(values.dropFirst(": \(name)".count))
+        }
     }
 
     private func firing(_ key: ConditionSet.Key, _ state: ConditionState, since: Instant) -> Firing {
