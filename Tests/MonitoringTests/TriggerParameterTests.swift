@@ -12,7 +12,11 @@ import WatchSettings
 @Suite struct TriggerParameterTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
 
-    private static func plan(taking place: Int = 0, autonomy: String = "automatic") throws -> Plan {
+    private static func plan(
+        taking place: Int = 0,
+        autonomy: String = "automatic",
+        holding span: String = "2m"
+    ) throws -> Plan {
         try PlanFixture.plan(
             """
             runbook: heal
@@ -25,7 +29,7 @@ import WatchSettings
                 parameters:
                   node: nodes.filter(n, n.health == 'down')[\(place)].name
                   patience: duration('1.5s')
-                for: 2m
+                for: \(span)
             autonomy: \(autonomy)
             mass_failure: true
             steps:
@@ -70,6 +74,15 @@ import WatchSettings
         watching.wait(.minutes(3))
         let launch = try #require(watching.launches.first)
         #expect(launch.reason.hasSuffix(", with node n2: health = down"), "\(launch.reason)")
+    }
+
+    @Test func `a page before the trigger fires does not say that nothing is healing the node`() throws {
+        var watching = MonitorFixture([try Self.plan(holding: "2h")])
+        watching.answer(Self.down, from: "n2")
+        watching.wait(.minutes(60))
+        let page = try #require(watching.notices.first { $0.severity == .critical })
+        #expect(watching.launches.isEmpty)
+        #expect(page.message.contains("Now: the trigger of 'heal' fires in"), "\(page.message)")
     }
 
     @Test func `each node must be down for the whole duration`() throws {

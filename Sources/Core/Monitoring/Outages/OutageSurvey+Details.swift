@@ -47,10 +47,12 @@ extension OutageSurvey {
     }
 
     private func inaction(on nodes: [NodeName], symptom: String?, _ group: [Problem]) -> OutageDetails.Inaction {
-        if !self.nodes.all(.flapping).isDisjoint(with: nodes) {
+        let flapping = self.nodes.all(.flapping)
+        let stable = nodes.filter { !flapping.contains($0) }
+        if let (runbook, time) = stable.lazy.compactMap(self.pendingTrigger).first {
+            return .pending(self.text(ofTriggerOf: runbook, at: time))
+        } else if stable.count < nodes.count {
             return .waiting("a flapping node triggers no runs until it is stable")
-        } else if let (runbook, time) = nodes.lazy.compactMap(self.pendingTrigger).first {
-            return .waiting(self.text(ofTriggerOf: runbook, at: time))
         } else if !nodes.isEmpty {
             return .unhandled(self.reasonForNoTrigger(on: nodes))
         }

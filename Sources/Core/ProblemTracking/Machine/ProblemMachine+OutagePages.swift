@@ -26,7 +26,9 @@ extension ProblemMachine {
         let working = keys.lazy.compactMap { sightings[$0] }.first { $0.attempt != nil && $0.excuse == nil }
         let isBlind = group.allSatisfy { $0.outage?.subject == .blindness }
         let lead = isBlind ? "Until this is fixed," : "Nothing is healing \(group.count == 1 ? "it" : "them"):"
-        let action = working?.attempt.map { "Now: \($0)" } ?? "\(lead) \(self.reasonForNoRun(on: group, details))"
+        let pending: String? = if case .pending(let text) = details.inaction { text } else { nil }
+        let action =
+            (working?.attempt ?? pending).map { "Now: \($0)" } ?? "\(lead) \(self.reasonForNoRun(on: group, details))"
         let parts = self.history(of: first, cause: details.cause).briefing(
             situation,
             action: action,
@@ -79,7 +81,7 @@ extension ProblemMachine {
 
     package func reasonForNoRun(on group: [Problem], _ details: OutageDetails) -> String {
         switch details.inaction {
-        case .waiting(let reason): return reason
+        case .pending(let reason), .waiting(let reason): return reason
         case .unhandled(let reason):
             let nodes = Set(group.filter { $0.key.source == .node }.flatMap(\.nodes))
             let stuck = self.attempting.first { $0.obstacle != nil && !nodes.isDisjoint(with: $0.nodes) }

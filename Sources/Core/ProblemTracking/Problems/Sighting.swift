@@ -46,7 +46,9 @@ package struct Sighting {
 package struct OutageDetails {
     /// The reason that no trigger has fired.
     package enum Inaction {
-        /// A trigger is pending, or waits for a node to be stable.
+        /// A trigger's condition is true, and its hold time has not passed.
+        case pending(String)
+        /// The triggers wait for a node to be stable.
         case waiting(String)
         case unhandled(String)
     }
