@@ -171,6 +171,22 @@ import Testing
         #expect(run.acts.count == 1 && run.machine.pause?.text.contains("'It is idle' now fails") == true)
     }
 
+    @Test func `a target of a guard's probe that is lost after a change elsewhere holds up a takedown`() throws {
+        let probe = Self.probe.replacing("first", with: "web")
+        var run = try Self.started(probe + Self.probed + Self.install + "  - pause: 5m\n" + Self.stop)
+        let idle: [String: Fact] = ["answered": .bool(true), "exit_status": .int(0)]
+        try run.probed(["web1": idle, "web2": idle, "web3": idle])
+        try run.look()
+        try run.execute()
+        try run.clock(after: .seconds(15))
+        try run.look()
+        try run.probed(["web1": idle, "web3": idle])
+        try run.clock(after: .minutes(5))
+        try run.look()
+        try run.probed(["web1": idle, "web3": idle])
+        #expect(run.acts.count == 1 && run.machine.pause?.text.contains("the check 'It is idle' now") == true)
+    }
+
     @Test func `an outage just after a change excuses no guard`() throws {
         let local = "  - run: { local: true, command: [prepare], effect: changes }\n"
         var run = try Self.started(Self.ensure + local + "  - pause: 30s\n" + Self.install)

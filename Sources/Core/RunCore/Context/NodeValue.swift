@@ -409,6 +409,14 @@ extension ProbeReport {
         }
     }
 
+    /// Returns whether the node has stopped serving since an earlier report, or with `byAnswer` has stopped answering.
+    ///
+    /// Most `probe` steps give no verdict on a node's health, so only its silence shows that it is lost.
+    func isLost(since earlier: ProbeReport, byAnswer: Bool) -> Bool {
+        let isSilent = earlier.facts["answered"] == .bool(true) && self.facts["answered"] != .bool(true)
+        return (earlier.health == .serving && self.health != .serving) || (byAnswer && isSilent)
+    }
+
     /// The reason that the node is not serving.
     var problem: String {
         if let text = self.facts["problem"]?.text, !text.isEmpty { text } else { "it is not serving" }

@@ -142,7 +142,7 @@ struct Premise: Hashable, Sendable {
             self.isExcused =
                 !self.isGuard || context.plan.hasFullStop || !context.binding.follows(.keepsGuards)
                 ? isExplained
-                : holds { $0.health != .serving || $1.health == .serving || concerned.contains($1.target) }
+                : holds { !$1.isLost(since: $0, byAnswer: self.isOverProbes) || concerned.contains($1.target) }
             // The loss of a node that may depend on a changed one holds up only a takedown.
             self.isDormant = self.isDormant || isExplained && !self.isExcused
             self.lapse = self.isExcused ? nil : self.lapse
