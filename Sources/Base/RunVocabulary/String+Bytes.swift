@@ -15,3 +15,16 @@ extension String {
         }
     }
 }
+
+extension BidirectionalCollection<UInt8> {
+    /// Returns the whole lines in the last `limit` bytes of UTF-8, or else the whole characters.
+    ///
+    /// A partial line could begin inside a character or a colour sequence.
+    @inlinable package func lastLines(within limit: Int) -> SubSequence {
+        let end: SubSequence = self.suffix(limit)
+        guard let lineFeed = end.dropLast().firstIndex(of: UInt8(ascii: "\n")) else {
+            return end.drop { $0 & 0b1100_0000 == 0b1000_0000 }
+        }
+        return end[end.index(after: lineFeed)...]
+    }
+}

@@ -42,10 +42,7 @@ package final class RecentOutput: Sendable {
             var entry = entries.removeValue(forKey: act.effect) ?? Entry()
             entry.streams[index] += text.utf8
             if entry.streams[index].count > limit {
-                let newest = entry.streams[index].suffix(limit)
-                // A partial line could begin inside a character or a colour sequence.
-                let lines = newest.dropLast().firstIndex(of: UInt8(ascii: "\n")).map { newest[($0 + 1)...] }
-                entry.streams[index] = Array(lines ?? newest.drop { $0 & 0b1100_0000 == 0b1000_0000 })
+                entry.streams[index] = Array(entry.streams[index].lastLines(within: limit))
                 entry.isPartial = true
             }
             entries[act.effect] = entry

@@ -233,9 +233,7 @@ extension RunChart.Output {
         for stream in [\CommandDetail.stdout, \.stderr] {
             var text = self.command[keyPath: stream]
             if text.utf8.count > limit {
-                let end = text.utf8.suffix(limit)
-                let lines = end.dropLast().firstIndex(of: UInt8(ascii: "\n")).map { end[end.index(after: $0)...] }
-                text = String(decoding: lines ?? end.drop { $0 & 0b1100_0000 == 0b1000_0000 }, as: UTF8.self)
+                text = String(decoding: text.utf8.lastLines(within: limit), as: UTF8.self)
                 self.isPartial = true
             }
             self.command[keyPath: stream] = convert(text)
