@@ -461,6 +461,17 @@ extension RunMachine {
         if case .running(let runbook) = self.stage { runbook.awaitsReturns } else { false }
     }
 
+    /// The targets that each running step has still to begin, in order.
+    package var laterTargets: [StepKey: [NodeName]] {
+        var targets: [StepKey: [NodeName]] = [:]
+        self.visit { step in
+            if case .commanding(let command) = step.phase {
+                targets[step.key] = command.laterTargets
+            }
+        }
+        return targets
+    }
+
     /// Returns the commands that the engine has deferred for this cause.
     package func actions(deferredBy cause: PauseCause) -> [Action] {
         var acts: [Action] = []

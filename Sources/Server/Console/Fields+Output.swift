@@ -8,13 +8,15 @@ import RunVocabulary
 extension Fields {
     /// The length up to which a command of one line is not folded.
     private static let shortCommand = 120
+    /// The number of hosts still to come that a step names.
+    private static let laterNodeLimit = 30
 
     /// Returns `nil` if the step has nothing to show.
     init?(contentOf row: RunChart.Row, in chart: RunChart) {
         // The reason of a step with commands repeats their results.
         let reason =
             row.outputs.contains { ["failed", "not_sent", "in_doubt"].contains($0.command.state) } ? nil : row.reason
-        guard row.path != nil || reason?.isEmpty == false else {
+        guard row.path != nil || reason?.isEmpty == false || !row.laterNodes.isEmpty else {
             return nil
         }
         let outputs = row.outputs.indices.map { index -> Fields in
@@ -32,6 +34,9 @@ extension Fields {
                         && ($0.isPartial || !$0.command.stdout.isEmpty || !$0.command.stderr.isEmpty)
                 },
         ]
+        let later = row.laterNodes.prefix(Self.laterNodeLimit).joined(separator: ", ").printable
+        let more = row.laterNodes.count - Self.laterNodeLimit
+        self["laterNodes"] = more > 0 ? "\(later) and \(more) more" : later
     }
 
     private init(_ output: RunChart.Output, showsCommand: Bool, in chart: RunChart) {

@@ -116,6 +116,14 @@ struct CommandMachine: Hashable, Sendable {
         self.lanes.compactMap(\.inFlight)
     }
 
+    /// The targets to which nothing has been sent yet; none if the step has only one, or will start no more.
+    var laterTargets: [NodeName] {
+        guard self.lanes.count > 1, self.halting == nil, !self.isStopping else {
+            return []
+        }
+        return self.lanes.filter(\.isUntouched).compactMap(\.target)
+    }
+
     private func batch(of step: StepMachine) -> Batch {
         self.computedBatch?.value ?? step.planned.batch
     }

@@ -55,6 +55,8 @@ package struct RunChart: Hashable, Sendable {
         /// Empty in a closed row with much output.
         package var outputs: [Output] = []
 
+        /// The hosts to which the running step has not yet sent its command, in order.
+        package var laterNodes: [String] = []
         /// Whether it is running or has failed, and so shows its output by default.
         package var isOpen = false
 

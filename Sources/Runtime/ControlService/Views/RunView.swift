@@ -100,6 +100,13 @@ struct RunView: Sendable {
             chart?.rows.contains { $0.state == "running" && !$0.isGroup && ($0.reason == nil || !recent.isEmpty) }
             ?? false
         chart?.awaitedNodes = self.machine.outcome == nil && !isBusy ? self.machine.awaitedNodes.map(\.text) : []
+        for (step, nodes) in self.machine.laterTargets.sorted(by: { $0.key.text < $1.key.text }) {
+            if let visit = self.log.position(of: step),
+                let index = chart?.rows.firstIndex(where: { $0.id == tree.homes[visit] })
+            {
+                chart?.rows[index].laterNodes += nodes.map(\.text)
+            }
+        }
         let commands = self.commands.commandsByRow(tree.homes)
         var (openings, room) = (Self.openRowLimit, Self.closedRowsLimit)
         // The rows that the reader has opened come first, and then the latest.

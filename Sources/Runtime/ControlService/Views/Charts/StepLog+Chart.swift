@@ -90,9 +90,11 @@ extension StepLog {
         let total = isOneLoop && !isInnerLoop ? last.iteration?.total : nil
         let notable = results.last { $0.end == nil } ?? results.last { $0.isFault }
         let reused = last.owner.map { self.visits[$0].reused } ?? 0
-        row.state = notable?.state ?? (succeeded + reused == (total ?? results.count + reused) ? "succeeded" : nil)
-        row.note =
-            total.map { "\(succeeded + reused) of \($0) done" } ?? (succeeded > 0 ? succeeded.counted("time") : nil)
+        let skipped = results.count { $0.isPassedOver }
+        let (done, whole) = (succeeded - skipped, skipped == results.count ? "skipped" : "succeeded")
+        row.state = notable?.state ?? (succeeded + reused == (total ?? results.count + reused) ? whole : nil)
+        let count: String? = total.map { "\(done + reused) of \($0) done" } ?? (done > 0 ? done.counted("time") : nil)
+        row.note = skipped > 0 ? count.map { "\($0), \(skipped) skipped" } : count
     }
 
     /// Joins the spans of each activity that overlap or are at most `gap` apart.

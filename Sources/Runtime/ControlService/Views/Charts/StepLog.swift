@@ -32,7 +32,12 @@ struct StepLog: Sendable {
         var activities: [(at: Int64, activity: RunChart.Activity)] = []
         /// The number of its iterations that the retried run had completed.
         var reused = 0
+        /// The reason that a retry has skipped its command on a target, or all its steps.
+        var skipReason: String?
+        var hasSentChange = false
 
+        /// Whether a retry has skipped all its work, which the run counts as a success.
+        var isPassedOver: Bool { self.outcome == .succeeded && self.skipReason != nil && !self.hasSentChange }
         var isGroup: Bool { !self.label.state.action.regions.isEmpty }
         var isReversal: Bool { self.label.role == .undo || self.label.role == .cleanup }
         var isWritten: Bool { self.label.state.origin != .implied }
@@ -107,7 +112,11 @@ struct StepLog: Sendable {
 
     private mutating func apply(_ effect: RunEffect, at now: Int64) {
         switch effect {
-        case .act(let action): self.commands[action.effect] = action.step
+        case .act(let action):
+            self.commands[action.effect] = action.step
+            if action.effectClass.isMutating, let index = self.positions[action.step] {
+                self.visits[index].hasSentChange = true
+            }
         case .openGate(let gate): self.gates[gate.step] = gate.kind
         case .closeGate(let step): self.gates[step] = nil
         case .note(.entered(_, _, let label?)): self.enter(label, at: now)
@@ -120,6 +129,10 @@ struct StepLog: Sendable {
         case .note(.reused(let block, nil, _)) where block.turn != nil:
             if let loop = self.owner(among: block.enclosing + [block]) {
                 self.visits[loop.index].reused += 1
+            }
+        case .note(.reused(let step, _, let reason)):
+            if let index = self.positions[step] {
+                self.visits[index].skipReason = reason
             }
         case .note(.waiting(let step, _, let reason)):
             if let index = self.positions[step] {
@@ -175,6 +188,10 @@ struct StepLog: Sendable {
         let isExpected = self.visits[index].isExpectedTimeout
         let state = self.visits[index].isUndecided ? "undecided" : outcome?.rawValue ?? "interrupted"
         self.visits[index].state = isExpected ? "timed_out_as_expected" : state
+        if self.visits[index].isPassedOver {
+            self.visits[index].state = Outcome.skipped.rawValue
+            self.visits[index].reason = self.visits[index].skipReason
+        }
     }
 
     private mutating func updateActivities(at now: Int64, isPaused: Bool) {
