@@ -18,7 +18,7 @@ import Testing
         let runbook = """
             runbook: clean
             steps:
-              - { id: a, \(command("a")), undo: { \(command("undo")) } }
+              - { id: a, title: First step, \(command("a")), undo: { \(command("undo")) } }
               - { id: b, \(command("b", then: "; test -e fixed")) }
               - { id: ask, approve: { message: Go on?, from: [role:sre], timeout: 30m, on_timeout: refused } }
             """
@@ -75,6 +75,10 @@ import Testing
 
         _ = try Selfheal.write("", "fixed", in: site.project.directory)
         #expect(try await site.remote("retry", run, "--dry-run", as: token).output.contains("Skipped"))
+        let page = try await site.page("/runs/\(run)/retry", as: site.signIn("lin")).html
+        let kinds = page.matches(of: /<li class="(\w+) depth-0">/).map { String($0.1) }
+        #expect(kinds == ["skipped", "change", "question"], "\(page)")
+        #expect(page.contains(">At: First step<") && page.contains("<p>First step</p>"), "\(page)")
         let retry = try await site.call("/runs/\(run)/retry", [:], as: token)
         try await waitUntil("the retry's command") { Self.ledger(of: site).count == 3 }
         #expect(retry.status == 201 && Self.ledger(of: site) == ["a", "b", "b"])
@@ -94,10 +98,10 @@ import Testing
             try await browser.open("\(site.address)/runbooks/clean")
             try await browser.follow("#show-plan")
             try await browser.click("#start")
-            try await browser.shows("not undone: 'a'", in: "#heading")
+            try await browser.shows("not undone: 'First step'", in: "#heading")
             _ = try Selfheal.write("", "fixed", in: site.project.directory)
             try await browser.click("#retry")
-            try await browser.shows("Skipped, because it is done")
+            try await browser.shows("skipped", in: ".preview .skipped code")
             #expect(try await browser.faults() == [])
             try await browser.click("#start")
             try await browser.shows("Waiting for approval", in: "#heading")
@@ -137,9 +141,10 @@ import Testing
             try await browser.open("\(site.address)/runs/\(first)/retry")
             #expect(try await browser.faults() == [])
             try await browser.click("#skip")
-            try await browser.shows("Skipped, because it is done")
+            try await browser.shows("skipped", in: ".preview .skipped code")
             try await browser.click("#start")
             try await browser.shows("Waiting for approval", in: "#heading")
+            try await browser.shows("skipped", in: "#steps .run-title")
         }
         #expect(Self.ledger(of: site) == ["a", "b", "a", "b", "b"])
     }

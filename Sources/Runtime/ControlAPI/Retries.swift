@@ -99,6 +99,10 @@ package struct RetryPreview: Hashable, Sendable, Codable {
     package var laterChanges: [String] = []
     /// The values that `from` can have, in the order in which the run reached them.
     package var steps: [String] = []
+    /// The title of each of `steps`.
+    package var stepTitles: [String: String]?
+    /// Each step of the retry once, also those that change nothing, in the form of a dry run.
+    package var preview: RunPreview?
     /// The step at which the run ended.
     package var lastStep: String?
     /// The lines in which the runbook differs from the run's version, each with `-` or `+` in front.
@@ -148,6 +152,8 @@ package struct RetryPreview: Hashable, Sendable, Codable {
         case sent = "sent"
         case laterChanges = "later_changes"
         case steps = "steps"
+        case stepTitles = "step_titles"
+        case preview = "preview"
         case lastStep = "last_step"
         case difference = "difference"
         case editDigest = "edit_digest"

@@ -61,24 +61,20 @@ extension Console {
             Self.options { visit[query: $0] },
             as: visit.principal
         )
-        let sections: [(String, [String])] = [
-            ("Skipped, because it is done", preview.skipped),
-            ("Checks and questions", preview.checked),
-            ("Sent, unless a fresh condition skips it", preview.sent),
-            ("Changed after the failure", preview.laterChanges),
-            ("The runbook has been edited since", preview.difference),
-        ]
-        let choices =
-            preview.steps.map { ($0, "At the step \($0)") } + [(Self.startOver, "Start over, and skip nothing")]
+        let titles = preview.steps.map { preview.stepTitles?[$0] ?? $0 }
+        let places = zip(preview.steps, titles).map { step, title -> (String, String) in
+            let isShared = titles.count { $0 == title } > 1
+            return (step, isShared ? "At: \(title) (\(step))" : "At: \(title)")
+        }
+        let choices = places + [(Self.startOver, "Start over, and skip nothing")]
         let fields: Fields = [
             "id": preview.run, "runbook": preview.runbook, "ending": preview.ending, "from": choice,
             "edit": preview.editDigest, "agree": visit[query: "agree"], "skip": visit[query: "skip"],
             "question": preview.question.map { question -> Fields in
                 ["key": question.id, "text": question.text, "offersSkip": question.offersSkip]
             },
-            "sections": sections.filter { !$0.1.isEmpty }.map { section -> Fields in
-                ["heading": section.0, "lines": section.1]
-            },
+            "runTitle": run.summary.title, "preview": preview.preview.map { Fields($0) },
+            "laterChanges": preview.laterChanges, "difference": preview.difference.joined(separator: "\n"),
             "choices": choices.map { item -> Fields in
                 ["value": item.0, "label": item.1, "isSelected": item.0 == choice]
             },

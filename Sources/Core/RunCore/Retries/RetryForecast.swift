@@ -23,7 +23,9 @@ package struct RetryForecast: Sendable {
 
         package let kind: Kind
         package fileprivate(set) var text: String
-        fileprivate let step: StepKey
+        /// The text that follows the step's name, such as ` on web1: restart web`.
+        package fileprivate(set) var detail: String
+        package let step: StepKey
         fileprivate var question: Question?
     }
 
@@ -50,12 +52,17 @@ package struct RetryForecast: Sendable {
     private static let eventLimit = 200_000
 
     package private(set) var lines: [Line] = []
+    /// The first visit of each step that it enters, also of those that change nothing.
+    package private(set) var steps: [StepLabel] = []
+    /// The paths of the steps of which a visit was not left out by a condition.
+    package private(set) var performed: Set<String> = []
     /// Whether a question or a refusal depends on no undecided value.
     package private(set) var willAsk = false
     /// The first such question; the later ones depend on its answer.
     package private(set) var question: Question?
     private var machine: RunMachine
     private var now: Instant
+    private var entered: Set<String> = []
 
     package init(of retry: RunBinding, after plan: RetryPlan) throws(ReplayError) {
         self.machine = RunMachine(dryRunOf: retry)
@@ -97,6 +104,14 @@ package struct RetryForecast: Sendable {
             ]
         case .openGate(let gate) where gate.kind != .failure:
             return gate.assumedVotes.map { .voted(gate.step, $0, at: self.now) }
+        case .note(.entered(let step, _, let label?)):
+            if self.entered.insert(step.path).inserted {
+                self.steps.append(label)
+            }
+            return []
+        case .note(.left(let step, let outcome, _)) where outcome != .skipped:
+            self.performed.insert(step.path)
+            return []
         default: return []
         }
     }
@@ -113,7 +128,9 @@ package struct RetryForecast: Sendable {
                 (self.willAsk, self.question) = (true, line.question)
             }
             isCertain = isCertain && (isDecided || line.kind == .skipped || line.kind == .checked)
-            line.text += conditions.map { ", \($0.text)" }.joined()
+            let proviso = conditions.map { ", \($0.text)" }.joined()
+            line.text += proviso
+            line.detail += proviso
             self.lines.append(line)
         }
         guard self.machine.outcome?.isEarly != false, context.progress?.questions.refusal == nil else {
@@ -125,8 +142,9 @@ package struct RetryForecast: Sendable {
         where context.plan.changesSomething(in: state)
             && (!entered.contains(state.step.text) || context.failedStep.isWithin(state.step.text))
         {
-            let text = "step '\(state.words)', if fresh readings lead to it"
-            self.lines.append(Line(kind: .sent, text: text, step: StepKey(state.step.text)))
+            let detail = ", if fresh readings lead to it"
+            let text = "step '\(state.words)'\(detail)"
+            self.lines.append(Line(kind: .sent, text: text, detail: detail, step: StepKey(state.step.text)))
         }
     }
 }
@@ -144,9 +162,18 @@ extension RunContext {
         asking question: RetryForecast.Question? = nil
     ) {
         if self.isForecast {
-            let shown = self.namingSteps(in: text(), besides: command())
+            let (text, command) = (text(), command())
+            let shown = self.namingSteps(in: text, besides: command)
+            let place = self.work?.value.place(of: step) ?? step.text
+            var detail = ": \(shown)"
+            if text.hasPrefix("'\(place)'") {
+                let rest = String(text.dropFirst(place.count + 2))
+                let elements = StepKey(place).parts.compactMap(\.turn).filter { !rest.hasPrefix(" on \($0):") }
+                let iteration = elements.isEmpty ? "" : " for \(elements.joined(separator: ", "))"
+                detail = iteration + self.namingSteps(in: rest, besides: command)
+            }
             self.work?.value.progress?.forecast?.lines.append(
-                RetryForecast.Line(kind: kind, text: shown, step: step, question: question)
+                RetryForecast.Line(kind: kind, text: shown, detail: detail, step: step, question: question)
             )
         }
     }

@@ -124,7 +124,9 @@ extension ControlService {
                 throw ControlFailure(.invalid, "a question has more than one answer")
             }
         retry.retry = work
-        var preview = RetryPreview(of: plan, try RetryForecast(of: retry, after: plan), isStartingOver: isStartingOver)
+        let forecast = try RetryForecast(of: retry, after: plan)
+        var preview = RetryPreview(of: plan, forecast, isStartingOver: isStartingOver)
+        preview.preview = RunPreview(of: forecast, in: retry.plan)
         preview.difference = current.difference(from: own)
         preview.editDigest =
             preview.difference.isEmpty
