@@ -42,7 +42,7 @@ extension Console {
         if let gate {
             fields["isQuestion"] = gate.answers != nil
             let status = try await self.control.status(of: nil, as: visit.principal)
-            fields["gate"] = Self.fields(of: gate, in: visit.form, at: status.at)
+            fields["gate"] = Self.fields(of: gate, in: visit.form, at: status.at, isTriggered: run.cause != nil)
             // The requester may answer a question without this permission, and then has no obstacle.
             fields["vote"] = Fields(
                 control: .approve,
@@ -136,7 +136,7 @@ extension Console {
         ]
     }
 
-    private static func fields(of gate: GateDetail, in form: Form, at now: Int64) -> Fields {
+    private static func fields(of gate: GateDetail, in form: Form, at now: Int64, isTriggered: Bool) -> Fields {
         let summary = ChangeSummary(gate.changes ?? [])
         let lines = summary.lines.map { line -> Fields in
             ["action": line.action, "place": line.place, "titles": line.steps.joined(separator: " · ")]
@@ -148,8 +148,11 @@ extension Console {
             return fields
         }
         let request = gate.request.map { request -> Fields in
-            [
-                "requester": request.requestedBy.printable, "parameters": Fields.pairs(request.parameters),
+            // No person has requested a triggered run, so only its values need a card.
+            let values: String? = request.parameters.isEmpty ? nil : "Parameters of this run"
+            let caption: String? = isTriggered ? values : "Requested by \(request.requestedBy.printable)"
+            return [
+                "caption": caption, "parameters": Fields.pairs(request.parameters),
                 "overrides": request.overrides.map(\.printable),
             ]
         }

@@ -127,8 +127,10 @@ extension DryRunReport {
     package var remarks: [String] {
         let notes = self.entries.filter { $0.kind == .note && $0.step == nil }.map(\.brief)
         let unchecked = self.entries.count { $0.fate == .assumed(isChecked: false) && $0.isChange }
+        let refusal = "the run may still refuse \(unchecked.counted("change")) if the cluster's health makes that unsafe"
         let others: [String?] = [
-            unchecked == 0 ? nil : "the guard rails can judge \(unchecked.counted("change")) only during the run",
+            // The preview of an approval checks no change, and says so itself.
+            unchecked == 0 || self.isOfStartedRun ? nil : refusal,
             self.hasSkippedLookups ? "not all logins and later probes were tried, because they took too long" : nil,
             self.hasSkippedRead
                 ? "with --run-reads, these are executed too: \(self.skippedReads.joined(separator: "; "))" : nil,
