@@ -69,6 +69,7 @@ extension Fields {
             "rows": rows.enumerated().map { Fields($1, head: $0 == 0 ? head : nil) },
             "omittedRows": omitted > 0 ? omitted : nil, "since": start.map { Fields.time($0) },
             "cluster": clusters.sorted().joined(separator: ", "), "id": card.problems.first?.id ?? card.runs.first?.run,
+            "idLabel": card.problems.isEmpty ? "run" : "problem",
             "nodes": links, "moreNodes": nodes.count > Self.cardNodeLimit ? nodes.count - Self.cardNodeLimit : nil,
         ]
     }

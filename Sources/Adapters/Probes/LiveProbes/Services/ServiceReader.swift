@@ -76,7 +76,7 @@ package struct ServiceReader: Sendable {
         }
         do {
             guard let log = try await self.log() else {
-                return "\(text); give it a 'logs' command to see its log here"
+                return text
             }
             guard !reading.isCrashByKill else {
                 return text + (LogExcerpt.causeOfKill(in: log).map { "; its log says: \($0)" } ?? "")
@@ -88,8 +88,8 @@ package struct ServiceReader: Sendable {
                 return "\(text); its log is empty" + (isJournal ? ", or needs sudo or the group 'systemd-journal'" : "")
             }
             let lacksOutput = isJournal && reading.unit?.logsElsewhere == true && !LogExcerpt.hasOwnOutput(in: log)
-            let advice = lacksOutput ? "; give it a 'logs' command to see its own output" : ""
-            return "\(text)\(advice); its log ends: \(excerpt)"
+            let remark = lacksOutput ? "; its own output is not in the journal" : ""
+            return "\(text)\(remark); its log ends: \(excerpt)"
         } catch {
             return "\(text); its log cannot be read: \(error.problem)"
         }
