@@ -127,7 +127,8 @@ extension DryRunReport {
     package var remarks: [String] {
         let notes = self.entries.filter { $0.kind == .note && $0.step == nil }.map(\.brief)
         let unchecked = self.entries.count { $0.fate == .assumed(isChecked: false) && $0.isChange }
-        let refusal = "the run may still refuse \(unchecked.counted("change")) if the cluster's health makes that unsafe"
+        let refusal =
+            "the run may still refuse \(unchecked.counted("change")) if the cluster's health makes that unsafe"
         let others: [String?] = [
             // The preview of an approval checks no change, and says so itself.
             unchecked == 0 || self.isOfStartedRun ? nil : refusal,

@@ -18,7 +18,9 @@ extension RetryPreview {
         self.init(run: machine.binding.run.text, runbook: machine.binding.plan.runbook, ending: ending.printableLines)
         self.steps = retry.reachedSteps.map(\.text)
         let regions = machine.binding.plan.regions.filter { $0.role != .undo && $0.role != .cleanup }
-        let titles = Dictionary(regions.flatMap(\.states).map { ($0.step.text, $0.words.printable) }) { first, _ in first }
+        let titles = Dictionary(regions.flatMap(\.states).map { ($0.step.text, $0.words.printable) }) { first, _ in
+            first
+        }
         self.stepTitles = Dictionary(self.steps.map { ($0, titles[$0] ?? $0) }) { first, _ in first }
         self.lastStep = retry.lastStep?.text
         func lines(_ prefixes: [RetryForecast.Line.Kind: String]) -> [String] {
