@@ -3,7 +3,7 @@
 
 import RunActions
 package import RunPlan
-import RunVocabulary
+package import RunVocabulary
 
 /// The decisions of a retry if its readings are those of the earlier run, and its commands and checks succeed.
 ///
