@@ -364,6 +364,16 @@ import Testing
         #expect(try run.execute() == ["finish succeeded"])
     }
 
+    @Test func `a step in batches names the targets still to come`() throws {
+        var run = try self.batch("size: 1")
+        try run.start()
+        #expect(run.machine.laterTargets[StepKey("act")] == [NodeName("zk2"), NodeName("zk3")])
+        try run.execute()
+        #expect(run.machine.laterTargets[StepKey("act")] == [NodeName("zk3")])
+        try run.execute()
+        #expect(run.machine.laterTargets[StepKey("act")]?.isEmpty == true)
+    }
+
     @Test(arguments: [("size: 1%", 1), ("size: 67%", 2), ("size: 100%", 3), ("size: 50", 3)])
     func `a batch size may be a percentage, with a minimum of one`(size: String, width: Int) throws {
         var run = try self.batch(size)
