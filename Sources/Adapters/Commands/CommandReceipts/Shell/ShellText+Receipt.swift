@@ -197,7 +197,8 @@ extension ShellText {
                 h_size "$h_f"
                 if h_removed "$1"; then h_say "gap $((h_cut + h_bytes)) $1"; else h_say "gap $1"; fi
                 { cat "$h_f.tail"; head -c "$h_bytes" "$h_f"; } | tail -c "$h_keep"
-            else
+            elif [ "$h_bytes" -ge "$h_keep" ]; then
+                # h_emit stopped at the limit, so there may be more.
                 h_size "$h_f"
                 [ "$h_bytes" -gt "$h_keep" ] || return 0
                 if [ "$((h_bytes - h_keep))" -le "$h_keep" ]; then
