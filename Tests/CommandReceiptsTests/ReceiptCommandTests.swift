@@ -96,7 +96,7 @@ import Testing
         let script = try wrapper.start(
             ReceiptCommand(id: ReceiptID("x"), words: ["echo", "it's secret"], budget: .seconds(1))
         )
-        #expect(script.commandLine == "exec sh -s selfheal")
+        #expect(script.commandLine == #"exec sh -c 'eval "$(cat)"' selfheal"#)
         #expect(script.commandLine == wrapper.open().commandLine)
     }
 }

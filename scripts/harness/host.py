@@ -33,7 +33,7 @@ exit 0
 
 SHELL = """#!/bin/sh
 # Only the wrapper comes as a program on standard input.
-[ "$*" = '-s selfheal' ] || exec /bin/sh "$@"
+[ "${2-}" = 'eval "$(cat)"' ] || exec /bin/sh "$@"
 sed -f "$TORTURE_HOST/edits" | /bin/sh "$@"
 """
 

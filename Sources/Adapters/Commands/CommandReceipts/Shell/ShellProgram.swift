@@ -8,19 +8,15 @@
 ///
 /// The constant parts are built once, because a program has about 17 kB and a large fleet receives a thousand at once.
 struct ShellProgram {
-    /// The login shell sees only `exec` and plain or single-quoted words, which csh and fish read as a POSIX shell does.
-    private static let launcher = "sh -s selfheal"
-    /// The line before the brace group.
+    /// `$(…)` reads in blocks, whereas a shell reads its program from a pipe one byte at a time.
     ///
-    /// bash reads a program from a pipe one byte at a time, so `cat` reads the rest for it. dash and BusyBox read ahead,
-    /// and `cat` would miss the beginning. An inherited variable must therefore not be enough to pass for bash.
-    private static let reader =
-        #"[ "${BASH_VERSION-}" ] && shopt -q sourcepath 2>/dev/null && { eval "$(cat)"; exit; }"#
+    /// The login shell sees only `exec` and single-quoted words, which csh and fish read as a POSIX shell does.
+    private static let launcher = #"sh -c 'eval "$(cat)"' selfheal"#
     /// The initial capacity: the fixed part of a program, plus room for a typical command's words, variables and input.
     private static let usualSize = 24_576
-    private static let beginning = Array("\(Self.reader)\n{\nexec 2>/dev/null\n".utf8)
+    private static let beginning = Array("{\nexec 2>/dev/null\n".utf8)
 
-    private static let beginningWithStreams = Array("\(Self.reader)\n{\nexec 3>&1 4>&2 2>/dev/null\n".utf8)
+    private static let beginningWithStreams = Array("{\nexec 3>&1 4>&2 2>/dev/null\n".utf8)
 
     private var bytes: [UInt8]
 
