@@ -38,6 +38,34 @@ import Testing
         }
     }
 
+    @Test func `a new view keeps the unchanged topics of the last one, and reads the others`() async throws {
+        var scene = ScriptedCluster(alive: [1, 2, 3], controller: 2)
+        for name in ["orders", "steady", "removed"] {
+            scene.topics[name] = [.init(leader: 1, replicas: [1, 2, 3])]
+        }
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
+        defer { stage.stop() }
+        let (endpoint, prober) = (KafkaEndpoint(address: "127.0.0.1", port: stage.port(3)), try SocketProber())
+        let afresh = KafkaProbe(endpoint: endpoint, brokerID: 3, timeout: .seconds(120), now: 1_790_000_000_000)
+        var probe = afresh
+        probe.views = SharedViews(SharedViews.Queries(), cluster: "c", lifetime: .zero)
+        let changes: [@Sendable (inout ScriptedCluster) -> Void] = [
+            { _ in }, { _ in },
+            { $0.topics["orders"] = [.init(leader: 2, replicas: [1, 2, 3])] },
+            { $0.topics["orders"]?.append(.init(leader: 3, replicas: [3, 2, 1], inSync: [3])) },
+            { $0.topics["removed"] = nil },
+        ]
+        var counts: [Int?] = []
+        for change in changes {
+            stage.change(change)
+            let shared = await probe.clusterState(using: prober)?.partitions(evenIfWhole: true)
+            let expected = await afresh.clusterState(using: prober)?.partitions(evenIfWhole: true)
+            #expect(shared.map(Set.init) == expected.map(Set.init))
+            counts.append(shared?.count)
+        }
+        #expect(counts == [3, 3, 3, 4, 3])
+    }
+
     @Test func `the moves are read once for the assessment and the counts, and only if a replica lags`() async throws {
         var scene = ScriptedCluster(alive: [1, 2, 3], controller: 2)
         scene.topics = ["orders": [.init(leader: 1, replicas: [1, 2, 3])]]

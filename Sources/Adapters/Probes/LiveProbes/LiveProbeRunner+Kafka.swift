@@ -176,9 +176,11 @@ extension LiveProbeRunner {
 
     /// The expected cluster id; under `cluster`, brokers in several datacenters may be several clusters.
     static func clusterID(in inventory: Inventory, beside node: Node) -> String? {
-        let alike = inventory.nodes.filter { !Set($0.roles).isDisjoint(with: node.roles) }
-        let isOne = inventory.home != nil || Set(alike.map(\.datacenter)).count == 1
-        return isOne && !inventory.clusterID.isEmpty ? inventory.clusterID : nil
+        guard !inventory.clusterID.isEmpty else {
+            return nil
+        }
+        var alike: [Node] { inventory.nodes.filter { !Set($0.roles).isDisjoint(with: node.roles) } }
+        return inventory.home != nil || Set(alike.map(\.datacenter)).count == 1 ? inventory.clusterID : nil
     }
 
     static func endpoint(of node: Node, port: String = "broker") -> KafkaEndpoint? {

@@ -30,6 +30,8 @@ struct MetadataCrossCheck {
     var own: Int32?
     /// Whether the view has the ids of all replicas.
     var keepsReplicas = false
+    /// For a shared view, the topics that were last read, most of which are unchanged and the same on every broker.
+    private var known: [String: MetadataRequest.Topic]?
     private var hasQuorum = false
 
     init(probe: KafkaProbe, asksTopics: Bool, deadline: ContinuousClock.Instant, prober: SocketProber) {
@@ -45,8 +47,14 @@ struct MetadataCrossCheck {
     mutating func queryBrokers(_ connection: inout KafkaConnection) async throws(KafkaProblem) {
         self.hasQuorum = connection.hasControllerQuorum
         var request = self.request
-        request.keepsReplicas = self.keepsReplicas
+        request.keepsReplicas = request.keepsReplicas || self.keepsReplicas
         self.view = ClusterView(try await connection.ask(request))
+        if self.known != nil { self.share(after: self.view) }
+    }
+
+    /// Makes the view one for all brokers, which has the ids of all replicas and reuses what an earlier one has parsed.
+    mutating func share(after earlier: ClusterView?) {
+        self.known = Dictionary((earlier?.topics ?? []).map { ($0.name, $0) }) { first, _ in first }
     }
 
     /// Reads the view of a broker of the expected cluster, and compares it with that of another.
@@ -92,7 +100,10 @@ struct MetadataCrossCheck {
     }
 
     private var request: MetadataRequest {
-        MetadataRequest(topics: self.asksTopics ? .all : .none, member: self.own ?? self.probe.brokerID)
+        if let known = self.known {
+            return MetadataRequest(topics: .all, keepsReplicas: true, known: known)
+        }
+        return MetadataRequest(topics: self.asksTopics ? .all : .none, member: self.own ?? self.probe.brokerID)
     }
 
     // MARK: Other brokers

@@ -14,26 +14,34 @@ extension LiveProbeRunner {
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> KafkaAssessment {
-        let nodes = Self.servers(beside: node, in: inventory).flatMap(\.servers)
-        let observer = KafkaObserver(runner: self, inventory: inventory, nodes: nodes, timeout: timeout)
+        // Every broker's monitor comes here, so only the one that starts a round copies the nodes.
+        let positions = Self.positions(ofServersBeside: node, in: inventory)
+        let key = Self.key(of: positions.first.map { inventory.nodes[$0].servers } ?? [], in: inventory)
         let (rounds, lifetime): (SharedQueries<KafkaRound>, Duration?) =
             switch self.sharing {
             case .none: (SharedQueries(), nil)
             case .request(let rounds): (rounds, nil)
             case .monitor(let lifetime): (self.kafkaMemory.rounds, lifetime)
             }
-        return await rounds.value(for: Self.key(of: nodes, in: inventory)) { _, age in
+        return await rounds.value(for: key) { _, age in
             lifetime.map { age < $0 } ?? true
         } ask: { previous in
-            await observer.round(after: previous)
+            let nodes = positions.flatMap { inventory.nodes[$0].servers }
+            return await KafkaObserver(runner: self, inventory: inventory, nodes: nodes, timeout: timeout)
+                .round(after: previous)
         }.assessment
     }
 
     /// Returns the servers of a node's cluster; if brokers share an id, each datacenter has a cluster of its own.
     package static func servers(beside node: Node, in inventory: Inventory) -> [Node] {
-        let all = inventory.nodes.filter(\.isKafkaServer)
-        let ids = all.filter { $0.has(.kafkaBroker) }.compactMap(\.id)
-        return Set(ids).count == ids.count ? all : all.filter { $0.datacenter == node.datacenter }
+        Self.positions(ofServersBeside: node, in: inventory).map { inventory.nodes[$0] }
+    }
+
+    private static func positions(ofServersBeside node: Node, in inventory: Inventory) -> [Int] {
+        let nodes = inventory.nodes
+        let all = nodes.indices.filter { nodes[$0].isKafkaServer }
+        let ids = all.compactMap { nodes[$0].has(.kafkaBroker) ? nodes[$0].id : nil }
+        return Set(ids).count == ids.count ? all : all.filter { nodes[$0].datacenter == node.datacenter }
     }
 
     static func key(of servers: [Node], in inventory: Inventory) -> String {

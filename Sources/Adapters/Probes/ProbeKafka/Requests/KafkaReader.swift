@@ -148,6 +148,17 @@ struct KafkaReader {
         self.position += count
     }
 
+    /// Skips the next bytes if they are the expected ones, and returns whether they were.
+    mutating func skip(ifNext expected: [UInt8]) -> Bool {
+        guard expected.count <= self.remaining,
+            self.bytes[self.position..<self.position + expected.count] == expected[...]
+        else {
+            return false
+        }
+        self.position += expected.count
+        return true
+    }
+
     // MARK: Lists
 
     /// Reads a list's element count, or `nil` for a null list.

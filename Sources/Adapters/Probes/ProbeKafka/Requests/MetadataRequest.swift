@@ -58,6 +58,13 @@ struct MetadataRequest: KafkaRequest {
         var id: String?
         /// The user's rights, with one bit for the code of each ACL operation; `nil` unless requested and reported.
         var rights: Int32?
+        /// The bytes after its name, if the request has `known` topics.
+        var encoding: Encoding?
+    }
+
+    struct Encoding: Hashable, Sendable {
+        let version: Int16
+        let bytes: [UInt8]
     }
 
     struct Reply: Hashable, Sendable {
@@ -76,6 +83,8 @@ struct MetadataRequest: KafkaRequest {
     var keepsReplicas = false
     /// Whether each topic's `rights` are requested, which needs version 8.
     var asksForRights = false
+    /// The topics of the last reply to the same request, by name; one with unchanged bytes is not parsed again.
+    var known: [String: Topic]?
 
     func write(to writer: inout KafkaWriter, version: Int16) {
         let names: [String]? =
@@ -128,6 +137,12 @@ struct MetadataRequest: KafkaRequest {
     ) throws(KafkaWireError) -> Topic {
         let error = try reader.readErrorCode()
         let name = try reader.readNullableString() ?? ""
+        if let known = self.known?[name], let encoding = known.encoding, known.error == error,
+            encoding.version == version, reader.skip(ifNext: encoding.bytes)
+        {
+            return known
+        }
+        var start = reader
         let id = version >= 10 ? try reader.readUUID() : nil
         _ = try reader.readBool()  // internal
         let count = try reader.readCount(ofAtLeast: 18) ?? 0
@@ -139,7 +154,11 @@ struct MetadataRequest: KafkaRequest {
         let bits: Int32 = version >= 8 ? try reader.readInt32() : .min
         try reader.skipTags()
         let rights: Int32? = self.asksForRights && bits != .min ? bits : nil
-        return Topic(name: name, error: error, partitions: partitions, id: id, rights: rights)
+        var topic = Topic(name: name, error: error, partitions: partitions, id: id, rights: rights)
+        if self.known != nil {
+            topic.encoding = Encoding(version: version, bytes: try start.read(start.remaining - reader.remaining))
+        }
+        return topic
     }
 
     private func partition(

@@ -13,7 +13,7 @@ package struct IndexedView: Sendable {
     }
 
     /// The brokers, and the topics with the ids of their replicas.
-    let view: ClusterView
+    private(set) var view: ClusterView
     /// Whether a partition lacks its leader or a replica.
     let isDegraded: Bool
     let digest: UInt64
@@ -23,7 +23,17 @@ package struct IndexedView: Sendable {
     private let own: [Int32: [Position]]
     private let failedTopics: [MetadataRequest.Topic]
 
-    init(_ view: ClusterView) {
+    /// Keeps the earlier index if the brokers and the topics are unchanged.
+    init(_ view: ClusterView, after earlier: IndexedView?) {
+        if let earlier, earlier.view.brokers == view.brokers, earlier.view.topics == view.topics {
+            self = earlier
+            self.view = view
+        } else {
+            self.init(view)
+        }
+    }
+
+    private init(_ view: ClusterView) {
         var (common, own, isDegraded): ([Position], [Int32: [Position]], Bool) = ([], [:], false)
         for (number, topic) in view.topics.enumerated() {
             for (index, partition) in topic.partitions.enumerated() {
@@ -34,7 +44,7 @@ package struct IndexedView: Sendable {
                     common.append(position)
                 }
                 for id in partition.replicaIDs {
-                    own[id, default: []].append(contentsOf: isCommon ? [] : [position])
+                    own[id, default: []].append(contentsOf: repeatElement(position, count: isCommon ? 0 : 1))
                 }
             }
         }

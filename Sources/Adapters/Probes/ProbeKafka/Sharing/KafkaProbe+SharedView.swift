@@ -50,13 +50,13 @@ extension KafkaProbe {
         using prober: SocketProber
     ) async -> Result<IndexedView, ViewDoubt> {
         guard let shared = self.views else {
-            return await self.readPartitions(quorum, by: deadline, using: prober)
+            return await self.readPartitions(after: nil, quorum, by: deadline, using: prober)
         }
         let result = await shared.queries.value(for: "\(shared.cluster) \(listing.clusterID ?? "")") { result, age in
             (try? result.get()).map { age < shared.lifetime && $0.view.ids == listing.ids }
                 ?? (age < min(shared.lifetime, SharedViews.failureLifetime))
-        } ask: { _ in
-            await self.readPartitions(quorum, by: deadline, using: prober)
+        } ask: { previous in
+            await self.readPartitions(after: try? previous?.get(), quorum, by: deadline, using: prober)
         }
         return result.flatMap {
             $0.view.ids == listing.ids ? .success($0) : .failure(ViewDoubt(text: "the live brokers have just changed"))
@@ -64,19 +64,21 @@ extension KafkaProbe {
     }
 
     private func readPartitions(
+        after previous: IndexedView?,
         _ quorum: QuorumState?,
         by deadline: ContinuousClock.Instant,
         using prober: SocketProber
     ) async -> Result<IndexedView, ViewDoubt> {
         var crossCheck = MetadataCrossCheck(probe: self, asksTopics: true, deadline: deadline, prober: prober)
-        crossCheck.keepsReplicas = true
+        crossCheck.share(after: previous?.view)
         do throws(KafkaProblem) {
             var connection = try await self.open(self.endpoint, by: deadline, using: prober)
             try await crossCheck.readAndConfirm(over: &connection)
             if let doubt = crossCheck.doubt ?? crossCheck.replicationDistrust {
                 return .failure(ViewDoubt(text: doubt))
             }
-            return .success(IndexedView(await self.explainedView(crossCheck, quorum, over: &connection)))
+            let view = await self.explainedView(crossCheck, quorum, over: &connection)
+            return .success(IndexedView(view, after: previous))
         } catch {
             return .failure(ViewDoubt(text: "\(error)"))
         }
