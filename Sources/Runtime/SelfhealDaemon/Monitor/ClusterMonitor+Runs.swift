@@ -63,7 +63,7 @@ extension ClusterMonitor {
                 self.requestDiagnosis(of: binding)
                 self.nodeHealthTable.history.add(run, with: binding.parameters, in: binding.inventory, at: self.now)
             }
-            await self.ended(run, of: name, outcome)
+            await self.ended(run, of: name, outcome, boundTo: binding)
         } catch  where !isPersisted.load(ordering: .relaxed) {
             let reason = EngineError(describing: error).message
             self.log(
@@ -143,8 +143,14 @@ extension ClusterMonitor {
         { isWaiting in self.inbox.yield(.event(.runWaits(run, isWaiting, at: self.now))) }
     }
 
-    private func ended(_ run: RunID, of runbook: String, _ outcome: RunOutcome, wasSeen: Bool = false) async {
-        var remarks = await self.engine.remarks(of: run)
+    private func ended(
+        _ run: RunID,
+        of runbook: String,
+        _ outcome: RunOutcome,
+        wasSeen: Bool = false,
+        boundTo binding: RunBinding? = nil
+    ) async {
+        var remarks = await self.engine.remarks(of: run, boundTo: binding)
         (remarks.wasSeen, remarks.isAdHoc) = (wasSeen, runbook == Plan.adHocRunbook)
         let hasLeftDoubt = await self.engine.hasLeftDoubt(run)
         self.metrics.ended(runbook, outcome, cluster: self.label)

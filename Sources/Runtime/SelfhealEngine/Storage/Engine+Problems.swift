@@ -6,7 +6,7 @@ package import Outbox
 package import ProblemTracking
 import RunActions
 import RunCore
-import RunPlan
+package import RunPlan
 import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
@@ -74,9 +74,11 @@ extension Engine {
     }
 
     /// Returns the remarks of a run; an unreadable run is assumed to have changed something.
-    package func remarks(of run: RunID) async -> RunRemarks {
+    ///
+    /// A caller that has the run's binding saves the time of decoding it.
+    package func remarks(of run: RunID, boundTo binding: RunBinding? = nil) async -> RunRemarks {
         var known = KnownRun(run: run, runbook: "", began: self.clock.now)
-        await self.replay(&known)
+        await self.replay(&known, boundTo: binding)
         return known.remarks
     }
 
@@ -102,9 +104,10 @@ extension Engine {
         return runs
     }
 
-    private func replay(_ run: inout KnownRun) async {
+    private func replay(_ run: inout KnownRun, boundTo known: RunBinding? = nil) async {
         do {
-            var machine = RunMachine(binding: try await self.store.binding(of: run.run))
+            let binding = if let known { known } else { try await self.store.binding(of: run.run) }
+            var machine = RunMachine(binding: binding)
             run.incident = machine.binding.incident ?? machine.binding.retry?.incident
             run.remarks = RunRemarks(of: machine.binding)
             let events = try await self.store.events(of: run.run)

@@ -64,7 +64,7 @@ extension TriggeredStart {
         /// A manual run has no subject, so its parameters are compared. It may list several values, separated by commas.
         func concerns(_ run: KnownRun) -> Bool {
             guard self.subject != nil, run.person != nil else {
-                return self.subject == nil || run.subject == nil || run.subject == self.subject
+                return self.concerns(subject: run.subject)
             }
             return self.identity.allSatisfy { name, value in
                 run.parameters[name].map {
@@ -72,6 +72,11 @@ extension TriggeredStart {
                 }
                     ?? true
             }
+        }
+
+        /// Whether a triggered run with this subject has the same cause.
+        func concerns(subject: String?) -> Bool {
+            self.subject == nil || subject == nil || subject == self.subject
         }
     }
 }

@@ -88,12 +88,17 @@ struct TriggeredStart {
         run.ended == nil && !run.yielded.isEmpty && self.locks.contains(where: run.yields)
     }
 
-    /// Returns the counted runs that match; the predicate gets an index, because copying a thousand runs for each alert is slow.
+    /// Returns the counted runs that match.
     func runs(where matches: (Int) -> Bool) -> [KnownRun] {
+        self.positions(where: matches).map { self.runs[$0] }
+    }
+
+    /// Returns the indices of the counted runs that match, because copying a thousand runs for each alert is slow.
+    func positions(where matches: (Int) -> Bool) -> [Int] {
         self.runs.indices.filter {
             matches($0) && self.counted.contains(self.runs[$0].origin) && self.runs[$0].isCounted
                 && (self.runs[$0].person != nil || self.counts(isWebhook: self.runs[$0].alert?.kind == .webhook))
-        }.map { self.runs[$0] }
+        }
     }
 
     /// Returns the start for a rule that counts only some triggered runs.

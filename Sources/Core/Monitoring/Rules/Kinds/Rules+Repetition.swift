@@ -30,7 +30,8 @@ extension Rules {
             let runs = start.separating(by: self == .refusing ? .refuseAfter : .askAfter).runs {
                 start.now < start.runs[$0].began + settings.breakerWindow
                     && start.runs[$0].runbook == start.runbook.name
-                    && start.runs[$0].origin == start.cause.origin && start.cause.concerns(start.runs[$0])
+                    && start.runs[$0].origin == start.cause.origin
+                    && start.cause.concerns(subject: start.runs[$0].subject)
             }
             .filter { $0.hasActed || ![.notNeeded, .cancelled].contains($0.outcome) && !$0.remarks.isDenied }
             // Jobs are meant to repeat.
@@ -164,10 +165,10 @@ extension Rules {
             guard let limit = isOwn ? start.cause.limit : start.settings.limit,
                 let window = isOwn ? start.cause.limitWindow : start.settings.limitWindow
             else { return .pass }
-            let times = start.runs {
+            let times = start.positions {
                 start.now < start.runs[$0].began + window && start.runs[$0].person == nil
                     && (!isOwn || start.runs[$0].runbook == name)
-            }.map(\.began)
+            }.map { start.runs[$0].began }
             let count = times.count + start.starting.count { !isOwn || $0.runbook == name }
             guard count >= limit else { return .pass }
             let (subject, rule) =
