@@ -30,6 +30,8 @@ extension EarlierWork {
         package var missingNodes: [NodeName]?
         /// The nodes that must serve again once a stop or a drain of the earlier run is reversed, or `nil`.
         package var postponedNodes: [NodeName]?
+        /// `nil` if no other run has changed the nodes of the retry.
+        package var laterRuns: LaterRuns?
 
         package init() {}
 
@@ -46,6 +48,29 @@ extension EarlierWork {
             case runID = "runID"
             case missingNodes = "missingNodes"
             case postponedNodes = "postponedNodes"
+            case laterRuns = "laterRuns"
+        }
+    }
+
+    /// The runs that have changed the nodes of a retry since the earlier run began.
+    package struct LaterRuns: Hashable, Sendable, Codable {
+        /// Their description for a question, on one line.
+        package var text: String
+        package var runs: [RunID] = []
+        /// The nodes that they have changed; an empty name stands for local commands and requests.
+        package var targets: [String] = []
+        /// The targets on which the same runbook has succeeded, or has run with other parameters.
+        package var superseded: [String] = []
+
+        package init(text: String) {
+            self.text = text
+        }
+
+        private enum CodingKeys: String, CodingKey {
+            case text = "text"
+            case runs = "runs"
+            case targets = "targets"
+            case superseded = "superseded"
         }
     }
 

@@ -113,7 +113,7 @@ extension RunBinding {
     ///
     /// A local command or a request names no node, so it counts for those of the loops around it, or else for the `node`
     /// parameters.
-    var nodesThatMayChange: Set<NodeName> {
+    package var nodesThatMayChange: Set<NodeName> {
         var nodes: Set<NodeName> = []
         var loops: [PlanPreview.Step] = []
         let leftOut = Set(self.leftOut ?? [])

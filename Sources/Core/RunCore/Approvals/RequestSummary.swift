@@ -99,8 +99,14 @@ package struct RequestSummary: Hashable, Sendable {
         self.brief(self.overrides.filter { if case .force = $0 { true } else { false } }) { _ in true }
     }
 
+    /// Returns the parameters that another request lacks, or has with another value.
+    func values(unlike other: Self) -> [String] {
+        self.parameters.filter { own in !other.parameters.contains { $0.name == own.name && $0.value == own.value } }
+            .map(Self.brief)
+    }
+
     private var isAutomatic: Bool { self.requester == RunBinding.daemonName }
-    private var name: String { self.isAutomatic ? "the daemon" : self.requester.text.printable }
+    var name: String { self.isAutomatic ? "the daemon" : self.requester.text.printable }
 
     private func brief(_ overrides: [Override], isNamed: (String) -> Bool) -> String? {
         let (given, defaults) = (self.parameters.filter { !$0.isDefault }, self.parameters.filter(\.isDefault))

@@ -56,6 +56,12 @@ struct RetryCauses: Hashable, Sendable {
         self.dismissed.contains(self.cause(of: reason, isRepeat: isRepeat))
     }
 
+    /// Whether an operator has let finished work be sent again for a reason.
+    func isUpheld(_ reason: RetryReason) -> Bool {
+        let cause = self.cause(of: reason, isRepeat: true)
+        return self.upheld.contains { $0.causes.contains(cause) }
+    }
+
     /// Removes the reasons that are dismissed or have the cause of an earlier one, and returns the topic of the rest.
     func narrow(_ question: inout RetryQuestion) -> Topic {
         var causes: Set<Cause> = []

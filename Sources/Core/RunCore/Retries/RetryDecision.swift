@@ -61,7 +61,7 @@ struct ReachedChange {
         )
     }
 
-    fileprivate func question(_ reasons: [RetryReason], isRepeat: Bool, offersSkip: Bool) -> RetryQuestion {
+    func question(_ reasons: [RetryReason], isRepeat: Bool, offersSkip: Bool) -> RetryQuestion {
         RetryQuestion(
             subject: self.subject,
             step: self.step.key,
@@ -215,16 +215,18 @@ extension RunContext {
 
     // MARK: Sending
 
-    /// Sends a change, provided that the stops around it hold.
+    /// Sends a change, provided that it overwrites no later run unasked, and that the stops around it hold.
     private mutating func send(_ change: ReachedChange) -> RetryDecision {
-        if let decision = self.checkStops(around: change) {
+        if let decision = self.checkLaterRuns(before: change) ?? self.checkStops(around: change) {
             return decision
         }
         if self.isForecast {
             let earlier = self.progress?.index(of: change.command.lane).flatMap { self.progress?.commands[$0] }
             let subjects = [change.subject] + change.command.place.enclosingPlaces
+            let isChangedSince =
+                self.progress?.trace.laterRuns?.targets.contains(where: change.targets.contains) == true
             let wasAsked =
-                subjects.contains { self.progress?.questions.answer(about: $0) != nil }
+                (isChangedSince || subjects.contains { self.progress?.questions.answer(about: $0) != nil })
                 && self.progress?.forecast?.hasQuestion == true
             let again =
                 earlier.map { earlier in

@@ -56,14 +56,18 @@ extension RetryPlan {
 
     /// Returns the work for a retry with this plan and inventory.
     ///
-    /// `findings` says what has changed about a command outside the run: a file, a secret, or its node. They matter
-    /// only for work that the retry would skip.
-    package func work(for retry: RunBinding, findings: [EarlierWork.Command: String] = [:]) -> EarlierWork {
+    /// `findings` says what has changed about a command outside the run: a file, a secret, or a drained node. They
+    /// matter only for work that the retry would skip, and the `later` runs also for work that it sends.
+    package func work(
+        for retry: RunBinding,
+        findings: [EarlierWork.Command: String] = [:],
+        later: LaterRuns? = nil
+    ) -> EarlierWork {
         let edit = PlanEdit(from: self.machine.binding.plan, to: retry.plan)
         var work = self.workToStartOver
         work.finished = self.finished.sorted()
         work.commands = self.commands.map { command in
-            let finding = findings[command]
+            let found = [later?.change(of: command.target, after: self.moment(of: command)), findings[command]]
             var command = command
             let block = command.place.enclosingPlaces.first(where: self.finished.contains)
             if block == nil, !command.state.isCompleted, edit.replaces(command.place) {
@@ -71,7 +75,7 @@ extension RetryPlan {
             }
             if command.state.isCompleted || block != nil {
                 let replacement = self.replacement(of: command.target, in: retry.inventory)
-                command.doubts += [replacement, finding, block.flatMap(edit.change(inside:))].compactMap { $0 }
+                command.doubts += ([replacement] + found + [block.flatMap(edit.change(inside:))]).compactMap { $0 }
             }
             if block != nil {
                 (command.output, command.details) = (command.file == nil ? nil : command.output, nil)
@@ -85,6 +89,7 @@ extension RetryPlan {
         )
         work.trace?.missingNodes = missing.isEmpty ? nil : missing
         work.trace?.postponedNodes = postponed.isEmpty ? nil : postponed
+        work.trace?.laterRuns = later?.record.targets.isEmpty == false ? later?.record : nil
         work.outputs = self.log.outputs.filter { self.finished.contains($0.key) }
         work.dropOutputs(beyond: Self.outputLimit)
         return work

@@ -49,7 +49,7 @@ struct RetryQuestions: Hashable, Sendable {
 
 struct RetryQuestion {
     /// Identifies the question when its step decides again.
-    let subject: String
+    var subject: String
     let step: StepKey
     /// The work that it is about, such as `'restart' on web1: restart web`.
     let work: String
@@ -65,6 +65,8 @@ struct RetryQuestion {
     var needsOwnAnswer = false
     /// The command that the prompt quotes, which is shown unchanged.
     var command = ""
+    /// The sentences that replace the usual ones about the work that an answer covers.
+    var consequence: String?
 
     fileprivate var reason: String {
         self.lead + self.reasons.map(\.text).joined(separator: "; ")
@@ -72,6 +74,9 @@ struct RetryQuestion {
 
     /// The sentences that say which work an answer covers.
     fileprivate var reach: String {
+        if let consequence = self.consequence {
+            return consequence
+        }
         guard !self.isRepeat else {
             return ". The answer applies to all finished work with this cause, on every node"
         }
@@ -93,6 +98,7 @@ extension RunContext {
         }
         var question = question
         let topic = self.progress?.questions.causes?.narrow(&question)
+        self.progress?.widen(&question)
         if let topic, let known = self.progress?.questions.causes?.answer(about: topic),
             known != .skip || question.offersSkip
         {

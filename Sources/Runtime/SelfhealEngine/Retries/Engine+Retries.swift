@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Monitoring
 import RunActions
 package import RunCore
 package import RunPlan
@@ -12,11 +13,6 @@ import SelfhealConfiguration
 
 /// Finds what has changed since a run ended that its retry cannot see by itself: secrets, files, drains and other runs' work.
 extension Engine {
-    private struct LaterChange {
-        let moment: Instant
-        let reason: String
-    }
-
     /// The most runs whose journals are read.
     private static let laterRunLimit = 1_000
 
@@ -25,7 +21,7 @@ extension Engine {
         let files = await WrittenFiles(probes: self.monitors, inventory: retry.inventory).differences(
             after: plan.writes
         )
-        let later = try await self.changes(after: plan)
+        let later = try await self.runs(after: plan, for: retry)
         // The start of the retry reports a secret that is missing.
         let hasSecrets = plan.commands.contains { $0.secrets != nil }
         let secrets = hasSecrets ? try? await RunSecrets.read(for: retry, configured: self.configuration.secrets) : nil
@@ -38,11 +34,9 @@ extension Engine {
             let sent = command.state.isCompleted ? command.secrets ?? [:] : [:]
             let secret = sent.filter { secrets?.fingerprint(ofSecret: $0.key) != $0.value }.keys.min()
             func change(of node: NodeName?) -> String? {
-                later[node].flatMap { $0.moment > plan.moment(of: command) ? $0.reason : nil }
+                later.change(of: node, after: plan.moment(of: command))
             }
-            var found = [
-                secret.map { "the value of \($0) may have changed since" }, files[command], change(of: command.target),
-            ]
+            var found = [secret.map { "the value of \($0) may have changed since" }, files[command]]
             for node in command.drained ?? [] {
                 let isRevived = revived.contains(node)
                 if isRevived || change(of: node) != nil {
@@ -53,58 +47,26 @@ extension Engine {
             let lines = found.compactMap { $0 }
             return lines.isEmpty ? nil : (command, lines.joined(separator: "\n"))
         }
-        return plan.work(for: retry, findings: Dictionary(findings) { $1 })
+        return plan.work(for: retry, findings: Dictionary(findings) { $1 }, later: later)
     }
 
-    /// Returns the last change of another run on each node; local commands and requests count within one runbook.
-    private func changes(after plan: RetryPlan) async throws -> [NodeName?: LaterChange] {
-        let (own, nodes) = (plan.machine.binding, Set(plan.commands.map(\.target)))
+    private func runs(after plan: RetryPlan, for retry: RunBinding) async throws -> LaterRuns {
+        let (own, nodes, inherited) = (plan.machine.binding.run, retry.nodesThatMayChange, plan.unacceptedRuns)
         let runs = try await self.store.runs(.latest(JournalLimits.runsPerListing)).filter {
-            $0.id != own.run.text && ($0.outcome == nil || $0.updatedAt >= plan.startedAt.milliseconds)
-        }
-        func unknown(because reason: String) -> [NodeName?: LaterChange] {
-            Dictionary(nodes.map { ($0, LaterChange(moment: Instant(milliseconds: .max), reason: reason)) }) { $1 }
-        }
+            $0.outcome == nil || $0.updatedAt >= plan.startedAt.milliseconds || inherited.contains(RunID($0.id))
+        }.map { RunID($0.id) }.filter { $0 != own }
         guard runs.count <= Self.laterRunLimit else {
-            return unknown(because: "more than \(Self.laterRunLimit) runs have followed, and were not compared")
+            let reason = "more than \(Self.laterRunLimit) runs have followed, and were not compared"
+            return LaterRuns(unknownBecause: reason, after: plan, nodes: nodes)
         }
-        var changes: [NodeName?: LaterChange] = [:]
-        for run in runs.map({ RunID($0.id) }) {
+        var others: [OtherRun] = []
+        for run in runs {
             do {
-                let binding = try await self.store.binding(of: run)
-                let isSame = binding.plan.runbook == own.plan.runbook && binding.inventory.home == own.inventory.home
-                for (node, moment) in try await self.lastChanges(of: binding)
-                where (node != nil || isSame) && changes[node].map({ $0.moment < moment }) ?? true {
-                    let what = node.map { "changed \($0)" } ?? "made changes"
-                    changes[node] = LaterChange(
-                        moment: moment,
-                        reason: "run \(run) of '\(binding.plan.runbook)' has \(what) since"
-                    )
-                }
+                others.append(try await OtherRun(after: self.store.events(of: run), of: self.store.binding(of: run)))
             } catch {
-                return unknown(because: "the later run \(run) cannot be read")
+                return LaterRuns(unknownBecause: "the later run \(run) cannot be read", after: plan, nodes: nodes)
             }
         }
-        return changes
-    }
-
-    /// Returns the time at which a run last sent a change to each node.
-    private func lastChanges(of binding: RunBinding) async throws -> [NodeName?: Instant] {
-        var machine = RunMachine(binding: binding)
-        var changes: [EffectID: (target: NodeName?, moment: Instant?)] = [:]
-        for event in try await self.store.events(of: binding.run) {
-            switch event {
-            case .began(let effect, let moment): changes[effect]?.moment = moment
-            case .ended(let effect, let report, let moment):
-                changes[effect]?.moment = report.wasNeverSent ? nil : moment
-            default: break
-            }
-            for case .act(let act) in try machine.handle(event) where act.effectClass.isMutating {
-                changes[act.effect] = (act.target, nil)
-            }
-        }
-        return Dictionary(changes.values.compactMap { change in change.moment.map { (change.target, $0) } }) {
-            max($0, $1)
-        }
+        return LaterRuns(among: others, after: plan, for: retry, nodes: nodes)
     }
 }

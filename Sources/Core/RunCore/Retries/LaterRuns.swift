@@ -1,0 +1,182 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+package import RunPlan
+package import RunVocabulary
+
+/// The changes of a run that may have followed the one that is retried.
+package struct OtherRun: Sendable {
+    fileprivate let run: RunID
+    fileprivate let runbook: String
+    fileprivate let home: String?
+    fileprivate let request: RequestSummary
+    fileprivate let hasSucceeded: Bool
+    /// The time at which it last sent a change to each node; `nil` stands for local commands and requests.
+    fileprivate var changes: [NodeName?: Instant]
+
+    package init(after events: [RunEvent], of binding: RunBinding) throws(ReplayError) {
+        var machine = RunMachine(binding: binding)
+        var sent: [EffectID: (target: NodeName?, moment: Instant?)] = [:]
+        for event in events {
+            switch event {
+            case .began(let effect, let moment): sent[effect]?.moment = moment
+            case .ended(let effect, let report, let moment): sent[effect]?.moment = report.wasNeverSent ? nil : moment
+            default: break
+            }
+            for case .act(let act) in try machine.handle(event) where act.effectClass.isMutating {
+                sent[act.effect] = (act.target, nil)
+            }
+        }
+        (self.run, self.runbook, self.home) = (binding.run, binding.plan.runbook, binding.inventory.home)
+        (self.request, self.hasSucceeded) = (RequestSummary(of: binding), machine.outcome == .succeeded)
+        self.changes = Dictionary(sent.values.compactMap { change in change.moment.map { (change.target, $0) } }) {
+            max($0, $1)
+        }
+    }
+
+    fileprivate func isLike(_ binding: RunBinding) -> Bool {
+        self.runbook == binding.plan.runbook && self.home == binding.inventory.home
+    }
+
+    /// Whether it has done the work of a run, or has done that work with other values.
+    fileprivate func supersedes(_ binding: RunBinding) -> Bool {
+        self.isLike(binding) && (self.hasSucceeded || !self.request.values(unlike: RequestSummary(of: binding)).isEmpty)
+    }
+
+    fileprivate func text(beside retry: RunBinding) -> String {
+        let own = RequestSummary(of: retry)
+        let values = self.isLike(retry) ? [self.request.values(unlike: own), own.values(unlike: self.request)] : []
+        let lists = values.map { $0.isEmpty ? "no such value" : $0.joined(separator: ", ") }
+        let difference =
+            values.isEmpty
+            ? ""
+            : values[0].isEmpty ? " with the same parameters" : " with \(lists[0]) (this retry has \(lists[1]))"
+        let nodes = self.changes.keys.compactMap { $0 }.sorted()
+        return "run \(self.run) of '\(self.runbook)', requested by \(self.request.name)\(difference), has "
+            + "\(nodes.isEmpty ? "made changes" : "changed \(nodes.abbreviatedList)") since"
+    }
+}
+
+/// The runs that have changed the nodes of a retry after the earlier run, which are one cause for a question.
+package struct LaterRuns: Sendable {
+    /// The most runs that a question names.
+    private static let shownLimit = 3
+
+    private(set) var record: EarlierWork.LaterRuns
+    /// The time of the last change on each node.
+    private var moments: [NodeName?: Instant] = [:]
+
+    /// Selects the changes on `nodes`, which the retry may change; local commands and requests count within one runbook.
+    package init(among others: [OtherRun], after plan: RetryPlan, for retry: RunBinding, nodes: Set<NodeName>) {
+        let (reach, inherited) = (plan.reach(including: nodes), plan.unacceptedRuns)
+        let later = others.compactMap { other -> OtherRun? in
+            var other = other
+            other.changes = other.changes.filter { [other] node, moment in
+                reach.contains(node) && (node != nil || other.isLike(retry))
+                    && (moment > plan.startedAt || inherited.contains(other.run))
+            }
+            return other.changes.isEmpty ? nil : other
+        }.sorted { ($0.changes.values.max() ?? plan.startedAt) > ($1.changes.values.max() ?? plan.startedAt) }
+        // A frequent job must not hide a release.
+        let (superseding, rest) = (later.filter { $0.supersedes(retry) }, later.filter { !$0.supersedes(retry) })
+        let shown = (superseding + rest).prefix(Self.shownLimit).map { $0.text(beside: retry) }
+        let more = later.count > shown.count ? ["so have \(later.count - shown.count) more runs"] : []
+        self.record = EarlierWork.LaterRuns(text: (shown + more).joined(separator: "; "))
+        for other in later {
+            self.moments.merge(other.changes) { max($0, $1) }
+        }
+        self.record.runs = later.map(\.run)
+        self.record.targets = Self.names(of: self.moments.keys)
+        self.record.superseded = Self.names(of: superseding.flatMap(\.changes.keys))
+    }
+
+    /// Assumes that all nodes have changed, because the runs could not be compared.
+    package init(unknownBecause reason: String, after plan: RetryPlan, nodes: Set<NodeName>) {
+        let reach = plan.reach(including: nodes)
+        self.moments = Dictionary(reach.map { ($0, Instant(milliseconds: .max)) }) { $1 }
+        self.record = EarlierWork.LaterRuns(text: reason)
+        self.record.targets = Self.names(of: reach)
+    }
+
+    /// Returns the cause for a question if a node has changed after a moment.
+    package func change(of node: NodeName?, after moment: Instant) -> String? {
+        self.moments[node].flatMap { $0 > moment ? self.record.text : nil }
+    }
+
+    private static func names(of nodes: some Sequence<NodeName?>) -> [String] {
+        Set(nodes.map { $0?.text ?? "" }).sorted()
+    }
+}
+
+extension RetryPlan {
+    /// The later runs that this run, itself a retry, has not been allowed to overwrite; its own retry asks again.
+    package var unacceptedRuns: [RunID] {
+        guard let progress = self.log.progress else {
+            return self.log.earlier?.trace?.laterRuns?.runs ?? []
+        }
+        let later = progress.trace.laterRuns
+        return later?.targets.contains(where: progress.mustAsk(beforeChanging:)) == true ? later?.runs ?? [] : []
+    }
+
+    fileprivate func reach(including nodes: Set<NodeName>) -> Set<NodeName?> {
+        let drained = self.commands.flatMap { $0.drained ?? [] }
+        return Set(self.commands.map(\.target) + nodes.union(drained).map(Optional.some) + [nil])
+    }
+}
+
+extension RetryProgress {
+    /// Whether a later run has changed a target, and no answer has allowed the retry to change it too.
+    fileprivate func mustAsk(beforeChanging target: String) -> Bool {
+        guard let later = self.trace.laterRuns, later.targets.contains(target), let causes = self.questions.causes
+        else {
+            return false
+        }
+        let reason = RetryReason(later.text)
+        let isSkipped = causes.isDismissed(reason, isRepeat: true) && !later.superseded.contains(target)
+        return !isSkipped && !causes.isUpheld(reason) && !causes.isDismissed(reason, isRepeat: false)
+    }
+
+    /// Extends a question about a later run to the remaining work, which its answer covers too.
+    func widen(_ question: inout RetryQuestion) {
+        guard let later = self.trace.laterRuns, question.reasons.contains(where: { $0.text == later.text }) else {
+            return
+        }
+        // Skipping would seem to leave the nodes alone, although the retry has yet to change them.
+        let isUnfinished = later.superseded.contains { target in
+            let own = self.commands.filter { $0.target?.text ?? "" == target }
+            return own.isEmpty || own.contains { !$0.state.isCompleted }
+        }
+        question.offersSkip = question.offersSkip && !isUnfinished
+        question.consequence =
+            question.offersSkip && later.superseded.isEmpty
+            ? ". Yes repeats the finished work on every such node, and skip leaves it. Both send the remaining work"
+            : ". With yes, the retry sends its own commands to every such node, and may overwrite the later changes"
+    }
+}
+
+extension RunContext {
+    /// Asks before the first change of a node that a later run has changed, or returns `nil` if it may be sent.
+    mutating func checkLaterRuns(before change: ReachedChange) -> RetryDecision? {
+        guard let progress = self.progress, let later = progress.trace.laterRuns,
+            change.targets.contains(where: progress.mustAsk(beforeChanging:))
+        else {
+            return nil
+        }
+        var question = change.question([RetryReason(later.text)], isRepeat: false, offersSkip: false)
+        // The change may have a question of its own.
+        question.subject += " after later runs"
+        switch self.answer(to: question) {
+        case .pending: return .wait
+        case .refused(let reason): return .refuse(reason)
+        case .proceed, .skip: return nil
+        }
+    }
+}
+
+extension ReachedChange {
+    /// Its target and the nodes that it drains, as ``EarlierWork/LaterRuns`` names them.
+    var targets: [String] {
+        [self.command.target?.text ?? ""] + self.act.traffic.drained.map(\.text)
+    }
+}
