@@ -15,6 +15,9 @@ package struct ControlFailure: Error, Hashable, Sendable, Codable {
         case unavailable = "unavailable"
     }
 
+    /// The help of a start that is refused because a command is in doubt.
+    package static let settleFirst = "settle the command first, because another run could repeat it"
+
     package var kind: Kind
     package var text: String
     package var help: String?

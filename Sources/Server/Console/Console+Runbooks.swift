@@ -110,7 +110,8 @@ extension Console {
         let fields: Fields = [
             "isRunbooks": true, "runbook": Self.fields(ofRunbook: runbook.summary), "cluster": options.cluster,
             "back": Self.address(ofRunbook: name, with: options), "refusal": refusal?.detail,
-            "mayForce": refusal?.kind == .conflict && isSame, "key": Self.randomText(), "digest": plan.confirmation,
+            "mayForce": refusal?.kind == .conflict && refusal?.help != ControlFailure.settleFirst && isSame,
+            "key": Self.randomText(), "digest": plan.confirmation,
             "given": values.sorted { $0.key < $1.key }.map { pair -> Fields in
                 ["name": Form.valuePrefix + pair.key, "value": pair.value]
             },

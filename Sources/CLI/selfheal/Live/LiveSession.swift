@@ -89,16 +89,20 @@ struct LiveSession {
                 return
             }
             Terminal.printMessage(doubtful.text)
-            Terminal.printMessage("help: use --force to start another run anyway")
+            Terminal.printMessage("help: \(ControlFailure.settleFirst)")
             await self.control.close()
             throw ExitCode.askedWrongly
         }
         let ids = others.map(\.id).joined(separator: ", ")
-        Terminal.printMessage("'\(runbook)' has unfinished runs: \(ids)")
-        Terminal.printMessage(
-            "help: continue with 'selfheal resume \(first.id)', stop with 'selfheal cancel \(first.id)', or "
-                + "use --force to start another run anyway"
+        let refusal = await self.engine.refusal(
+            .invalid,
+            "'\(runbook)' has unfinished runs: \(ids)",
+            help: "continue with 'selfheal resume \(first.id)', stop with 'selfheal cancel \(first.id)', or "
+                + ControlFailure.anyway,
+            behind: others.map { RunID($0.id) }
         )
+        Terminal.printMessage(refusal.text)
+        Terminal.printMessage("help: \(refusal.help ?? "")")
         await self.control.close()
         throw ExitCode.askedWrongly
     }

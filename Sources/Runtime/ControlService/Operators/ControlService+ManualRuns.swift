@@ -209,15 +209,13 @@ extension ControlService {
                 let left = try await self.engine.leftInDoubt(by: order.plan.runbook, inCluster: binding.inventory.home)
                     .first
             {
-                throw ControlFailure(.invalid, left.text, help: ControlFailure.anyway)
+                throw ControlFailure(.invalid, left.text, help: ControlFailure.settleFirst)
             }
             if !order.isAnyway, let refusal = try await self.engine.holdAgainstStart(of: binding, hasLocks: false) {
-                throw ControlFailure(
-                    .conflict,
-                    refusal,
-                    help:
-                        "start it after the hold, or use --skip-held to leave out the held nodes, or --force to change them anyway"
-                )
+                let help =
+                    "start it after the hold, or use --skip-held to leave out the held nodes, or --force to change them anyway"
+                let holders = try await self.engine.runsHoldingNodes(of: binding)
+                throw await self.engine.refusal(.conflict, refusal, help: help, behind: holders)
             }
         } catch {
             throw ControlFailure(describing: error)

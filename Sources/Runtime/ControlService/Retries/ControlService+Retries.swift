@@ -67,9 +67,12 @@ extension ControlService {
             )
         }
         guard !preview.hasCertainQuestion || retry.options.unattended != true else {
+            // Repeating the work would overwrite that of a later run.
+            let other = prepared.work.trace?.laterRuns.map { ". Note that \($0.text.printable)" }
             throw ControlFailure(
                 .conflict,
-                "the retry of run \(preview.run) must ask a question; retry without --yes, or repeat the work with --from STEP or --start-over"
+                "the retry of run \(preview.run) must ask a question; retry without --yes"
+                    + (other ?? ", or repeat the work with --from STEP or --start-over")
             )
         }
         return prepared.work
@@ -157,8 +160,9 @@ extension ControlService {
         let run = plan.machine.binding.run
         guard let outcome = plan.machine.outcome else {
             let fix =
-                plan.machine.pause == nil ? "wait for its end, or cancel it" : "to continue it: selfheal resume \(run)"
-            throw ControlFailure(.conflict, "run \(run) has not ended, so it cannot be retried; \(fix)")
+                plan.machine.awaitedAnswer.map { ". It \($0.text.printableLines)" }
+                ?? "; wait for its end, or cancel it"
+            throw ControlFailure(.conflict, "run \(run) has not ended, so it cannot be retried\(fix)")
         }
         guard outcome.isEarly else {
             throw ControlFailure(.conflict, "run \(run) ended as \(outcome.rawValue), so there is nothing to retry")

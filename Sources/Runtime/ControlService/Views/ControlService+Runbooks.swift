@@ -155,6 +155,8 @@ extension ControlService {
         case .began: return
         case .refused(let failure) where failure.help == ControlFailure.anyway:
             throw ControlFailure(.conflict, failure.text, help: "force the start to begin another run anyway")
+        case .refused(let failure) where failure.help == ControlFailure.settleFirst:
+            throw ControlFailure(.conflict, failure.text, help: failure.help)
         case .refused(let failure): throw failure
         default: throw ControlFailure(.unavailable, "the daemon did not confirm the start; check the list of runs")
         }

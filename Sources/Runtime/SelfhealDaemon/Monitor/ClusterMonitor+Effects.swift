@@ -29,7 +29,9 @@ extension ClusterMonitor {
             }
         case .decline(let run, let reason):
             let manualRun = self.manualRuns.take(run)
-            manualRun?.decline(reason)
+            if let manualRun {
+                work.addTask { await self.decline(manualRun, reason) }
+            }
             if let earlier = manualRun?.binding.restart?.run {
                 self.log(.warning, "start_failed", "the request of run \(earlier) cannot start again: \(reason)")
                 work.addTask { try? await self.engine.abandonRestart(of: earlier) }

@@ -36,6 +36,17 @@ extension ClusterMonitor {
         }
     }
 
+    /// Refuses a run because of the other runs of its runbook.
+    func decline(_ run: ManualRun, _ reason: String) async {
+        let all = (try? await self.engine.unfinished())?.filter { $0.runbook == run.binding.plan.runbook } ?? []
+        let others = ((try? await self.engine.runs(all, inCluster: run.binding.inventory.home)) ?? []).map {
+            RunID($0.id)
+        }
+        run.follower.end(
+            .refused(await self.engine.refusal(.invalid, reason, help: ControlFailure.anyway, behind: others))
+        )
+    }
+
     func execute(_ manualRun: ManualRun) async {
         let run = manualRun.binding.run
         let runbook = manualRun.binding.plan.runbook
@@ -57,7 +68,7 @@ extension ClusterMonitor {
             let reason = EngineError(describing: error).message
             self.log(.error, "start_failed", "'\(runbook)' could not start for \(person): \(reason)")
             self.inbox.yield(.event(.runEnded(run, .cancelled, at: self.now)))
-            manualRun.decline(reason)
+            manualRun.follower.end(.refused(ControlFailure(.invalid, reason, help: ControlFailure.anyway)))
             return
         }
         let result = await self.drive(run, of: runbook, for: manualRun)
@@ -108,10 +119,6 @@ extension ManualRun {
             isRequest: self.binding.isRequest && self.binding.retry == nil,
             at: moment
         )
-    }
-
-    func decline(_ reason: String) {
-        self.follower.end(.refused(ControlFailure(.invalid, reason, help: ControlFailure.anyway)))
     }
 }
 

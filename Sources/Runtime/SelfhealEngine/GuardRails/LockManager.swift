@@ -22,9 +22,9 @@ actor LockManager {
         let lock: PlanLock
         let holder: RunID
 
-        func text(after wait: Milliseconds) -> String {
+        func text(after wait: Milliseconds, awaiting answer: AwaitedAnswer? = nil) -> String {
             "the lock '\(self.lock.name)' is still held\(wait == .zero ? "" : " after \(wait)") by run "
-                + "\(self.holder); see 'selfheal show \(self.holder)'"
+                + "\(self.holder)\(answer.map { ", which \($0.text)" } ?? "; see 'selfheal show \(self.holder)'")"
         }
     }
 
@@ -67,7 +67,7 @@ actor LockManager {
         while let conflict = try await self.tryToTake(locks, for: binding.run) {
             let wait = max(conflict.lock.wait, least)
             guard self.clock.now < start + wait, !Task.isCancelled else {
-                return conflict.text(after: wait)
+                return conflict.text(after: wait, awaiting: await self.store.answer(awaitedBy: conflict.holder))
             }
             if !isShown {
                 try await self.show(.waitingForLock, of: binding.run)
@@ -97,7 +97,7 @@ actor LockManager {
             return nil
         }
         if let conflict = try await self.tryToTake(locks, for: run) {
-            return conflict.text(after: .zero)
+            return conflict.text(after: .zero, awaiting: await self.store.answer(awaitedBy: conflict.holder))
         }
         self.asked[run] = nil
         return nil

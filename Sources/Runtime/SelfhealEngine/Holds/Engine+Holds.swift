@@ -29,6 +29,12 @@ extension Engine {
         return RunStart(binding.holdRules, under: holds, at: self.clock.now).obstacle?.reason
     }
 
+    /// Returns the runs that hold a node which a new run may change.
+    package func runsHoldingNodes(of binding: RunBinding) async throws -> [RunID] {
+        let nodes = binding.nodesThatMayChange
+        return try await self.holds.current().filter { !$0.nodes.isDisjoint(with: nodes) }.compactMap(\.run)
+    }
+
     /// Applies an operator's choices about held nodes, and the configuration's monitors and people, to a new run.
     package func binding(_ binding: RunBinding, under choices: HoldChoices) async throws -> RunBinding {
         var binding = binding
