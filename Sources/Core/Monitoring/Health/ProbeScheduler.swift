@@ -36,6 +36,8 @@ struct ProbeScheduler: Hashable, Sendable {
     private var inProgress = 0
     /// The probes to run ahead of schedule, or `nil` if none were requested.
     private var expedited: [Int]?
+    /// The extra probes of single nodes, each at most once.
+    private var extra: [Int] = []
 
     init(_ inventory: Inventory, _ settings: MonitorSettings) {
         var healthChecks: [HealthCheck] = []
@@ -100,6 +102,11 @@ struct ProbeScheduler: Hashable, Sendable {
             ?? self.healthChecks.indices.reversed().filter { nodes.state(of: self.healthChecks[$0].node) == .unprobed }
     }
 
+    /// Schedules one immediate extra probe of a node by each of its monitors.
+    mutating func probeNow(_ node: NodeName) {
+        self.extra += (self.entries[node]?.healthChecks ?? []).filter { !self.extra.contains($0) }
+    }
+
     /// The lane that is due first.
     private var nextLane: Int? {
         var found: (index: Int, at: Instant)?
@@ -147,7 +154,7 @@ struct ProbeScheduler: Hashable, Sendable {
             }
         }
         while self.inProgress < self.width, let index = self.nextLane,
-            let number = self.lanes[index].next(at: moment) ?? self.expedited?.popLast()
+            let number = self.lanes[index].next(at: moment) ?? self.expedited?.popLast() ?? self.extra.popLast()
         {
             if !self.isInFlight[number] {
                 self.isInFlight[number] = true

@@ -34,7 +34,15 @@ extension MonitorMachine {
     /// Applies the planned work after it, the time or the inventory has changed.
     mutating func applyPlannedWork() {
         let window = self.maintenance.opening(for: nil, at: self.now)
+        let claimed = self.nodes.all(.held).filter { self.nodes[$0].hold?.isActiveClaim == true }
         let next = self.nodes.plan(self.planning.holds, window: window?.text, at: self.now)
+        // The run has seen these nodes back, and their health still reflects its work.
+        for node in claimed.sorted()
+        where self.nodes[node].hold?.graceEnd != nil && self.nodes[node].leftDownBy == nil
+            && self.nodes.state(of: node).isOutage
+        {
+            self.schedule.probeNow(node)
+        }
         self.planning.wakeAt = [next, window?.until].compactMap { $0 }.min()
         self.planning.window = window
         self.excuseHeldNodes()

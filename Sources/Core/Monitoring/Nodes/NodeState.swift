@@ -183,9 +183,12 @@ struct NodeState: Hashable, Sendable {
         _ settings: MonitorSettings
     ) -> HealthModel.Health? {
         let wasServing = self.health.latest == .up || self.stored.failingSince == nil
+        // A node that a run took down while it was serving has not failed, so one result shows that it is back.
+        let isRestarting =
+            self.stored.failingSince.flatMap { self.excuse(ofFailureSince: $0, at: moment) }?.claim != nil
         let thresholds = HealthModel.Thresholds(
             downAfter: settings.downAfter,
-            upAfter: settings.upAfter,
+            upAfter: isRestarting ? 1 : settings.upAfter,
             round: settings.every + settings.timeout
         )
         let processRuns = self.ranSilentlyAt.map { moment < $0 + settings.inspectionPause * 3 } ?? false

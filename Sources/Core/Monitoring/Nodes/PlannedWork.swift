@@ -59,6 +59,8 @@ struct PlannedWork: Hashable, Sendable, Codable {
         }
     }
 
+    var isActiveClaim: Bool { self.claim != nil && self.graceEnd == nil }
+
     func isContinued(by other: Self) -> Bool {
         self.kind == other.kind && self.claim?.run == other.claim?.run
     }
