@@ -71,6 +71,8 @@ package struct Notice: Hashable, Sendable {
     package var channels: [String]
     package var severity: Severity
     package var message: String
+    /// Whether it reports a failure after which every change was undone.
+    package var isFullyUndone = false
 
     package init(id: NoticeID, step: StepKey?, channels: [String], severity: Severity, message: String) {
         self.id = id

@@ -98,6 +98,12 @@ extension IncidentNotice {
                 run.report(notice.message.replacing("Failed at ", with: "Stopped at ", maxReplacements: 1))
             )
             self.isQuiet = true
+        case .reported(let run, let notice) where notice.isFullyUndone && !run.remarks.needsOperator(.failed):
+            self.init(
+                notice.severity == .info ? .info : .warning,
+                run.report(run.remarks.addingErrors(to: notice.message))
+            )
+            (self.title, self.isQuiet) = ("\(run.binding.plan.runbook) has failed, and was rolled back", true)
         case .reported(let run, let notice) where notice.severity == .critical:
             let text = run.remarks.addingErrors(to: notice.message)
             let hasCommand = run.isManual || text.contains("selfheal ")

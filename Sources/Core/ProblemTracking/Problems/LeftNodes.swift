@@ -30,8 +30,13 @@ package struct LeftNodes: Hashable, Sendable, Codable {
     package var isEmpty: Bool { self.down.isEmpty && self.drained.isEmpty }
 
     /// Whether a later run has returned all of them, and has changed every node that their run had changed.
+    ///
+    /// If none was out of service, it must have restarted the failed nodes, as a release does. A backup of another
+    /// database on the same host replaces nothing.
     func areCovered(by later: RunRemarks) -> Bool {
-        guard let changed = self.changed, !self.isEmpty, later.leftBehind == nil else {
+        guard let changed = self.changed, later.leftBehind == nil,
+            !self.isEmpty || self.failed.map({ later.restartedNodes.isSuperset(of: $0) }) == true
+        else {
             return false
         }
         return later.changedNodes.isSuperset(of: changed + self.down) && later.undrained.isSuperset(of: self.drained)

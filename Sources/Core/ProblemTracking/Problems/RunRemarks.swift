@@ -52,6 +52,8 @@ package struct RunRemarks: Hashable, Sendable {
     private(set) var nodesOut: Set<NodeName> = []
     /// The targets of its changes.
     private(set) var changedNodes: Set<NodeName> = []
+    /// The nodes that it has sent a command to start or restart.
+    private(set) var restartedNodes: Set<NodeName> = []
     /// The nodes that it has sent a command to return from a drain.
     private(set) var undrained: Set<NodeName> = []
     /// The targets on which a command has failed.
@@ -63,6 +65,8 @@ package struct RunRemarks: Hashable, Sendable {
     private var wereAllUnsent: Bool?
     /// Whether it has sent an undo.
     private var hasUndone = false
+    /// Whether it has failed and undone every change; its report says so before its summary does.
+    private(set) var isFullyUndone = false
     /// The reason of its ending, with the first error.
     private(set) var reason: String?
     private var errors = RunErrors()
@@ -110,9 +114,10 @@ package struct RunRemarks: Hashable, Sendable {
             self.undrained.formUnion(action.traffic.returned)
             if action.effectClass.isMutating, let target = action.target {
                 self.changedNodes.insert(target)
+                self.restartedNodes.formUnion([.starts, .restarts].contains(action.effectClass) ? [target] : [])
             }
         case .notify(let notice) where notice.severity != .info:
-            self.lastPage = notice.message
+            (self.lastPage, self.isFullyUndone) = (notice.message, notice.isFullyUndone)
             self.hasPaged = self.hasPaged || !notice.reportsEnding
         case .openGate(let gate):
             (self.hasAsked, self.denial) = (true, nil)
@@ -134,7 +139,7 @@ package struct RunRemarks: Hashable, Sendable {
         switch note {
         case .summary(let summary):
             self.leftBehind = summary.leftovers.isEmpty ? self.leftBehind : summary.leftovers.text
-            self.summary = summary
+            (self.summary, self.isFullyUndone) = (summary, summary.isFullyUndone)
         case .cleanupStopped(_, let reason, _):
             (self.stoppedCleanup, self.hasNotified, self.isSucceeding) = (reason, true, false)
         case .entered(let step, "finish", let label):
@@ -248,10 +253,11 @@ package struct RunRemarks: Hashable, Sendable {
             && self.statuses.isDisjoint(with: [.done, .halfDone])
     }
 
-    /// Whether its starter has seen the result, and it has changed nothing that concerns anyone else.
+    /// Whether its starter has seen the result, and it has left no change that concerns anyone else.
     package var concernsOnlyItsStarter: Bool {
         self.wasSeen
-            && (!self.hasSentChange || self.isAdHoc && self.leftBehind == nil && !self.statuses.contains(.halfDone))
+            && (!self.hasSentChange || self.isFullyUndone
+                || self.isAdHoc && self.leftBehind == nil && !self.statuses.contains(.halfDone))
             && self.stoppedCleanup == nil
     }
 

@@ -36,6 +36,8 @@ package struct EndingSummary: Hashable, Sendable {
     package var retired: [NodeName] = []
     /// Whether declared rollbacks cover all changes, so that no work is left to continue from.
     package var isRolledBack = false
+    /// Whether it has made changes, local ones included, and has undone them all.
+    package var isFullyUndone = false
 
     /// Whether it says more than that nodes are done.
     package var isRemarkable: Bool {
@@ -123,6 +125,8 @@ extension RunContext {
             results += unreached.map { EndingSummary.Result(node: $0, status: .notTried) }
         }
         let isOnlyLocalRollback = isRolledBack && !results.contains { $0.node != nil && $0.status == .undone }
+        let isFullyUndone =
+            leftovers.isEmpty && Set(results.map(\.status)).subtracting([.failed, .notTried]) == [.undone]
         // The outcome and its reason already describe local work, and finished elements that are no nodes.
         results.removeAll { result in
             guard let node = result.node else { return result.status != .tolerated && !isOnlyLocalRollback }
@@ -132,7 +136,8 @@ extension RunContext {
             results: results.sorted { $0.name < $1.name },
             leftovers: leftovers,
             retired: retired.map(\.node),
-            isRolledBack: isRolledBack
+            isRolledBack: isRolledBack,
+            isFullyUndone: isFullyUndone && outcome == .failed
         )
     }
 
@@ -238,13 +243,6 @@ extension RunContext {
         if !summary.results.isEmpty || !summary.leftovers.isEmpty {
             self.note(.summary(summary))
         }
-    }
-}
-
-extension RunBinding {
-    /// Whether a node only mirrors one of the run's clusters, and so is idle while the other direction is in use.
-    package func isStandby(_ node: NodeName) -> Bool {
-        self.inventory[node]?.roles == ["mirror"] && self.plan.spansClusters
     }
 }
 

@@ -28,7 +28,8 @@ extension RunContext {
         }
         var message = finish?.reason.isEmpty == false || self.isTerse ? self.reason : self.headline(of: outcome)
         var severity = declared ?? (outcome == .failed || outcome == .escalated ? .critical : .info)
-        if prefix.isEmpty, case let summary = self.reportedSummary(after: outcome), !summary.text.isEmpty {
+        let summary = prefix.isEmpty ? self.reportedSummary(after: outcome) : nil
+        if let summary, !summary.text.isEmpty {
             if severity == .info, !summary.leftovers.emptiedRoles.isEmpty {
                 severity = .warning
             }
@@ -38,13 +39,15 @@ extension RunContext {
             }
             message += (message.last == "." ? "" : ".") + " \(summary.text)."
         }
-        return Notice(
+        var notice = Notice(
             id: self.nextNotice(),
             step: StepKey("\(prefix)report_to"),
             channels: channels,
             severity: severity,
             message: message
         )
+        notice.isFullyUndone = summary?.isFullyUndone == true
+        return notice
     }
 
     /// Describes an ending for which the runbook has no message.
