@@ -153,6 +153,10 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
     case quotesFirstError
     /// A failure quotes output without its colours and other control sequences.
     case quotesPlainOutput
+    /// A summary tells apart a node that a rollback has not reached and one that a check has kept unchanged.
+    case separatesUntouchedNodes
+    /// The reason of a stopped rollback calls it that, and counts the steps that are left instead of listing many.
+    case shortensStoppedRollback
     /// Reasons show values instead of the expressions that gave them.
     case showsValuesInReasons
     /// Trailing whitespace is removed from the message of an ending before its summary is added.
@@ -226,6 +230,8 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
         case .quotesConditions: (.fifth, .newest)
         case .rechecksEveryStop: (.fifth, .newest)
         case .repeatsProbesOfGuards: (.fifth, .newest)
+        case .separatesUntouchedNodes: (.fifth, .newest)
+        case .shortensStoppedRollback: (.fifth, .newest)
         case .showsLaterStepsToUndos: (.fifth, .newest)
         case .trimsOutputInArguments: (.fifth, .newest)
         case .unquotesOutputs: (.fifth, .newest)

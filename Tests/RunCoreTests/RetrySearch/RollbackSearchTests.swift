@@ -87,7 +87,7 @@ import Testing
         switch summary.results.first(where: { $0.node == node })?.status {
         case nil, .undone, .notTried, .failed: return state == ModelHost.State() ? nil : "it has changed: \(state)"
         case .done: return state == finished ? nil : "it is not finished: \(state)"
-        case .halfDone, .tolerated, .handled: return nil
+        case .halfDone, .notUndone, .tolerated, .handled: return nil
         }
     }
 }

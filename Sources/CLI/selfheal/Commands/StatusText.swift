@@ -91,6 +91,7 @@ struct StatusText {
         let lines = listed.flatMap { run in
             let state = run.state.replacing("_", with: " ")
             return ["\(run.run)  \(run.runbook): \(state), started \(self.age(of: run.createdAt)) ago"]
+                + (run.waitsFor.map { ["\(Self.indent)It continues by itself after this hold: \($0.printable)"] } ?? [])
                 + (run.commands ?? []).filter { !self.isShownWithProblem($0) }.map { Self.indent + $0 }
         }
         return lines + self.remainder(all.count - listed.count)

@@ -144,8 +144,12 @@ extension IncidentNotice {
         }
         let out = run.remarks.nodesOut.filter { !run.binding.isStandby($0) }.sorted()
         let harm = out.isEmpty ? nil : "\(out.abbreviatedList) may be out of service"
-        self.title =
-            ((run.binding.headline ?? harm).map { "\($0); " } ?? "") + "\(run.binding.plan.runbook) needs an operator"
+        let undos = run.remarks.failedUndos.compactMap { $0 }.sorted()
+        let rollback = "the rollback failed\(undos.isEmpty ? "" : " on \(undos.abbreviatedList)")"
+        self.title = [
+            run.binding.headline ?? harm, run.remarks.failedUndos.isEmpty ? nil : rollback,
+            "\(run.binding.plan.runbook) needs an operator",
+        ].compactMap { $0 }.joined(separator: "; ")
     }
 
     private init(pause report: PauseReport, of run: RunIncident, for span: Milliseconds) {

@@ -58,6 +58,8 @@ package struct RunRemarks: Hashable, Sendable {
     private(set) var undrained: Set<NodeName> = []
     /// The targets on which a command has failed.
     private var failedTargets: Set<NodeName> = []
+    /// The targets on which an undo has failed; `nil` stands for a local command or a request.
+    private(set) var failedUndos: Set<NodeName?> = []
     /// Whether a command or a wait has failed since its first change.
     private var hasFailed = false
     /// The changes without a result, and whether all others were refused or could not be sent.
@@ -157,7 +159,8 @@ package struct RunRemarks: Hashable, Sendable {
         case .tookDown(let node, _): self.nodesOut.insert(node)
         case .returned(let node): self.nodesOut.remove(node)
         case .left(_, .timedOut, _) where !isExpected: (self.hasNotified, self.hasFailed) = (false, self.hasActed)
-        case .targetEnded(_, let target, let outcome, _) where [.failed, .timedOut, .inDoubt].contains(outcome):
+        case .targetEnded(let step, let target, let outcome, _) where [.failed, .timedOut, .inDoubt].contains(outcome):
+            self.failedUndos.formUnion(step.isUndo ? [target] : [])
             self.failedTargets.formUnion([target].compactMap { $0 })
             self.hasFailed = self.hasActed
         default: break
@@ -202,7 +205,7 @@ package struct RunRemarks: Hashable, Sendable {
 
     /// Whether a person has ended it early and it has left no harm: a denial, or a completed rollback on request.
     package func isDismissed(_ outcome: RunOutcome?) -> Bool {
-        guard self.leftBehind == nil, self.stoppedCleanup == nil, !self.statuses.contains(.halfDone) else {
+        guard self.leftBehind == nil, self.stoppedCleanup == nil, !self.statuses.contains(where: \.isPartial) else {
             // A retry inherits the leftovers of the earlier run, whose problem stays open.
             return self.isDenied && !self.hasActed
         }
@@ -250,14 +253,14 @@ package struct RunRemarks: Hashable, Sendable {
     /// Whether it has undone all of its changes.
     var isRolledBack: Bool {
         self.leftBehind == nil && self.stoppedCleanup == nil && (self.hasUndone || self.statuses.contains(.undone))
-            && self.statuses.isDisjoint(with: [.done, .halfDone])
+            && self.statuses.isDisjoint(with: [.done, .halfDone, .notUndone])
     }
 
     /// Whether its starter has seen the result, and it has left no change that concerns anyone else.
     package var concernsOnlyItsStarter: Bool {
         self.wasSeen
             && (!self.hasSentChange || self.isFullyUndone
-                || self.isAdHoc && self.leftBehind == nil && !self.statuses.contains(.halfDone))
+                || self.isAdHoc && self.leftBehind == nil && !self.statuses.contains(where: \.isPartial))
             && self.stoppedCleanup == nil
     }
 

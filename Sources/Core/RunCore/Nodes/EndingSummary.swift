@@ -10,12 +10,16 @@ package struct EndingSummary: Hashable, Sendable {
     /// The cases are in the order in which they are shown.
     package enum Status: String, Hashable, Sendable, CaseIterable {
         case halfDone = "left half done"
+        case notUndone = "done and not undone"
         case failed = "failed"
         case tolerated = "failed and tolerated"
         case handled = "changed by on_failure"
         case undone = "undone"
         case done = "done"
         case notTried = "not tried"
+
+        /// Whether the node keeps changes that the run meant to finish or to undo.
+        package var isPartial: Bool { self == .halfDone || self == .notUndone }
     }
 
     package struct Result: Hashable, Sendable {
@@ -73,7 +77,7 @@ package struct EndingSummary: Hashable, Sendable {
         guard self.results.map(\.status) != [.failed] || !self.leftovers.isEmpty else {
             return ""
         }
-        let explained = Set(self.results.filter { $0.status == .halfDone && !$0.detail.isEmpty }.map(\.node))
+        let explained = Set(self.results.filter { $0.status.isPartial && !$0.detail.isEmpty }.map(\.node))
         let left = self.leftovers.lines(withoutStepsOn: explained).joined(separator: "; ")
         return (self.nodeLines + (self.leftovers.isEmpty ? [] : ["left behind: \(left)"]))
             .map(\.capitalizingFirstLetter).joined(separator: ". ")
@@ -169,7 +173,7 @@ extension RunContext {
 
     private func result(ofEarlyEndOn node: NodeName?, _ changes: NodeRecord.Work, isOut: Bool) -> EndingSummary.Result?
     {
-        let log = self.changes
+        let (log, isPrecise) = (self.changes, self.binding.follows(.separatesUntouchedNodes))
         let hasUndo = changes.entries.contains { $0.state == .undone }
         let left = changes.entries.filter { $0.mayBeInEffect && !(hasUndo && $0.kind == .transient) }
         let isCutShort = log.isCutShort.contains { list, isCut in isCut && left.contains { $0.key.isIn(list) } }
@@ -180,10 +184,15 @@ extension RunContext {
             status = .handled
         } else if !left.isEmpty {
             let isWhole = !hasUndo && !isCutShort && changes.failures.isEmpty && changes.untried.isEmpty
-            status = isWhole && !log.hasRolledBack ? .done : .halfDone
+            status = isWhole && !log.hasRolledBack ? .done : isWhole && isPrecise ? .notUndone : .halfDone
         } else if hasUndo {
             status = .undone
         } else if !changes.failures.isEmpty {
+            guard !isPrecise || node == nil || !changes.entries.isEmpty || !changes.failures.allSatisfy(self.isCheck)
+            else {
+                let detail = self.detail(["stopped at": changes.failures])
+                return EndingSummary.Result(node: node, status: .notTried, detail: detail)
+            }
             status = .failed
         } else if !changes.untried.isEmpty {
             status = .notTried
@@ -194,7 +203,7 @@ extension RunContext {
             }
             return changes.entries.isEmpty ? nil : EndingSummary.Result(node: node, status: isUnused ? .undone : .done)
         }
-        let shown = status == .halfDone ? left : []
+        let shown = status.isPartial ? left : []
         let detail = self.detail([
             "changed by": shown.filter { $0.state == .done }.map(\.key),
             "may be changed by": shown.filter { $0.state != .done }.map(\.key), "failed at": changes.failures,
@@ -217,16 +226,6 @@ extension RunContext {
 
     private func detail(_ lists: KeyValuePairs<String, [StepKey]>) -> String {
         lists.filter { !$0.value.isEmpty }.map { "\($0.key) \(self.titles(of: $0.value))" }.joined(separator: "; ")
-    }
-
-    /// Names steps without their iterations.
-    func titles(of steps: [StepKey]) -> String {
-        var seen: Set<String> = []
-        let names = steps.map { key in
-            let reversal = ["undo", "cleanup"].first { key.isIn("\($0)/") }
-            return "\(reversal.map { "the \($0) of " } ?? "")'\(self.words(for: key) ?? key.stepName.text)'"
-        }
-        return Leftovers.limited(names.filter { seen.insert($0).inserted }).joined(separator: ", ")
     }
 
     /// Adds the tolerated failures to the first line of a successful run's reason.

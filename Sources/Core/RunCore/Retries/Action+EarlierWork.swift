@@ -14,6 +14,16 @@ extension Action {
         return self.details.joined(separator: ", ")
     }
 
+    /// Like ``brief``, for a list of many commands; a script of several lines is only counted.
+    var listed: String {
+        guard case .script(let text, _) = self.command, self.setting.file == nil,
+            case let count = text.split(whereSeparator: \.isNewline).count, count > 1
+        else {
+            return self.brief
+        }
+        return (["a script of \(count) lines"] + self.details.dropFirst()).joined(separator: ", ")
+    }
+
     /// The parts of the command, each short enough for a question.
     var details: [String] {
         let command: String =

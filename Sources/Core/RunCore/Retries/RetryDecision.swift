@@ -52,6 +52,11 @@ struct ReachedChange {
         "\(self.subject): \(self.act.brief)"
     }
 
+    /// Its line in a preview.
+    fileprivate var line: String {
+        "\(self.subject): \(self.act.listed)"
+    }
+
     /// Returns a reason whose values may differ between nodes; those of an irreversible command are each shown.
     fileprivate func reason(_ cause: String, showing values: String?) -> RetryReason {
         let text = cause + (values.map { ": \($0)" } ?? "")
@@ -143,7 +148,7 @@ extension RunContext {
             : isChecked ? "its 'verify' must pass now" : isUndecided ? "it must be the same command" : nil
         self.predict(
             check == nil ? .skipped : .checked,
-            change.text + (check.map { " (\($0))" } ?? ""),
+            change.line + (check.map { " (\($0))" } ?? ""),
             quoting: change.act.brief + (check ?? ""),
             at: change.step.key
         )
@@ -237,7 +242,7 @@ extension RunContext {
                 } ?? ""
             self.predict(
                 wasAsked ? .sentIfAgreed : .sent,
-                change.text + again,
+                change.line + again,
                 quoting: change.act.brief,
                 at: change.step.key
             )

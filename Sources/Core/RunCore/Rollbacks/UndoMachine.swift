@@ -64,10 +64,17 @@ struct UndoMachine: Hashable, Sendable {
         /// Whether only the undos of withheld nodes are left, so that an outer rollback goes on.
         var isLimited = false
 
+        private static let namedLimit = 3
+
         func reason(_ context: RunContext) -> String {
             let names = self.left.reversed().map { context.leftoverName(of: $0.key) ?? $0.key.text }
             let shown = context.binding.follows(.limitsListOfStepsNotUndone) ? Leftovers.limited(names) : names
             let steps = shown.joined(separator: ", ")
+            if context.binding.follows(.shortensStoppedRollback) {
+                // The summary names them all, by node.
+                let rest = names.count > Self.namedLimit ? names.count.counted("step") : steps
+                return "the rollback did not finish: \(self.cause)\(rest.isEmpty ? "" : "; not undone: \(rest)")"
+            }
             return "the undoing stopped: \(self.cause)\(steps.isEmpty ? "" : "; not undone: \(steps)")"
         }
     }

@@ -19,6 +19,8 @@ package struct RunEntry: Hashable, Sendable, Codable {
     package var nodes: [String]?
     /// In a status report, the commands that answer a run that waits, each after its purpose.
     package var commands: [String]?
+    /// In a status report, the reason of a pause that ends without an operator.
+    package var waitsFor: String?
 
     package init(
         run: String,
@@ -58,6 +60,7 @@ package struct RunEntry: Hashable, Sendable, Codable {
         case parameters = "parameters"
         case nodes = "nodes"
         case commands = "commands"
+        case waitsFor = "waits_for"
     }
 }
 

@@ -5,6 +5,7 @@ import AuditLog
 package import ControlAPI
 import Monitoring
 import ProblemTracking
+import RunActions
 import RunCore
 import RunExecutor
 import RunPlan
@@ -90,6 +91,12 @@ extension ControlService {
         for (place, index) in waiting.enumerated() {
             let detail =
                 place < Self.pagingLimit ? try? await self.run(runs[index].run, from: .max, as: principal) : nil
+            if let pause = detail?.pause, pause.causes.contains(PauseCause.hold.rawValue),
+                await self.engine.continuesAfterHold(RunID(runs[index].run))
+            {
+                runs[index].waitsFor = pause.reason
+                continue
+            }
             let answers = detail?.answeringCommands ?? []
             guard !answers.isEmpty || detail?.pause?.isRoutine != true else { continue }
             runs[index].commands = answers.isEmpty ? ["For the details: selfheal show \(runs[index].run)"] : answers

@@ -125,8 +125,9 @@ extension ClusterMonitor {
             return
         }
         let place = doubt.target.map { " on \($0)" } ?? ""
+        let name = try? await self.engine.reach(run).machine().name(ofPlace: doubt.step.stepName.text)
         let parts = Briefing(
-            error: "The result of a command\(place) is in doubt (\(doubt.reason))",
+            error: "The result of \(name ?? "a command")\(place) is in doubt (\(doubt.reason))",
             request: await self.bindingRemarks(of: run).request,
             command: "Check whether the command took effect, then record that: \(doubt.settleCommand(in: run))"
         )

@@ -3,6 +3,7 @@
 
 package import ControlAPI
 import Monitoring
+import RunCore
 package import RunPlan
 package import RunVocabulary
 import SelfhealConfiguration
@@ -33,6 +34,17 @@ extension Engine {
     package func runsHoldingNodes(of binding: RunBinding) async throws -> [RunID] {
         let nodes = binding.nodesThatMayChange
         return try await self.holds.current().filter { !$0.nodes.isDisjoint(with: nodes) }.compactMap(\.run)
+    }
+
+    /// Whether a paused run needs no operator: it has no node out of service, and no hold in its way has lapsed.
+    package func continuesAfterHold(_ run: RunID) async -> Bool {
+        guard let machine = try? await self.reach(run).machine(), machine.pause?.isHarmlessWait == true,
+            machine.openGates.isEmpty, machine.doubts.isEmpty, let holds = try? await self.holds.current()
+        else {
+            return false
+        }
+        let nodes = machine.binding.nodesThatMayChange
+        return holds.allSatisfy { $0.isActive(at: self.clock.now) || $0.nodes.isDisjoint(with: nodes) }
     }
 
     /// Applies an operator's choices about held nodes, and the configuration's monitors and people, to a new run.
