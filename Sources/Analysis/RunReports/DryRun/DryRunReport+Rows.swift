@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunActions
+package import RunActions
 package import RunCore
 import RunPlan
 package import RunVocabulary
@@ -37,23 +37,7 @@ extension DryRunReport {
     }
 
     mutating func addRow(of act: Action, _ fate: Fate, under conditions: [OpenCondition], details: [String]) {
-        var scripts: [String] = []
-        func folded(_ text: String) -> String {
-            guard case let count = text.split(separator: "\n").count, count > 1 else {
-                return String(text.prefix { $0 != "\n" })
-            }
-            scripts.append(text)
-            return "<script of \(count) lines>"
-        }
-        let command: Action.Command =
-            switch act.command {
-            case .arguments(let words): .arguments(words.map { $0.contains("\n") ? folded($0) : $0 })
-            case .script(let text, let environment) where act.setting.file == nil:
-                .script(text: folded(text), environment: environment)
-            case .script, .request: act.command
-            }
-        let setting = act.setting.details.joined(separator: ", ")
-        let text = act.setting.file?.line(with: act.setting) ?? command.text + (setting.isEmpty ? "" : "  (\(setting))")
+        let (text, scripts) = act.inPreview
         let kind: PreviewKind =
             switch fate {
             case .assumed: act.effectClass.isMutating ? .change : .assumed
@@ -137,6 +121,31 @@ extension DryRunReport {
                 ? "with --run-reads, these are executed too: \(self.skippedReads.joined(separator: "; "))" : nil,
         ]
         return (notes + self.findings.remarks + others.compactMap { $0 }).map(\.printable)
+    }
+}
+
+extension Action {
+    /// The command as every preview shows it, and the scripts that this text only counts.
+    package var inPreview: (text: String, scripts: [String]) {
+        var scripts: [String] = []
+        func folded(_ text: String) -> String {
+            guard case let count = text.split(separator: "\n").count, count > 1 else {
+                return String(text.prefix { $0 != "\n" })
+            }
+            scripts.append(text)
+            return "<script of \(count) lines>"
+        }
+        let command: Action.Command =
+            switch self.command {
+            case .arguments(let words): .arguments(words.map { $0.contains("\n") ? folded($0) : $0 })
+            case .script(let text, let environment) where self.setting.file == nil:
+                .script(text: folded(text), environment: environment)
+            case .script, .request: self.command
+            }
+        let setting = self.setting.details.joined(separator: ", ")
+        let text =
+            self.setting.file?.line(with: self.setting) ?? command.text + (setting.isEmpty ? "" : "  (\(setting))")
+        return (text, scripts)
     }
 }
 

@@ -350,7 +350,13 @@ package struct DryRunReport: Sendable {
     }
 
     /// Records that a step could not work now; with a `doubt`, it is a note and no objection.
-    package mutating func add(obstacle: String, at step: StepKey, isConditional: Bool, doubt: String?) {
+    package mutating func add(
+        obstacle: String,
+        at step: StepKey,
+        on place: String?,
+        isConditional: Bool,
+        doubt: String?
+    ) {
         let isTolerated = self.state(of: step).map { $0.routes.failed == $0.routes.succeeded } == true
         let remark =
             (doubt.map { ", \($0)" } ?? "")
@@ -358,8 +364,14 @@ package struct DryRunReport: Sendable {
         self.findings.add(
             remark.isEmpty ? .cannotStart : .needNotStart,
             at: self.distinctName(of: step),
-            obstacle.shortened(to: self.room) + remark
+            on: place.map { NodeName($0) },
+            obstacle: obstacle.shortened(to: self.room) + remark
         )
+    }
+
+    /// Records the reason that the run would end before its first step.
+    package mutating func add(obstacleToRun reason: String) {
+        self.findings.add(.runCannotStart, at: "The run cannot start", reason)
     }
 
     /// Records commands that would be running at the same time.

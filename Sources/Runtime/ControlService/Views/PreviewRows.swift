@@ -30,6 +30,8 @@ struct PreviewRows {
         var elements: [NodeName] = []
         var seenElements: Set<NodeName> = []
         var pace: String?
+        /// The variable of a loop whose title does not name it.
+        var variable: String?
         var isConditional = true
         /// Whether it is the heading of the steps that depend on one condition.
         var isSide = false
@@ -72,6 +74,7 @@ struct PreviewRows {
             depth = self.merged[index].item.depth + 1
             guard let loop else { continue }
             self.merged[index].pace = loop.computedSerial != nil ? nil : loop.serial.pace
+            self.merged[index].variable = title == "For each \(loop.name)" ? nil : "<\(loop.name)>"
             if let element = iterations.popFirst()?.element {
                 variables.append((loop.name, NodeName(element)))
                 self.note(NodeName(element), at: index)
@@ -155,10 +158,15 @@ struct PreviewRows {
 
     var items: [RunPreview.Item] {
         var firstTitles: [String: String] = [:]
+        let details = self.merged.map { merged in merged.variants.flatMap { Self.lines(of: $0.texts, in: merged) } }
         return self.merged.map { merged in
             var (item, variants) = (merged.item, merged.variants)
             if item.kind == .group {
-                let list = merged.elements.isEmpty ? nil : merged.elements.abbreviatedList
+                let variable = merged.variable.flatMap { name in
+                    details.joined().contains { $0.contains(name) } ? name : nil
+                }
+                let lead = variable.map { "\($0) is " } ?? ""
+                let list = merged.elements.isEmpty ? nil : lead + merged.elements.abbreviatedList
                 let pace = merged.pace.flatMap { merged.elements.count == 1 || item.title.contains($0) ? nil : $0 }
                 let words = [list, pace, merged.isConditional && !merged.isSide ? "if needed" : nil].compactMap {
                     $0

@@ -71,7 +71,11 @@ package struct DryRun {
         checks.coordinator = { [probeRunner, isMove = self.binding.plan.takesFailoverLock] in
             isMove ? .ownMove : await probeRunner.coordinatorState(in: inventory)
         }
-        var driver = DryRunDriver(self.binding, report: report, probes: probeRunner, clock: clock, show: show)
+        var begun = report
+        for (text, isWait) in await self.heldLocks(clock: clock) {
+            if isWait { begun.add(remark: text) } else { begun.add(obstacleToRun: text) }
+        }
+        var driver = DryRunDriver(self.binding, report: begun, probes: probeRunner, clock: clock, show: show)
         driver.secrets = secrets
         driver.lookups = DryRunLookups(probes: probeRunner, clock: clock, inventory: inventory, secrets: secrets)
         driver.guardRails = await DryRunGuardRails(self.binding, self.store, probes: checks, now: clock.now)
@@ -93,6 +97,14 @@ package struct DryRun {
         await transfer.shutdown()
         await prober.shutdown()
         return report
+    }
+
+    private func heldLocks(clock: any WallClock) async -> [(text: String, isWait: Bool)] {
+        guard !self.binding.plan.locks.isEmpty else {
+            return []
+        }
+        return await self.store.read { try await LockManager(store: $0, clock: clock).forecast(for: self.binding) }
+            ?? []
     }
 
     /// Returns a runner for commands without receipts, which uses neither its term nor its directory.

@@ -251,9 +251,8 @@ struct DryRunDriver {
         guard let finding else {
             return
         }
-        let text = (place.map { "on \($0), " } ?? "") + finding.text
         let isConditional = !conditions.isEmpty && !finding.isLogin
-        self.report.add(obstacle: text, at: step, isConditional: isConditional, doubt: finding.doubt)
+        self.report.add(obstacle: finding.text, at: step, on: place, isConditional: isConditional, doubt: finding.doubt)
     }
 
     /// Returns the step of this name in the innermost list around the reader that has entered one.

@@ -126,7 +126,29 @@ struct DryRunLookups {
         else {
             return nil
         }
-        return needs.obstacle(in: output.text)
+        guard let finding = needs.obstacle(in: output.text) else {
+            return await self.obstacle(toControl: act, on: node)
+        }
+        return finding
+    }
+
+    /// Asks, as `doctor` does, whether systemd accepts a service's command from a login without sudo.
+    private mutating func obstacle(toControl act: Action, on node: Node) async -> StartConditions.Finding? {
+        guard act.effectClass.isMutating, act.setting.become == nil, let user = node.ssh?.user, user != "root",
+            let (name, verb) = act.services(in: self.inventory).first,
+            let service = self.inventory.service(name, on: node), service.driver(for: verb)?.unit != nil,
+            service.privilege(for: verb, on: node) == .login
+        else {
+            return nil
+        }
+        let question = ProbeRequest.Question.generic(ProbeCall(.service, ["name": name, "rights": "true"]))
+        let order = ProbeRequest(question: question, targets: [node.name], timeout: Self.loginTimeout)
+        guard let facts = await self.answer(to: order)?.first?.facts, facts["controllable"] == .bool(false),
+            facts["state"] != .string(ServiceState.missing.rawValue)
+        else {
+            return nil
+        }
+        return facts["problem"].map { .init(text: $0.text) }
     }
 
     /// Checks the files that a command needs, as its user.

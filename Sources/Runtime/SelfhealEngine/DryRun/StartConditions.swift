@@ -24,6 +24,10 @@ struct StartConditions {
     private var mayGetUnit = false
     /// Whether an earlier change may be that of a package manager, whose packages are not named after their programs.
     private var mayGetProgram = false
+    /// Whether an earlier change names the program that sudo runs, and so may install it.
+    private var mayGetElevatedProgram = false
+    /// Whether an earlier change names a file of sudo's rules.
+    private var mayGetRule = false
     /// The directory for the receipts of a user that the command becomes.
     private var receipts: String?
     /// The arguments of sudo, up to the first whose value a dry run lacks.
@@ -31,7 +35,7 @@ struct StartConditions {
 
     /// After a change, relative paths are left out, and the directory is left to ``FileConditions``.
     ///
-    /// So is a program or a unit that one of the `earlier` changes names.
+    /// So is a program or a unit that one of the `earlier` changes names. The rules of sudo are read in any case.
     init(of act: Action, followsChange: Bool, earlier: Set<String>) {
         if let become = act.setting.become, act.effectClass.isMutating, act.repeating != .never {
             self.receipts = become.receipts ?? ".selfheal"
@@ -42,22 +46,26 @@ struct StartConditions {
         self.mayGetProgram = earlier.contains("install")
         let knowsDirectory = !followsChange && act.setting.directory.map(Self.isPlain) != false
         let knowsPath = !act.setting.environment.contains { $0.name == "PATH" }
-        func canFind(_ program: String) -> Bool {
+        func isPrepared(_ program: String) -> Bool {
             let parts = program.split(separator: "/")
-            let isPrepared =
-                parts.last.map { earlier.contains(String($0)) } == true
+            return parts.last.map { earlier.contains(String($0)) } == true
                 || parts.indices.dropFirst().contains { earlier.contains("/" + parts[...$0].joined(separator: "/")) }
-            return !isPrepared && Self.isPlain(program)
-                && (program.hasPrefix("/") || (program.contains("/") ? knowsDirectory : knowsPath))
         }
+        func canLocate(_ program: String) -> Bool {
+            Self.isPlain(program) && (program.hasPrefix("/") || (program.contains("/") ? knowsDirectory : knowsPath))
+        }
+        func canFind(_ program: String) -> Bool { canLocate(program) && !isPrepared(program) }
         self.directory = knowsDirectory ? act.setting.directory : nil
         if case .script(let text, _) = act.command, text.hasPrefix("#!/") {
             let interpreter = String(text.dropFirst(2).prefix { !$0.isWhitespace })
             self.program = canFind(interpreter) ? interpreter : nil
         }
         // The engine performs its own commands.
-        guard case .arguments(let words) = act.command, let first = words.first, first != "selfheal", canFind(first)
-        else {
+        guard case .arguments(let words) = act.command, let first = words.first, first != "selfheal" else {
+            return
+        }
+        let isSudo = first == "sudo" || first.hasSuffix("/sudo")
+        guard isSudo ? canLocate(first) : canFind(first) else {
             return
         }
         self.program = first
@@ -67,10 +75,12 @@ struct StartConditions {
         {
             (self.unit, self.mayGetUnit) = (unit, followsChange)
         }
-        if first == "sudo" || first.hasSuffix("/sudo"), let (options, command) = Self.parse(sudo: words.dropFirst()) {
+        if isSudo, let (options, command) = Self.parse(sudo: words.dropFirst()) {
             let known =
-                canFind(command[0]) && !command[0].contains("=") ? Array(command.prefix(while: Self.isPlain)) : []
+                canLocate(command[0]) && !command[0].contains("=") ? Array(command.prefix(while: Self.isPlain)) : []
             self.sudo = (options, known, known == command)
+            self.mayGetElevatedProgram = isPrepared(command[0])
+            self.mayGetRule = earlier.contains { $0.hasPrefix("/etc/sudoers") }
         }
     }
 
@@ -130,11 +140,20 @@ struct StartConditions {
 
     /// Reads the output of ``query``.
     func obstacle(in output: String) -> Finding? {
-        Obstacle(rawValue: String(output.split(separator: "\n").last ?? "")).map {
-            let isOpen =
-                $0 == .unit ? self.mayGetUnit : ($0 == .program || $0 == .elevatedProgram) && self.mayGetProgram
-            return Finding(text: self.text(of: $0), doubt: isOpen ? "unless an earlier step installs it" : nil)
+        guard let obstacle = Obstacle(rawValue: String(output.split(separator: "\n").last ?? "")),
+            obstacle != .elevatedProgram || !self.mayGetElevatedProgram
+        else {
+            return nil
         }
+        let doubt: String? =
+            switch obstacle {
+            case .unit where self.mayGetUnit, .program where self.mayGetProgram,
+                .elevatedProgram where self.mayGetProgram:
+                "unless an earlier step installs it"
+            case .password where self.mayGetRule, .denied where self.mayGetRule: "unless an earlier step allows it"
+            default: nil
+            }
+        return Finding(text: self.text(of: obstacle), doubt: doubt)
     }
 
     /// The obstacle for the engine's user on this machine, whose sudo rules are not read.
@@ -154,7 +173,7 @@ struct StartConditions {
         let elevated = self.sudo?.command.first.map {
             self.files(named: $0, in: "\(path):/usr/local/sbin:/usr/sbin:/sbin")
         }
-        return elevated?.allSatisfy { access($0, F_OK) != 0 && errno == ENOENT } == true
+        return !self.mayGetElevatedProgram && elevated?.allSatisfy { access($0, F_OK) != 0 && errno == ENOENT } == true
             ? self.text(of: .elevatedProgram) : nil
     }
 
@@ -173,6 +192,8 @@ struct StartConditions {
         case .unit: "systemd has no unit '\(self.unit ?? "")'"
         case .receipts: "the step's user cannot write its receipts; set 'become.receipts' to a directory of that user"
         case .password: "sudo needs a password"
+        case .denied where self.sudo?.isWhole == true:
+            "sudo does not allow '\(self.sudo?.command.joined(separator: " ") ?? "")'"
         case .denied: "sudo does not allow this command"
         case .elevatedProgram: "sudo cannot find the program '\(self.sudo?.command.first ?? "")'"
         }

@@ -153,6 +153,26 @@ actor LockManager {
         return nil
     }
 
+    /// Describes what the locks of other runs would do to a new manual run now, and takes none.
+    func forecast(for binding: RunBinding) async throws -> [(text: String, isWait: Bool)] {
+        var found: [(text: String, isWait: Bool)] = []
+        for lock in binding.clusterLocks {
+            guard let holder = try await self.rival(for: lock, of: nil) else {
+                continue
+            }
+            let other = try await self.store.run(holder.text).summary
+            let text = "run \(holder) of '\(other.runbook)' by \(other.requestedBy) holds the lock '\(lock.name)'"
+            if binding.isRequest, try await self.isRequest(holder, like: binding) {
+                found.append(("\(text); the two requests would make their changes in turn", true))
+            } else if lock.wait > .zero {
+                found.append(("\(text); the run would wait up to \(lock.wait) for it, and then fail", true))
+            } else {
+                found.append((text, false))
+            }
+        }
+        return found
+    }
+
     /// Releases an ended run's locks.
     func releaseLocks(_ locks: [PlanLock], of run: RunID) async throws {
         self.asked[run] = nil
