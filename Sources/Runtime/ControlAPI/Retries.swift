@@ -95,6 +95,8 @@ package struct RetryPreview: Hashable, Sendable, Codable {
     package var question: PreviewQuestion?
     /// The commands that are sent, in order, if the readings are those of the earlier run.
     package var sent: [String] = []
+    /// The steps of `sent` that can lose data and have no undo, and whether each was tried before.
+    package var irreversible: [String]?
     /// The commands of `on_failure` and `finally` that changed something; if there are any, `from` or `start_over` is required.
     package var laterChanges: [String] = []
     /// The values that `from` can have, in the order in which the run reached them.
@@ -123,6 +125,7 @@ package struct RetryPreview: Hashable, Sendable, Codable {
             ("Skipped, because it is done:", self.skipped),
             ("Checks and questions:", self.checked),
             ("Sent, unless a fresh condition skips it:", self.sent),
+            ("Cannot be undone:", self.irreversible ?? []),
             ("After the failure, these commands changed something:", self.laterChanges),
             ("The runbook has been edited since:", self.difference),
         ]
@@ -150,6 +153,7 @@ package struct RetryPreview: Hashable, Sendable, Codable {
         case hasCertainQuestion = "will_ask"
         case question = "question"
         case sent = "sent"
+        case irreversible = "irreversible"
         case laterChanges = "later_changes"
         case steps = "steps"
         case stepTitles = "step_titles"

@@ -43,6 +43,7 @@ extension TargetCommandMachine {
             command.run = context.binding.retry?.run ?? command.run
             return command.output == nil ? .send : .skip(command)
         }
+        context.predictReaching(act, in: command.lane)
         guard context.isCompared(step) else {
             let role = context.plan[step.state.region].role
             if !context.isUndoing, role != .onFailure {

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunActions
+package import RunActions
 package import RunPlan
 package import RunVocabulary
 
@@ -27,6 +27,17 @@ package struct RetryForecast: Sendable {
         package fileprivate(set) var detail: String
         package let step: StepKey
         fileprivate var question: Question?
+        /// The change that it is about, if it is about only one.
+        package fileprivate(set) var change: Change?
+    }
+
+    package struct Change: Hashable, Sendable {
+        package let action: Action
+        /// Whether an earlier run has sent it, or tried to.
+        package let isRepeat: Bool
+
+        /// The summary with which a line quotes it.
+        package var quotation: String { self.action.brief }
     }
 
     package struct Question: Hashable, Sendable {
@@ -42,6 +53,8 @@ package struct RetryForecast: Sendable {
         /// The nodes that have such facts now.
         fileprivate var nodes: [NodeName] = []
         fileprivate var lines: [Line] = []
+        /// The change that is being decided.
+        fileprivate var change: Change?
 
         var hasQuestion: Bool {
             self.lines.contains { $0.kind == .asked }
@@ -154,6 +167,14 @@ extension RunContext {
         self.isDryRun && self.progress?.forecast != nil
     }
 
+    /// Makes a change the subject of the next lines of its step.
+    mutating func predictReaching(_ act: Action, in lane: WorkLog.Lane) {
+        if self.isForecast {
+            let change = RetryForecast.Change(action: act, isRepeat: self.progress?.index(of: lane) != nil)
+            self.work?.value.progress?.forecast?.change = change
+        }
+    }
+
     mutating func predict(
         _ kind: RetryForecast.Line.Kind,
         _ text: @autoclosure () -> String,
@@ -172,9 +193,9 @@ extension RunContext {
                 let iteration = elements.isEmpty ? "" : " for \(elements.joined(separator: ", "))"
                 detail = iteration + self.namingSteps(in: rest, besides: command)
             }
-            self.work?.value.progress?.forecast?.lines.append(
-                RetryForecast.Line(kind: kind, text: shown, detail: detail, step: step, question: question)
-            )
+            var line = RetryForecast.Line(kind: kind, text: shown, detail: detail, step: step, question: question)
+            line.change = (self.progress?.forecast?.change).flatMap { $0.action.step == step ? $0 : nil }
+            self.work?.value.progress?.forecast?.lines.append(line)
         }
     }
 

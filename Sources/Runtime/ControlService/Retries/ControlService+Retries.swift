@@ -130,6 +130,7 @@ extension ControlService {
         let forecast = try RetryForecast(of: retry, after: plan)
         var preview = RetryPreview(of: plan, forecast, isStartingOver: isStartingOver)
         preview.preview = RunPreview(of: forecast, in: retry.plan)
+        preview.irreversible = forecast.irreversibleSteps(in: retry.plan)
         preview.difference = current.difference(from: own)
         preview.editDigest =
             preview.difference.isEmpty

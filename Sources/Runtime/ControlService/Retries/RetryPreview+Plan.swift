@@ -2,8 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ControlAPI
+import RunActions
 import RunCore
 import RunPlan
+import RunReports
 import RunVocabulary
 
 extension RetryPreview {
@@ -24,7 +26,10 @@ extension RetryPreview {
         self.stepTitles = Dictionary(self.steps.map { ($0, titles[$0] ?? $0) }) { first, _ in first }
         self.lastStep = retry.lastStep?.text
         func lines(_ prefixes: [RetryForecast.Line.Kind: String]) -> [String] {
-            Self.limited(forecast.lines.compactMap { line in prefixes[line.kind].map { $0 + line.text } })
+            Self.limited(
+                forecast.lines.compactMap { line in prefixes[line.kind].map { $0 + line.showingCommand(in: line.text) }
+                }
+            )
         }
         self.skipped = lines([.skipped: ""])
         self.checked = lines([.checked: "checks ", .asked: "asks about ", .refused: "refuses "])
@@ -39,6 +44,45 @@ extension RetryPreview {
     fileprivate static func limited(_ lines: [String]) -> [String] {
         lines.prefix(self.lineLimit).map { $0.replacing("\n", with: " ").printable }
             + (lines.count > self.lineLimit ? ["and \(lines.count - self.lineLimit) more"] : [])
+    }
+}
+
+extension RetryForecast {
+    /// Describes each step that the retry would send and that no undo can take back.
+    func irreversibleSteps(in plan: Plan) -> [String] {
+        let lines = self.lines.filter { $0.kind == .sent || $0.kind == .sentIfAgreed }
+        var steps = Dictionary(grouping: lines) { $0.step.path }
+        let labels = Dictionary(self.steps.map { ($0.key.path, $0) }) { first, _ in first }
+        let texts = lines.compactMap { line -> String? in
+            let path = line.step.path
+            guard let own = steps.removeValue(forKey: path),
+                let state = labels[path]?.state ?? plan[Plan.main].states.first(where: { $0.step.text == path }),
+                plan.holds(in: state, { $0.action.acting?.effect.endangersData == true && $0.undo == nil })
+            else {
+                return nil
+            }
+            let changes = own.compactMap(\.change)
+            let (hosts, repeats) = (Self.hosts(of: changes), changes.filter(\.isRepeat))
+            let place = Self.hosts(of: repeats) == hosts ? "" : Self.hosts(of: repeats)
+            let warning = ". It was tried before\(place), so what it did then may be done twice"
+            return "'\(labels[path]?.words ?? state.words)'\(hosts)\(repeats.isEmpty ? "" : warning)."
+        }
+        return RetryPreview.limited(texts)
+    }
+
+    private static func hosts(of changes: [Change]) -> String {
+        let hosts = Set(changes.compactMap(\.action.target).filter { !$0.isPlaceholder }).sorted()
+        return hosts.isEmpty ? "" : " on \(hosts.abbreviatedList)"
+    }
+}
+
+extension RetryForecast.Line {
+    /// Replaces the summary of its command with the text that a dry run shows.
+    func showingCommand(in text: String) -> String {
+        self.change.map {
+            text.replacing(": \($0.quotation)", with: ": \($0.action.inPreview.text)", maxReplacements: 1)
+        }
+            ?? text
     }
 }
 

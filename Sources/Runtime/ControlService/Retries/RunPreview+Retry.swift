@@ -4,6 +4,7 @@
 import ControlAPI
 import RunCore
 import RunPlan
+import RunReports
 import RunVocabulary
 
 /// Shows a retry in the form of a dry run.
@@ -67,7 +68,11 @@ extension RunPreview.Item {
             self.kind = max(self.kind, line.kind.previewKind)
             counts[line.kind, default: 0] += 1
             if counts[line.kind, default: 0] <= limit {
-                self.details.append((line.kind.words + line.detail).replacing("\n", with: " ").printable)
+                self.details.append(
+                    (line.kind.words + line.showingCommand(in: line.detail)).replacing("\n", with: " ").printable
+                )
+                let scripts = line.kind == .skipped ? [] : line.change?.action.inPreview.scripts ?? []
+                self.blocks += scripts.map(\.printableLines).filter { !self.blocks.contains($0) }
             }
         }
         let omitted = counts.filter { $0.value > limit }.map { "\($0.key.words): \($0.value - limit) more" }
