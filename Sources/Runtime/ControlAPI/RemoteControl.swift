@@ -95,6 +95,8 @@ package protocol RemoteControl: ControlAPI, AccessRecorder {
         idempotencyKey: String?,
         as principal: Principal
     ) async throws(ControlFailure) -> RunEntry
+    /// Returns the run that the caller has started with an idempotency key, if there is one.
+    func run(startedWith key: String, as principal: Principal) async throws(ControlFailure) -> RunEntry?
     /// Starts an ad-hoc command in the same way.
     func exec(
         _ order: AdHocOrder,

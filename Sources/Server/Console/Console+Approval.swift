@@ -28,9 +28,13 @@ extension Console {
         let others = run.gates.filter { $0.step != gate?.step }.map { other -> Fields in
             ["step": other.title, "address": "runs/\(id)/approval?step=\(other.step.percentEncoded)"]
         }
+        let decision = gate != nil ? nil : run.decisions?.last { shown("step") ?? $0.step == $0.step }
+        let change =
+            gate == nil ? "The request had closed before it arrived." : "The request changed after you opened it."
         var fields: Fields = [
+            "decision": decision?.words, "isLate": gate == nil && isChanged,
             "run": Fields(run.summary), "cause": run.cause?.printableLines, "parameters": Fields.pairs(run.parameters),
-            "refusal": refusal.map { isChanged ? "The request changed after you opened it." : $0.detail },
+            "refusal": refusal.map { isChanged ? change : $0.detail },
             "paragraphs": Fields.prose(run.description),
             "isChanged": isChanged && gate != nil, "others": others, "seen": run.timelineLength,
             "comment": visit.form["comment"], "retryOf": run.retryOf,
@@ -152,7 +156,7 @@ extension Console {
             let values: String? = request.parameters.isEmpty ? nil : "Parameters of this run"
             let caption: String? = isTriggered ? values : "Requested by \(request.requestedBy.printable)"
             return [
-                "caption": caption, "parameters": Fields.pairs(request.parameters),
+                "isManual": !isTriggered, "caption": caption, "parameters": Fields.pairs(request.parameters),
                 "overrides": request.overrides.map(\.printable),
             ]
         }
@@ -214,6 +218,15 @@ extension Console {
         }
         let done = decision == .granted ? "approved" : decision == .denied ? "rejected" : "answered"
         return visit.redirect(to: "runs/\(id.percentEncoded)?done=\(done)")
+    }
+}
+
+extension GateDecision {
+    /// A phrase such as `approved by ada: go ahead`.
+    var words: String {
+        let verb = ["granted": "approved", "denied": "denied"][self.decision] ?? "answered"
+        return "\(verb) by \(self.people.joined(separator: ", "))\(self.comment.isEmpty ? "" : ": \(self.comment)")"
+            .printable
     }
 }
 

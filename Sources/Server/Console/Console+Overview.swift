@@ -53,7 +53,13 @@ extension Console {
         let (cards, holds) = IncidentCard.all(in: status, waiting: urgent)
         let count = cards.count(where: \.needsOperator)
         let unfolded = max(Self.unfoldedLimit, cards.count(where: \.isOutage))
-        let problems = cards.prefix(unfolded + Self.listLimit).map { Fields($0, for: principal) }
+        var problems: [Fields] = []
+        for var card in cards.prefix(unfolded + Self.listLimit) {
+            for run in card.runs where run.state == "paused" {
+                card.pauses[run.run] = try? await self.control.run(run.run, from: nil, as: principal).pause?.reason
+            }
+            problems.append(Fields(card, for: principal))
+        }
         let omitted = cards.count - problems.count + status.omittedProblems
         let triggers = try await self.control.triggers(as: principal)
         let mayReadNodes = principal.may(.read, on: "nodes", in: .anyCluster)

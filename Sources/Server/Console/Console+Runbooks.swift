@@ -6,7 +6,7 @@ import HTTPService
 import RunVocabulary
 import WebAPI
 
-/// The list of runbooks, a runbook's page, starting and simulating.
+/// The list of runbooks, a runbook's page, and simulating.
 extension Console {
     /// The start of the name of a query item that fills in a parameter.
     private static let prefillPrefix = "with."
@@ -69,7 +69,12 @@ extension Console {
         do throws(ControlFailure) {
             fields["properties"] = Fields(try await self.control.properties(of: .runbook(name, options), as: principal))
         } catch {
-            fields["planProblem"] = refusal == nil ? error.detail : nil
+            // A field that has not been filled in yet is no fault.
+            let isUnfinished = runbook.parameters.contains {
+                $0.type != "secret" && $0.isFixed != true && $0.defaultText == nil
+                    && options.parameters?[$0.name] == nil
+            }
+            fields["planProblem"] = refusal == nil && !isUnfinished ? error.detail : nil
         }
         return visit.page(
             "runbook",
@@ -81,78 +86,17 @@ extension Console {
     }
 
     /// Returns the address of a runbook's page with its form filled in.
-    private static func address(ofRunbook name: String, with options: RunOptions) -> String {
+    static func address(ofRunbook name: String, with options: RunOptions) -> String {
         let values = (options.parameters ?? [:]).sorted { $0.key < $1.key }.map {
             "&\(Self.prefillPrefix)\($0.key.percentEncoded)=\($0.value.percentEncoded)"
         }
         return "runbooks/\(name.percentEncoded)?cluster=\((options.cluster ?? "").percentEncoded)\(values.joined())"
     }
 
-    /// Shows the plan for the form's values, with a form that starts exactly that plan.
-    func planPage(_ visit: Visit, refusal: ControlFailure? = nil) async throws -> HTTPAnswer {
-        let (name, principal, form) = (visit[path: "runbook"], visit.principal, visit.form)
-        let runbook = try await self.control.runbook(name, as: principal)
-        let values = form.typedValues(for: runbook.parameters)
-        let options = RunOptions(cluster: form["cluster"] ?? runbook.summary.clusters.first, parameters: values)
-        let plan: PlanOutline
-        do throws(ControlFailure) {
-            plan = try await self.control.plan(name, options, as: principal)
-        } catch {
-            return try await self.runbookPage(visit, refusal: refusal ?? error)
-        }
-        let defaults = runbook.parameters.compactMap { field in field.defaultText.map { (field.name, $0) } }
-        let clusters = options.cluster.map { [$0] } ?? []
-        let mayStart = runbook.summary.mayStart && principal.may(.start, on: name, inEach: clusters)
-        let (preview, problem) =
-            mayStart ? await self.preview(of: name, options, as: principal) : (nil, nil)
-        let (hosts, isSame) = (plan.hosts ?? [], form["confirmation"].map { $0 == plan.confirmation } ?? true)
-        let gates = plan.steps.filter { $0.verb == "approve" }.count
-        let fields: Fields = [
-            "isRunbooks": true, "runbook": Self.fields(ofRunbook: runbook.summary), "cluster": options.cluster,
-            "back": Self.address(ofRunbook: name, with: options), "refusal": refusal?.detail,
-            "mayForce": refusal?.kind == .conflict && refusal?.help != ControlFailure.settleFirst && isSame,
-            "key": Self.randomText(), "digest": plan.confirmation,
-            "given": values.sorted { $0.key < $1.key }.map { pair -> Fields in
-                ["name": Form.valuePrefix + pair.key, "value": pair.value]
-            },
-            "parameters": Fields.pairs(values.merging(defaults) { given, _ in given }),
-            "hostCount": hosts.isEmpty ? nil : hosts.count.counted("node"),
-            "hosts": hosts.map { NodeName($0) }.abbreviatedList,
-            "irreversible": plan.steps.filter(\.irreversible).map { $0.title ?? $0.step }.joined(separator: "; "),
-            "approvals": gates > 0 ? gates.counted("step") : nil,
-            "best": plan.bestMilliseconds > 0 ? Fields.duration(plan.bestMilliseconds) : nil,
-            "worst": Fields.duration(plan.worstMilliseconds),
-            "preview": preview.map { Fields($0) }, "previewProblem": problem,
-            "steps": plan.steps.map { Fields($0) },
-            "start": Fields(lacking: mayStart ? nil : Permission(.start, on: name), for: principal),
-        ]
-        return visit.page("plan", title: "Plan: \(runbook.summary.title)", fields, status: refusal?.httpStatus ?? 200)
-    }
-
-    private func parameters(in visit: Visit) async throws -> [String: String] {
+    func parameters(in visit: Visit) async throws -> [String: String] {
         let runbook =
             visit.form.hasEmptyValue ? try await self.control.runbook(visit[path: "runbook"], as: visit.principal) : nil
         return visit.form.typedValues(for: runbook?.parameters ?? [])
-    }
-
-    /// Starts a run.
-    ///
-    /// The form's key makes a double click or a resubmitted form start only one.
-    func start(_ visit: Visit) async throws -> HTTPAnswer {
-        let (form, values) = (visit.form, try await self.parameters(in: visit))
-        var options = RunOptions(cluster: form["cluster"], parameters: values, force: form["force"] != nil)
-        options.confirmation = form["confirmation"]
-        do throws(ControlFailure) {
-            let run = try await self.control.start(
-                visit[path: "runbook"],
-                options,
-                idempotencyKey: form.required("key"),
-                as: visit.principal
-            )
-            return visit.redirect(to: "runs/\(run.run)")
-        } catch {
-            return try await self.planPage(visit, refusal: error)
-        }
     }
 
     func simulate(_ visit: Visit) async throws -> HTTPAnswer {
@@ -171,7 +115,7 @@ extension Console {
         return try await self.runbookPage(visit, simulation: summary)
     }
 
-    private static func fields(ofRunbook runbook: RunbookEntry) -> Fields {
+    static func fields(ofRunbook runbook: RunbookEntry) -> Fields {
         [
             "name": runbook.name, "title": runbook.title, "severity": runbook.severity, "autonomy": runbook.autonomy,
             "clusters": runbook.clusters.joined(separator: ", "), "mayStart": runbook.mayStart,

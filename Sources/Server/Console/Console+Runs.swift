@@ -41,7 +41,12 @@ extension Console {
             ["parameter": name, "node": Fields.nodeLink(run.parameters[name] ?? "", in: chart)]
         }
         let hasEndedEarly = run.summary.outcome.map { $0 != "succeeded" && $0 != "not_needed" } ?? false
+        let denial = run.decisions?.last { $0.decision == "denied" && $0.step == chart?.failure?.step }
+        let undo = chart?.failedUndo.map { undo -> Fields in
+            ["undoTitle": undo.title.printable, "undoRow": undo.row, "undoReason": undo.reason?.printableLines]
+        }
         let failure: Fields = [
+            "undo": undo, "denial": denial?.words, "favoursRetry": undo == nil && denial == nil,
             "step": chart?.failure?.title.printable, "word": chart?.failure?.state.replacing("_", with: " "),
             "row": chart?.failure?.row,
         ]

@@ -74,6 +74,7 @@ extension Console {
                 ["key": question.id, "text": question.text, "offersSkip": question.offersSkip]
             },
             "runTitle": run.summary.title, "preview": preview.preview.map { Fields($0) },
+            "irreversible": preview.irreversible ?? [],
             "laterChanges": preview.laterChanges, "difference": preview.difference.joined(separator: "\n"),
             "choices": choices.map { item -> Fields in
                 ["value": item.0, "label": item.1, "isSelected": item.0 == choice]
@@ -87,8 +88,18 @@ extension Console {
     func retry(_ visit: Visit) async throws -> HTTPAnswer {
         var options = Self.options { visit.form[$0] }
         options.acceptEdit = visit.form["edit"]
-        let run = try await self.control.retry(visit[path: "run"], options, as: visit.principal)
-        return visit.redirect(to: "runs/\(run.run.percentEncoded)")
+        do throws(ControlFailure) {
+            let run = try await self.control.retry(visit[path: "run"], options, as: visit.principal)
+            return visit.redirect(to: "runs/\(run.run.percentEncoded)")
+        } catch {
+            // A second tap, or the slower of two operators, is led to the retry.
+            guard error.kind == .conflict,
+                let later = try await self.control.run(visit[path: "run"], from: nil, as: visit.principal).retriedBy
+            else {
+                throw error
+            }
+            return visit.redirect(to: "runs/\(later.percentEncoded)?done=retried_before")
+        }
     }
 
     /// The choice that skips nothing, which no step can have as its id.

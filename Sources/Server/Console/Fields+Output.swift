@@ -46,7 +46,8 @@ extension Fields {
         self = [
             "number": output.number, "node": command.target.map { Fields.nodeLink($0, in: chart) },
             "iteration": isOwnIteration ? nil : output.iteration?.printable,
-            "attempt": output.attempt > 1 ? output.attempt : nil, "state": Fields.stepState(command.state, in: chart),
+            "attempt": output.attempt > 1 ? output.attempt : nil,
+            "state": Fields.stepState(output.isUnverified ? "not_verified" : command.state, in: chart),
             "result": command.result == "done" ? nil : command.result?.plainOutput,
             "command": isLong ? nil : line, "script": isLong ? line : nil,
             "stdout": command.stdout, "stderr": command.stderr, "isRunning": command.state == "running",

@@ -127,6 +127,7 @@ extension Fields {
         }
         var rows = card.runs.filter { owners[$0.run] != nil || !hiddenRuns.contains($0.run) }.map { run in
             var row = self.row(of: run, isManual: owners[run.run] == nil)
+            row.text = card.pauses[run.run].map { "Reason: \($0)" }
             row.actions += owners[run.run].flatMap { self.closing($0, for: principal) }.map { [$0] } ?? []
             return row
         }

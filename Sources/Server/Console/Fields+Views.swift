@@ -14,7 +14,7 @@ extension Fields {
         "escalated": "warn",
         "partly_proved": "warn", "refused": "warn", "not_sent": "warn",
         "down": "bad", "failed": "bad", "timed_out": "bad", "in_doubt": "bad", "ended_in_doubt": "bad",
-        "stopped": "bad", "violated": "bad",
+        "stopped": "bad", "not_verified": "bad", "violated": "bad",
     ]
 
     /// A state as words, with the name of its colour.

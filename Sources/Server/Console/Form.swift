@@ -49,6 +49,12 @@ struct Form: Sendable {
         self.values.contains { $0.key.hasPrefix(Self.valuePrefix) && $0.value.isEmpty }
     }
 
+    /// The cluster and the parameters, as the query of an address.
+    var query: String {
+        self.values.filter { $0.key == "cluster" || $0.key.hasPrefix(Self.valuePrefix) }.sorted { $0.key < $1.key }
+            .map { "\($0.key.percentEncoded)=\($0.value.percentEncoded)" }.joined(separator: "&")
+    }
+
     /// Sets a parameter, unless the form has that field.
     mutating func suggest(_ value: String, for parameter: String) {
         self.values[Self.valuePrefix + parameter] = self.values[Self.valuePrefix + parameter] ?? value

@@ -15,6 +15,9 @@ struct IncidentCard {
     /// The nodes that have an outage, or that its runs have left out of service.
     private(set) var nodes: Set<String> = []
 
+    /// The reason that each of its paused runs waits.
+    var pauses: [String: String] = [:]
+
     var isOutage: Bool { self.problems.contains { $0.harm != nil } }
 
     var waitingRuns: [RunEntry] { self.runs.filter { Console.urgentStates.contains($0.state) } }

@@ -14,6 +14,8 @@ struct Visit: Sendable {
     private static let confirmations = [
         "approved": "Your approval is recorded.", "rejected": "Your denial is recorded.",
         "answered": "Your answer is recorded.",
+        "started_before": "This confirmation had already started this run. Nothing new was started.",
+        "retried_before": "This retry had already been started. Nothing new was started.",
         "acknowledged": "The remaining pages are cancelled.",
         "cancelled": "The run is being cancelled.", "settled": "The command is settled.",
         "cancelled_without_undo": "The run cannot be rolled back, and is being cancelled without an undo.",
@@ -34,8 +36,12 @@ struct Visit: Sendable {
 
     /// Returns the text of a search box without surrounding blanks; a browser sends each of its spaces as a plus sign.
     subscript(search name: String) -> String? {
-        let query = self.request.target.utf8.drop { $0 != UInt8(ascii: "?") }.dropFirst()
-        return (try? Form(Array(query)))?[name]?.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        self.queryForm[name]?.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+    }
+
+    /// The query, read as a form.
+    var queryForm: Form {
+        (try? Form(Array(self.request.target.utf8.drop { $0 != UInt8(ascii: "?") }.dropFirst()))) ?? Form()
     }
 
     var isSignedIn: Bool {
@@ -59,6 +65,11 @@ struct Visit: Sendable {
 
     private var formToken: String? {
         self.request.cookie(self.isSignedIn ? Authenticator.sessionCookie : Self.signInCookie).map(Self.formToken)
+    }
+
+    /// Returns a digest of a text that only this session's pages can know.
+    func seal(_ text: String) -> String {
+        String(ContentDigest(of: "seal of \(text) for \(self.formToken ?? "")".utf8).hexadecimal.prefix(32))
     }
 
     /// Refuses a form that did not come from one of the console's pages.

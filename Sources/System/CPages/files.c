@@ -95,6 +95,9 @@ static const cpages_file files[] = {
 {"console/report.mustache", (const unsigned char[]){
 #embed "../../../console/report.mustache" suffix(,)
 0}},
+{"console/requested.mustache", (const unsigned char[]){
+#embed "../../../console/requested.mustache" suffix(,)
+0}},
 {"console/retry.mustache", (const unsigned char[]){
 #embed "../../../console/retry.mustache" suffix(,)
 0}},
@@ -139,6 +142,9 @@ static const cpages_file files[] = {
 0}},
 {"console/sentence.mustache", (const unsigned char[]){
 #embed "../../../console/sentence.mustache" suffix(,)
+0}},
+{"console/started.mustache", (const unsigned char[]){
+#embed "../../../console/started.mustache" suffix(,)
 0}},
 {"console/state.mustache", (const unsigned char[]){
 #embed "../../../console/state.mustache" suffix(,)

@@ -74,6 +74,8 @@ package struct RunChart: Hashable, Sendable {
         package var command: CommandDetail
         package var iteration: String?
         package var attempt = 1
+        /// Whether the command succeeded, but its step then did not on that target.
+        package var isUnverified = false
         /// Whether earlier lines are left out here.
         package var isPartial = false
         /// The amount that the run did not keep, and the key that raises the limit.
@@ -138,8 +140,12 @@ package struct RunChart: Hashable, Sendable {
         /// The step's title, with its iteration.
         package var title: String
         package var state: String
+        /// The key of its step.
+        package var step: String
+        package var reason: String?
 
-        package init(row: Int, title: String, state: String) {
+        package init(row: Int, title: String, state: String, step: String, reason: String?) {
+            (self.step, self.reason) = (step, reason)
             self.row = row
             self.title = title
             self.state = state
@@ -162,6 +168,8 @@ package struct RunChart: Hashable, Sendable {
     package var loops: [Loop] = []
     package var omittedLoops = 0
     package var failure: Failure?
+    /// The undo at which the rollback of an ended run failed.
+    package var failedUndo: Failure?
     /// The cluster of each node of the run whose page the caller may read.
     package var clustersByNode: [String: String] = [:]
 

@@ -185,6 +185,8 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var canUndo: Bool?
     /// The description of its runbook.
     package var description: String?
+    /// The latest gates that votes have closed, oldest first.
+    package var decisions: [GateDecision]?
     /// The run that this one retries.
     package var retryOf: String?
     /// The run that retries this one.
@@ -241,10 +243,32 @@ package struct RunDetail: Hashable, Sendable, Codable {
         case nodeResults = "node_results"
         case canUndo = "can_undo"
         case description = "description"
+        case decisions = "decisions"
         case retryOf = "retry_of"
         case retriedBy = "retried_by"
         case isPaging = "is_paging"
         case isAdHoc = "is_ad_hoc"
+    }
+}
+
+/// The votes that have closed a gate.
+package struct GateDecision: Hashable, Sendable, Codable {
+    package var step: String
+    /// `granted`, `denied`, or the answer to a question.
+    package var decision: String
+    package var people: [String]
+    /// The comment of the last vote.
+    package var comment: String
+
+    package init(step: String, decision: String, people: [String], comment: String) {
+        (self.step, self.decision, self.people, self.comment) = (step, decision, people, comment)
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case step = "step"
+        case decision = "decision"
+        case people = "people"
+        case comment = "comment"
     }
 }
 

@@ -32,16 +32,39 @@ actor KeyedStarts {
     /// The maximum number of keys; beyond it the oldest is forgotten.
     private static let limit = 2_000
 
+    private let store: any Store
     private let stored: StoredList<KeyedStart>
     /// The starts in progress, which concurrent repetitions wait for.
     private var starting: [RunID: Task<Void, any Error>] = [:]
 
     init(store: any Store) {
+        self.store = store
         self.stored = StoredList(StateKeys.idempotencyKeys, in: store)
     }
 
-    /// Returns the run for a key after `ensure` has created it or found that it exists.
-    func run(for new: KeyedStart, ensure: @escaping @Sendable (RunID) async throws -> Void) async throws -> RunID {
+    static func digest(of key: String, from principal: Principal) -> String {
+        ContentDigest(ofCanonical: [.string(principal.name.text), .string(key)]).description
+    }
+
+    /// Returns the run that the digest of a key has started.
+    func run(startedWith key: String, at now: Instant) async throws -> RunID? {
+        guard
+            let run = try await self.stored.elements().first(where: { $0.key == key && now < $0.at + Self.lifetime })?
+                .run
+        else {
+            return nil
+        }
+        return try await self.exists(run) ? run : nil
+    }
+
+    private func exists(_ run: RunID) async throws -> Bool {
+        try await !self.store.runs(.identifierPrefix(run.text)).isEmpty
+    }
+
+    /// Returns the run for a key, which `launch` creates unless it exists.
+    ///
+    /// A key whose start was refused may be used for another request, such as a forced one. It keeps its run's id.
+    func run(for new: KeyedStart, launch: @escaping @Sendable (RunID) async throws -> Void) async throws -> RunID {
         let known = try await self.stored.change { all in
             all.removeAll { $0.at + Self.lifetime <= new.at }
             if let known = all.first(where: { $0.key == new.key }) {
@@ -50,10 +73,21 @@ actor KeyedStarts {
             all = all.suffix(Self.limit - 1) + [new]
             return new
         }
-        guard known.request == new.request else {
-            throw ControlFailure(.conflict, "this idempotency key was used for another request; use a new key")
+        let isOther = known.request != new.request
+        let conflict = ControlFailure(.conflict, "this idempotency key was used for another request; use a new key")
+        guard !isOther || self.starting[known.run] == nil else {
+            throw conflict
         }
-        let task = self.starting[known.run] ?? Task { try await ensure(known.run) }
+        let task =
+            self.starting[known.run]
+            ?? Task {
+                guard try await !self.exists(known.run) else {
+                    if isOther { throw conflict } else { return }
+                }
+                let taken = KeyedStart(key: new.key, request: new.request, run: known.run, at: known.at)
+                try await self.stored.change { all in all = all.map { $0.key == new.key ? taken : $0 } }
+                try await launch(known.run)
+            }
         self.starting[known.run] = task
         defer { self.starting[known.run] = self.starting[known.run] == task ? nil : self.starting[known.run] }
         try await task.value

@@ -19,7 +19,9 @@ struct CommandLog: Sendable {
         let writesFile: Bool
         var output: RunChart.Output
 
-        var isNotable: Bool { self.effect != nil && self.output.command.state != "succeeded" }
+        var isNotable: Bool {
+            self.effect != nil && (self.output.command.state != "succeeded" || self.output.isUnverified)
+        }
     }
 
     /// The number of commands in an answer of the API; older ones keep only their result.
@@ -73,6 +75,16 @@ struct CommandLog: Sendable {
         }
         for case .act(let action) in effects {
             self.actions[action.effect] = action
+        }
+        for case .note(.targetEnded(let step, let target, let outcome, _)) in effects
+        where outcome == .failed || outcome == .timedOut {
+            let index = self.entries.indices.suffix(Self.listedCount).last {
+                let entry = self.entries[$0]
+                return entry.effect != nil && entry.step == step && entry.output.command.target == target?.text
+            }
+            if let index, self.entries[index].output.command.state == "succeeded" {
+                self.entries[index].output.isUnverified = true
+            }
         }
         for reading in self.checks.readings(in: event, causing: effects) {
             self.record(reading, in: steps)

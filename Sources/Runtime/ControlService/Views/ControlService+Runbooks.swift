@@ -112,6 +112,16 @@ extension ControlService {
         return try await self.launch(order, for: options, key: idempotencyKey, as: principal)
     }
 
+    package func run(startedWith key: String, as principal: Principal) async throws(ControlFailure) -> RunEntry? {
+        try await ControlFailure.describing { () -> RunEntry? in
+            let digest = KeyedStarts.digest(of: key, from: principal)
+            guard let run = try await self.keyedStarts.run(startedWith: digest, at: self.engine.clock.now) else {
+                return nil
+            }
+            return try await self.entry(of: self.findRun(run.text, for: principal))
+        }
+    }
+
     /// Starts a run that the daemon has planned for a request, or returns the one that an earlier use of the key started.
     func launch(
         _ order: ManualRunOrder,
@@ -129,17 +139,14 @@ extension ControlService {
             var run = fresh
             if let idempotencyKey {
                 let start = KeyedStart(
-                    key: ContentDigest(ofCanonical: [.string(principal.name.text), .string(idempotencyKey)])
-                        .description,
+                    key: KeyedStarts.digest(of: idempotencyKey, from: principal),
                     request: ContentDigest(ofCanonical: [.string(order.plan.runbook), try JSONEncoding.encode(request)])
                         .description,
                     run: fresh,
                     at: self.engine.clock.now
                 )
-                run = try await self.keyedStarts.run(for: start) { id in
-                    if try await self.store.runs(.identifierPrefix(id.text)).isEmpty {
-                        try await self.launch(order, named: id, as: principal)
-                    }
+                run = try await self.keyedStarts.run(for: start) {
+                    try await self.launch(order, named: $0, as: principal)
                 }
             } else {
                 try await self.launch(order, named: run, as: principal)

@@ -28,6 +28,7 @@ struct RunView: Sendable {
     private var log = StepLog()
     private var commands: CommandLog
     private var gatePreviews = GatePreviews()
+    private var decisions = GateDecisions()
     private var timeline: Timeline
     private var lines: [Timeline.Line] = []
     private var steps: [String: String] = [:]
@@ -62,6 +63,7 @@ struct RunView: Sendable {
 
     private mutating func note(_ event: RunEvent, causing effects: [RunEffect]) {
         self.lines += self.timeline.lines(for: event)
+        self.decisions.record(event, causing: effects)
         self.log.record(event, causing: effects, isPaused: self.machine.pause != nil)
         self.commands.record(event, causing: effects, in: self.log)
         if case .triggerCleared(let what, _) = event {
@@ -184,6 +186,7 @@ struct RunView: Sendable {
         let ending = self.machine.summary
         (detail.nodeResults, detail.leftBehind) = (ending?.nodeLines, ending?.leftovers.lines)
         detail.canUndo = self.machine.undoResponse == .rollBack
+        detail.decisions = self.decisions.latest.isEmpty ? nil : self.decisions.latest
         detail.retryOf = self.machine.binding.retry?.run.text
         return detail
     }

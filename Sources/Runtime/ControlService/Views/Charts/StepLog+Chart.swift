@@ -30,11 +30,18 @@ extension StepLog {
         chart.omittedRows = max(0, reached.count - Self.rowLimit)
         chart.omittedLaterRows = max(0, ahead.count - Self.laterRowLimit)
         (chart.loops, chart.omittedLoops) = self.loops(of: plan, until: chart.end)
-        chart.failure = self.failedVisit.map { index in
+        func failure(at index: Int) -> RunChart.Failure {
             let visit = self.visits[index]
             let title = [visit.title, visit.label.iteration].compactMap { $0 }.joined(separator: " · ")
-            return RunChart.Failure(row: tree.homes[index], title: title, state: visit.state)
+            return RunChart.Failure(
+                row: tree.homes[index],
+                title: title,
+                state: visit.state,
+                step: visit.label.key.text,
+                reason: visit.reason
+            )
         }
+        (chart.failure, chart.failedUndo) = (self.failedVisit.map(failure), self.failedUndo.map(failure))
         return chart
     }
 
@@ -113,6 +120,16 @@ extension StepLog {
     }
 
     // MARK: The failure
+
+    /// The first undo of an ended run whose last attempt failed.
+    private var failedUndo: Int? {
+        guard self.outcome?.isEarly == true else {
+            return nil
+        }
+        let undos = self.visits.indices.filter { self.visits[$0].label.role == .undo }
+        let latest = Dictionary(undos.map { (self.visits[$0].label.key.firstAttempt, $0) }) { $1 }
+        return latest.values.filter { self.visits[$0].isFault }.min()
+    }
 
     /// The innermost step whose failure ended the run, but not one that the run recovered from.
     private var failedVisit: Int? {
