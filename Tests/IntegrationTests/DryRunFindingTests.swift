@@ -151,4 +151,39 @@ import Testing
             #expect(run.output.contains(expected), "\(run)")
         }
     }
+
+    @Test(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
+    func `sudo is asked about a later command of the same program, and about an undo, on each host`() async throws {
+        let host = try await ServiceHost()
+        defer { host.stop() }
+        try await host.add("web1", role: "web", port: 1, command: ["true"])
+        try await host.add("web2", role: "web", port: 2, command: ["true"])
+        try host.configure()
+        let sudo = "\(host.directory)/sudo"
+        let rules = "[ $# = 2 ] && echo may run the following && exit; [ \"$4\" != start ]"
+        _ = try Selfheal.write("#!/bin/sh\n\(rules)\n", "sudo", in: host.directory)
+        try #require(chmod(sudo, 0o755) == 0)
+        let text = """
+            runbook: it
+            targets: { web: { role: web } }
+            on_failure: undo
+            steps:
+              - title: Stop
+                run: { targets: web, command: [\(sudo), -n, echo, stop], effect: changes }
+                undo: { run: { command: [\(sudo), -n, echo, start], effect: changes } }
+              - title: Start
+                run: { targets: web, command: [\(sudo), -n, echo, start], effect: changes }
+                undo: { run: { command: [/no/rollback], effect: changes } }
+            """
+        _ = try Selfheal.write(text, "it.yaml", in: host.directory)
+        let run = try await host.project.run("run", "--dry-run", "it.yaml")
+        let output = run.output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        for expected in [
+            "Stop: on web1, web2, its undo cannot work: sudo does not allow 'echo start'",
+            "Start: on web1, web2, sudo does not allow 'echo start'",
+            "Start: on web1, web2, its undo cannot work: the program '/no/rollback'", "2 steps cannot start now",
+        ] {
+            #expect(output.contains(expected), "\(run)")
+        }
+    }
 }

@@ -71,6 +71,7 @@ import Testing
         let html = try await site.page("/runs/\(run)/approval", as: site.signIn("lin")).html
         let card = try #require(html.firstMatch(of: /(?s)id="requested">.*?<\/section>/)).0
         #expect(card.contains("Requested by oli") && card.contains("note = &#60;b&#62;\(long)"), "\(card)")
+        #expect(html.contains(/(?s)id="requested".*id="effects"/), "the values come first, for a phone")
         #expect(html.contains(#"override">Override: --force"#), "\(html)")
         let own = try await site.page("/runs/\(run)/approval", as: site.signIn("oli")).html
         let form = try #require(own.firstMatch(of: /(?s)id="dry-run".*?<\/form>/)).0
@@ -87,11 +88,18 @@ import Testing
         let vote = try await site.page("/runs/\(run)/approval", as: oli).html
         #expect(vote.contains(" disabled>Approve<") && vote.contains("permission <code>approve:clean<"), "\(vote)")
         #expect(try await site.page("/runs/\(run)/approval", as: lin).html.contains(#""granted">Approve<"#))
-        let start = try await site.page("/runbooks/greet/plan", ["value.who": "you"], as: lin).html
+        let start = try await site.plan("greet", ["value.who": "you"], as: lin).html
         #expect(start.contains(" disabled>Start the run") && start.contains("permission <code>start:greet<"))
 
         #expect(try await site.page("/runs/\(run)/retry", as: lin).header("location").hasSuffix("runs/\(run)"))
         _ = try await site.page("/runs/\(run)/vote", ["step": "ask", "digest": digest, "decision": "denied"], as: lin)
+        let late = try await site.page(
+            "/runs/\(run)/vote",
+            ["step": "ask", "digest": digest, "decision": "granted"],
+            as: lin
+        )
+        #expect(late.status == 409 && late.html.contains("It was already <b>denied by lin</b>"), "\(late.html)")
+        _ = try await site.page("/runs/\(run)", as: lin) { $0.contains("The request was denied by lin") }
         let retry = try await site.page("/runs/\(run)/retry", as: lin) { $0.contains("Start the retry") }.html
         #expect(retry.contains(" disabled>Start the retry") && retry.contains("permission <code>start:clean<"))
     }

@@ -166,7 +166,7 @@ import Testing
         var daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
         let (oli, ada) = (try await site.signIn("oli"), try await site.signIn("ada"))
-        let form = ["key": try await site.page("/runbooks/greet/plan", [:], as: oli).field("key")]
+        let form = ["key": try await site.plan("greet", as: oli).field("key")]
         let location = try await site.page("/runbooks/greet/start", form, as: oli).header("location")
         #expect(try await site.page("/runbooks/greet/start", form, as: oli).header("location") == location)
         let path = String(location.dropFirst("../..".count))

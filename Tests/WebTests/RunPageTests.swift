@@ -171,8 +171,80 @@ import Testing
                 + "Clean changes 1 step Sweep changes"
         )
         #expect(try await site.page("/runbooks/greet?with.who=a%26b", as: lin).field("value.who") == "a&#38;b")
-        let incomplete = try await site.page("/runbooks/greet/plan", [:], as: lin)
+        let incomplete = try await site.plan("greet", as: lin)
         #expect(incomplete.status == 400 && incomplete.html.contains("is required"))
+    }
+
+    @Test func `a confirmation keeps its key, and leads to the run that it has started`() async throws {
+        let site = try Site()
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (oli, token) = (try await site.signIn("oli"), try await site.token(for: "oli"))
+        func path(_ page: Site.Page) -> String { String(page.header("location").dropFirst("../..".count)) }
+        let address = path(try await site.page("/runbooks/greet/plan", ["value.who": "a+b & c"], as: oli))
+        let shown = try await site.page(address, as: oli)
+        let form = ["key": shown.field("key"), "confirmation": shown.field("confirmation"), "value.who": "a+b & c"]
+        #expect(try await site.page(address, as: oli).field("key") == form["key"])
+        // Another session, or other values, only fill in the form.
+        #expect(path(try await site.page(address, as: site.signIn("lin"))).hasPrefix("/runbooks/greet?value.who="))
+        #expect(path(try await site.page(address + "d", as: oli)).hasPrefix("/runbooks/greet?value.who="))
+
+        let run = path(try await site.page("/runbooks/greet/start", form, as: oli))
+        _ = try await site.page(run, as: oli) { $0.contains(" · took ") }
+        let back = try await site.page(address, as: oli).html
+        #expect(back.contains("already confirmed") && back.contains(run) && !back.contains("id=\"start\""), "\(back)")
+        #expect(path(try await site.page("/runbooks/greet/start", form, as: oli)) == "\(run)?done=started_before")
+        #expect(try await site.call("/runs", as: token).json["runs"]?[1] == nil)
+    }
+
+    @Test func `a plan objects to a held lock, and a refused confirmation can be forced with its key`() async throws {
+        let ask = "{ id: ask, confirm: { message: Swap the disk. } }"
+        let say = "{ id: say, run: { local: true, command: ['true'], effect: changes } }"
+        let site = try Site(files: [
+            "clean.yaml": "runbook: clean\nlocks: [app]\nsteps: [\(say), \(ask)]",
+            "greet.yaml": "runbook: greet\nlocks: [app]\nsteps: [\(say)]",
+        ])
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (oli, token) = (try await site.signIn("oli"), try await site.token(for: "oli"))
+        #expect(try await site.plan("greet", as: oli).html.contains("no objection"))
+        let run = try #require(try await site.call("/runbooks/clean/start", [:], as: token).json["run"]?.stringValue)
+        _ = try await site.page("/runs/\(run)", as: oli) { $0.contains("Manual step") }
+        let html = try await site.plan("greet", as: oli).html
+        #expect(html.contains("run \(run) of &#39;clean&#39; by oli holds the lock &#39;app&#39;"), "\(html)")
+        #expect(html.contains("1 objection") && !html.contains("would end as succeeded"), "\(html)")
+
+        let refused = try await site.page("/runbooks/clean/start", ["key": "k"], as: oli)
+        #expect(refused.status == 409 && refused.field("key") == "k")
+        let forced = try await site.page("/runbooks/clean/start", ["key": "k", "force": "true"], as: oli)
+        #expect(forced.status == 303, "\(forced.html)")
+    }
+
+    @Test func `a failed rollback is the headline, and a command whose check failed is not green`() async throws {
+        let runbook = """
+            runbook: greet
+            on_failure: undo
+            steps:
+              - title: Install
+                run: { local: true, command: ["true"], effect: changes }
+                undo: { run: { local: true, command: [sh, -c, "echo v1 is missing >&2; exit 1"], effect: changes } }
+              - title: Restart
+                run: { local: true, command: [echo, restart], effect: changes }
+                verify: { http: { url: "http://127.0.0.1:\(try ClosedPort().port)/" }, expect: result.status == 200, timeout: 1s }
+            """
+        let site = try Site(files: ["greet.yaml": runbook])
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let oli = try await site.signIn("oli")
+        let location = try await site.page("/runbooks/greet/start", ["key": "k"], as: oli).header("location")
+        let html = try await site.page(String(location.dropFirst("../..".count)), as: oli) {
+            $0.contains("id=\"failure\"")
+        }.html
+        #expect(
+            Self.text(of: html, from: "id=\"failure\">").hasPrefix("The rollback failed at Undo: Install"),
+            "\(html)"
+        )
+        #expect(html.contains("class=\"button\" id=\"retry\"") && html.contains(">not verified<"), "\(html)")
     }
 
     @Test func `a confirmed start runs the plan that was shown, or nothing`() async throws {
@@ -185,13 +257,13 @@ import Testing
                 uniqueKeysWithValues: ["key", "confirmation", "cluster", "value.who"].map { ($0, page.field($0)) }
             )
         }
-        let shown = try await site.page("/runbooks/greet/plan", ["value.who": "you"], as: oli)
+        let shown = try await site.plan("greet", ["value.who": "you"], as: oli)
         #expect(shown.html.contains("hello you") && shown.html.contains("id=\"start\""))
         #expect(shown.html.contains("Nothing was changed."))
-        let unseen = try await site.page("/runbooks/greet/plan", ["value.who": "you"], as: try await site.signIn("lin"))
+        let unseen = try await site.plan("greet", ["value.who": "you"], as: try await site.signIn("lin"))
         #expect(unseen.html.contains("start:greet") && !unseen.html.contains("Nothing was changed."))
         // A cleared field does not return to its default.
-        let cleared = try await site.page("/runbooks/greet/plan", ["value.who": ""], as: oli)
+        let cleared = try await site.plan("greet", ["value.who": ""], as: oli)
         #expect(cleared.html.contains("name=\"value.who\" value=\"\"") && !cleared.html.contains("hello world"))
         #expect(try await site.page("/runbooks/greet/start", ["key": "k", "value.times": ""], as: oli).status == 400)
         let other = form(shown).merging(["value.who": "them", "key": "other"]) { $1 }

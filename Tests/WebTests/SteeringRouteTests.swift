@@ -47,6 +47,35 @@ import Testing
         #expect(Self.ledger(of: site).count == 30)
     }
 
+    @Test func `both previews of a retry say what cannot be undone, and show commands as a dry run does`() async throws
+    {
+        let runbook = """
+            runbook: clean
+            steps:
+              - title: Send
+                run: { local: true, command: [sh, -c, "echo sent 60\\nexit 1"], effect: moves_data }
+              - { title: Mark, run: { local: true, command: [echo, "set sent = true"], effect: changes } }
+            """
+        let site = try Site(files: ["clean.yaml": runbook])
+        let daemon = try await site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (token, lin) = (try await site.token(for: "lin"), try await site.signIn("lin"))
+        let run = try #require(try await site.call("/runbooks/clean/start", [:], as: token).json["run"]?.stringValue)
+        try await daemon.writes("ended as failed")
+        let terminal = try await site.remote("retry", run, "--dry-run", as: token).output
+        let page = try await site.page("/runs/\(run)/retry", as: lin).html
+        let words = page.replacing(/<[^>]*>/, with: "").replacing("&#39;", with: "'").replacing("&#60;", with: "<")
+        for text in [terminal.split(whereSeparator: \.isWhitespace).joined(separator: " "), words] {
+            #expect(text.contains("Cannot be undone: 'Send'. It was tried before"), "\(text)")
+            #expect(text.contains("<script of 2 lines") && text.contains("echo 'set sent = true'"), "\(text)")
+        }
+        #expect(page.contains("id=\"start\" class=\"danger\""))
+        let retry = try await site.page("/runs/\(run)/retry", [:], as: lin).header("location")
+        #expect(
+            try await site.page("/runs/\(run)/retry", [:], as: lin).header("location") == retry + "?done=retried_before"
+        )
+    }
+
     @Test func `a remote caller steps through a run, and retries it`() async throws {
         let site = try Self.site()
         let daemon = try await site.serve()

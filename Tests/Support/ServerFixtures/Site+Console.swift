@@ -78,6 +78,12 @@ extension Site {
         )
     }
 
+    /// Submits the form of a runbook, and opens the confirmation that it leads to.
+    package func plan(_ runbook: String, _ form: [String: String] = [:], as visitor: Visitor) async throws -> Page {
+        let location = try await self.page("/runbooks/\(runbook)/plan", form, as: visitor).header("location")
+        return try await self.page(String(location.dropFirst("../..".count)), as: visitor)
+    }
+
     /// Reloads a page until its HTML meets a condition.
     package func page(_ path: String, as visitor: Visitor, until isReady: (String) -> Bool) async throws -> Page {
         let end = ContinuousClock.now + Selfheal.timeLimit
