@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
+import ProblemTracking
 import RunPlan
 import RunTestSupport
 import RunVocabulary
