@@ -161,7 +161,8 @@ package struct RunMachine: Hashable, Sendable {
             self.move { $0.handle(.clockReached(at: $1.now), &$1) }
         }
         if let obsolete = self.context.pause?.value.pauses.first(where: { $0.cause == .obsolete }) {
-            self.cancel(by: self.binding.requestedBy, because: obsolete.reason, undoing: false)
+            let person = self.binding.isRequest ? RunBinding.daemonName : self.binding.requestedBy
+            self.cancel(by: person, because: obsolete.reason, undoing: false)
         }
         if self.context.obligations != nil, self.outcome == nil {
             self.context.track(.handledEvent(awaitsOperator: self.isDelayed))

@@ -254,6 +254,7 @@ package final class Engine: Sendable {
             clusters == RunClusters() ? nil : try StateKeys.clusters(ofRun: run).setting(clusters),
             try binding.retry.map { try StateKeys.retry(ofRun: $0.run.text).setting(run) },
             try binding.restart.map { try StateKeys.restart(ofRun: $0.run.text).setting("") },
+            try binding.restart.map { try StateKeys.successor(ofRun: $0.run.text).setting(run) },
             try cause.map { try StateKeys.cause(ofRun: run).setting($0.prefix(Self.causeLimit).printableLines) },
         ].compactMap { $0 }
     }

@@ -164,6 +164,7 @@ extension RemoteClient {
         var entry = started
         Terminal.printMessage("run \(entry.run): \(entry.runbook); it continues without this terminal")
         var shown = 0
+        var restartDeadline: ContinuousClock.Instant?
         while true {
             let run: RunDetail = try await self.get(["runs", entry.run], query: ["from": "\(shown)"])
             for line in isQuiet ? [] : run.timeline where !printsOutput || TimelineMark(startOf: line.text) != .output {
@@ -173,7 +174,16 @@ extension RemoteClient {
             }
             (entry, shown) = (run.summary, shown + run.timeline.count)
             if shown >= run.timelineLength {
-                guard entry.outcome == nil, entry.state != "stopped" else {
+                if let next = run.restartedAs {
+                    Terminal.printMessage("the request has started again as run \(next)")
+                    (entry, shown, restartDeadline) = (
+                        (try await self.get(["runs", next]) as RunDetail).summary, 0, nil
+                    )
+                    continue
+                }
+                restartDeadline = run.isRestarting == true ? restartDeadline ?? .now + Self.restartWait : nil
+                let awaitsRestart = restartDeadline.map { .now < $0 } ?? false
+                guard entry.outcome == nil && entry.state != "stopped" || awaitsRestart else {
                     for command in printsOutput ? run.commands : [] {
                         for line in [command.stdout, command.stderr].flatMap({ $0.split(separator: "\n") }) {
                             Terminal.printMessage("\(command.target ?? "") │ \(line)".printable)
@@ -192,6 +202,9 @@ extension RemoteClient {
             throw ExitCode.negativeResult
         }
     }
+
+    /// The longest wait for the new run of a request that was cancelled as outdated.
+    private static let restartWait = Duration.seconds(30)
 
     /// The daemon knows a built-in runbook by its name alone.
     private static func name(of runbook: String) -> String {

@@ -191,6 +191,10 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var retryOf: String?
     /// The run that retries this one.
     package var retriedBy: String?
+    /// The run as which this outdated request has started again.
+    package var restartedAs: String?
+    /// `true` while that start is still to come, and otherwise `nil`.
+    package var isRestarting: Bool?
 
     package init(
         summary: RunEntry,
@@ -246,6 +250,8 @@ package struct RunDetail: Hashable, Sendable, Codable {
         case decisions = "decisions"
         case retryOf = "retry_of"
         case retriedBy = "retried_by"
+        case restartedAs = "restarted_as"
+        case isRestarting = "is_restarting"
         case isPaging = "is_paging"
         case isAdHoc = "is_ad_hoc"
     }

@@ -49,6 +49,10 @@ extension ControlService {
             detail.cause = try await self.store.trigger(ofRun: summary.id)
             detail.diagnosis = detail.cause == nil ? nil : try await self.diagnosisDetail(of: RunID(summary.id))
             detail.retriedBy = summary.outcome == nil ? nil : try await self.store.retry(ofRun: summary.id)?.text
+            if summary.outcome == RunOutcome.cancelled.rawValue {
+                let next = try await self.store.successor(ofRun: summary.id)
+                (detail.restartedAs, detail.isRestarting) = (next.run, next.isExpected ? true : nil)
+            }
             detail.isPaging = try await self.engine.pendingPages.exist(under: summary.id)
             detail.gates = view.gates(
                 for: principal,

@@ -42,6 +42,10 @@ actor LockManager {
     private let turns = RunTurns()
     /// The runs that take their locks once their start is approved.
     private var asked: [RunID: [PlanLock]] = [:]
+    /// The requests that wait for their turn, in their order, each with the time at which it last tried.
+    private var line: [(run: RunID, turns: Set<String>, triedAt: Instant)] = []
+    /// The time after which a request that has stopped trying loses its place.
+    private static let placeLifetime = Milliseconds.seconds(5)
 
     init(store: any Store, clock: any WallClock) {
         self.store = store
@@ -119,6 +123,7 @@ actor LockManager {
     func takeTurn(for binding: RunBinding) async throws -> String? {
         try await self.turns.takingTurn(in: Self.turn) {
             let (turns, locks) = (binding.turnLocks, binding.clusterLocks)
+            let ahead = await self.joinLine(binding.run, for: Set(turns.map(\.name)))
             for lock in turns {
                 if let holder = try await self.rival(for: lock, of: binding.run) {
                     return "run \(holder) of the same runbook is making its changes first"
@@ -131,11 +136,31 @@ actor LockManager {
                     return Conflict(lock: lock, holder: holder).text(after: .zero)
                 }
             }
+            if let ahead {
+                return "run \(ahead) of the same runbook makes its changes first"
+            }
             for lock in turns + locks {
                 try await self.store.set(StateKeys.holder(of: lock), to: binding.run.text)
             }
+            await self.leaveLine(binding.run)
             return nil
         }
+    }
+
+    /// Keeps a request's place, and returns a request before it that needs one of the same turns.
+    private func joinLine(_ run: RunID, for turns: Set<String>) -> RunID? {
+        let now = self.clock.now
+        self.line.removeAll { $0.run != run && $0.triedAt + Self.placeLifetime < now }
+        if let place = self.line.firstIndex(where: { $0.run == run }) {
+            self.line[place].triedAt = now
+        } else {
+            self.line.append((run, turns, now))
+        }
+        return self.line.prefix { $0.run != run }.first { !$0.turns.isDisjoint(with: turns) }?.run
+    }
+
+    private func leaveLine(_ run: RunID) {
+        self.line.removeAll { $0.run == run }
     }
 
     private func isRequest(_ run: RunID, like binding: RunBinding) async throws -> Bool {

@@ -5,14 +5,14 @@ import Monitoring
 import RunActions
 import RunCore
 package import RunPlan
-import RunStorage
+package import RunStorage
 package import RunVocabulary
 import Synchronization
 
 /// Lets the requests of one runbook make their changes one after another.
 ///
 /// A request pauses before its first change until it has its turn. It is cancelled there if another run has changed its
-/// nodes since it began, because what it has read and what its approver has seen may be outdated.
+/// nodes since it began, and its approval may not cover that, as ``RequestRecord`` decides.
 final class RequestTurn: LockWaiter {
     private let binding: RunBinding
     private let engine: Engine
@@ -94,9 +94,14 @@ extension Engine {
                 other.id != own.id && (other.outcome == nil || other.updatedAt > own.createdAt)
                     && (other.runbook == own.runbook || other.locks.contains(where: own.locks.contains))
             }
+            guard !runs.isEmpty else {
+                return nil
+            }
+            let record = RequestRecord(of: request, events: try await self.store.events(of: request.run))
             for other in runs {
                 let binding = try await self.store.binding(of: RunID(other.id))
-                let acts = binding.changes(in: try await self.store.events(of: binding.run)).map(\.act)
+                let events = try await self.store.events(of: binding.run)
+                let acts = binding.changes(in: events).map(\.act)
                 // An unfinished run with other locks may have made its changes before the request began.
                 guard binding.inventory.home == request.inventory.home, !acts.isEmpty,
                     other.outcome != nil || acts.contains(where: { $0.requestedAt.milliseconds > own.createdAt })
@@ -106,7 +111,9 @@ extension Engine {
                 let nodes = Set(acts.flatMap { $0.concernedNodes(in: binding.inventory) })
                 if other.runbook != own.runbook {
                     return "run \(other.id) of '\(other.runbook)' has made changes under the same lock in the meantime"
-                } else if request.mayChange(anyOf: nodes) {
+                } else if request.mayChange(anyOf: nodes),
+                    !record.staysApproved(after: RequestRecord(of: binding, events: events))
+                {
                     return "run \(other.id) has changed \(nodes.sorted().abbreviatedList) in the meantime"
                 }
             }
@@ -140,5 +147,15 @@ extension Engine {
     /// Records that an outdated request does not start again.
     package func abandonRestart(of run: RunID) async throws {
         try await self.store.set(StateKeys.restart(ofRun: run.text), to: nil)
+    }
+}
+
+extension Store {
+    /// Returns the run as which an outdated request has started again, and whether that start is still to come.
+    package func successor(ofRun run: String) async throws -> (run: String?, isExpected: Bool) {
+        // One write replaces the reason with the successor, so this order cannot miss both.
+        let reason = try await self.value(for: StateKeys.restart(ofRun: run))
+        let successor = try await self.value(for: StateKeys.successor(ofRun: run))
+        return (successor, successor == nil && reason?.isEmpty == false)
     }
 }

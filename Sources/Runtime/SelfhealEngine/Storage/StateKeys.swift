@@ -59,6 +59,11 @@ package enum StateKeys {
         StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(restart)", prefix: "restart"))
     }
 
+    /// The id of the run as which a request has started again; no host has this name, and the key is pruned with the run.
+    static func successor(ofRun run: String) -> StateKey<String> {
+        StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(successor)", prefix: "successor"))
+    }
+
     /// The diagnosis of a triggered run; no host has this name, and the key is pruned with the run.
     static func diagnosis(ofRun run: String) -> StateKey<Diagnosis> {
         StateKey(rebuildableJSON: self.shortened(StoreSetting.prefix(ofRun: run) + "(diagnosis)", prefix: "diagnosis"))

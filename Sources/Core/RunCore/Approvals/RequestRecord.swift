@@ -1,0 +1,85 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunActions
+package import RunPlan
+import RunVocabulary
+
+/// The times in a run's journal that decide whether an approval still covers a request after another run's changes.
+package struct RequestRecord: Sendable {
+    private let locks: Set<String>
+    private var startedAt: Instant?
+    private var endedAt: Instant?
+    /// The time of each person's first approval.
+    private var approvals: [PersonName: Instant] = [:]
+    /// The time of its first reading that no `ensure` repeats after a delay.
+    private var readAt: Instant?
+
+    package init(of binding: RunBinding, events: [RunEvent]) {
+        self.locks = Set(binding.locks.map(\.name))
+        self.startedAt = events.first?.moment
+        let used = binding.plan.readsOutsideGuards.steps
+        var machine = RunMachine(binding: binding)
+        var current: PlanState?
+        for event in events {
+            // A journal that contradicts its plan is reported when the run is driven.
+            for effect in (try? machine.handle(event)) ?? [] {
+                var isReading = false
+                switch effect {
+                case .note(.entered(_, _, let label)): current = label?.state
+                case .note(.voteCounted(_, let vote, _, _)) where vote.decision == .granted:
+                    self.approvals[vote.person] = self.approvals[vote.person] ?? event.moment
+                case .finish: self.endedAt = event.moment
+                case .act(let action): isReading = !action.effectClass.isMutating
+                case .observe, .probe: isReading = current?.keepsReading(forUseOf: used) ?? false
+                default: break
+                }
+                self.readAt = self.readAt ?? (isReading ? event.moment : nil)
+            }
+        }
+    }
+
+    /// Whether its approval holds although another run of its runbook has changed its nodes.
+    package func staysApproved(after other: Self) -> Bool {
+        if let read = self.readAt, other.endedAt.map({ read < $0 }) ?? true {
+            return false
+        }
+        let isApart = !self.locks.isEmpty && !other.locks.isEmpty && self.locks.isDisjoint(with: other.locks)
+        return isApart || self.wasMeantToFollow(other)
+    }
+
+    /// Whether it was approved second, and either requested second or put there by people who had both before them.
+    private func wasMeantToFollow(_ other: Self) -> Bool {
+        guard let vote = self.approvals.values.max(), let otherVote = other.approvals.values.max(), otherVote < vote,
+            let start = self.startedAt, let otherStart = other.startedAt
+        else {
+            return false
+        }
+        // A vote for an older request that comes after the newer one has ended may be for a forgotten question.
+        return otherStart < start
+            || other.endedAt.map { vote < $0 } ?? true
+                && self.approvals.allSatisfy { person, moment in other.approvals[person].map { $0 < moment } ?? false }
+    }
+}
+
+extension Plan {
+    fileprivate var readsOutsideGuards: StateReads {
+        var reads = StateReads()
+        for (id, state) in self.states where state.action.verb != "ensure" {
+            reads.join(StateReads(entryTo: state, id))
+            reads.join(StateReads(workOf: state, id))
+        }
+        return reads
+    }
+}
+
+extension PlanState {
+    /// Whether the run goes on to rely on what this step probes, without probing it again before a delayed change.
+    fileprivate func keepsReading(forUseOf steps: [String: StepParts]) -> Bool {
+        if case .probe = self.action {
+            return steps[self.step.text] != nil || steps[""] != nil
+        }
+        let isChange = self.action.acting?.effect.isMutating == true
+        return self.action.verb != "ensure" && (!isChange || self.when?.reads.isEmpty == false)
+    }
+}
