@@ -80,10 +80,10 @@ package struct EscalationPolicy: Hashable, Sendable {
             (self.runbook, self.severity, self.source, self.cluster) = (runbook, severity, source, cluster)
         }
 
-        package init(of binding: RunBinding) {
+        package init(of binding: RunBinding, _ severity: Severity = .critical) {
             self.init(
                 runbook: binding.plan.runbook,
-                severity: .critical,
+                severity: severity,
                 source: NoticeSource(of: binding),
                 cluster: binding.inventory.members == nil ? binding.inventory.clusterName : nil
             )

@@ -61,10 +61,13 @@ struct SlackAppChannel: Channel {
             if let root {
                 // A reply notifies only the thread's followers, unless it is also sent to the channel.
                 arguments.append(JSONMember("thread_ts", .string(root.timestamp)))
-                arguments.append(JSONMember("reply_broadcast", .bool(gate != nil || notice.severity == .critical)))
+                let isUrgent = notice.severity == .critical || notice.severity == .warning && notice.purpose == .failure
+                arguments.append(JSONMember("reply_broadcast", .bool(gate != nil || isUrgent)))
             }
             let answer = try await self.api.call("chat.postMessage", arguments, timeout: timeout)
-            if let channel = answer["channel"]?.stringValue, let timestamp = answer["ts"]?.stringValue {
+            // Nothing follows from good news, so the next run of the incident gets a message of its own.
+            let isFinal = notice.step == "report_to" && notice.severity == .info && notice.purpose != .failure
+            if !isFinal, let channel = answer["channel"]?.stringValue, let timestamp = answer["ts"]?.stringValue {
                 threads.add(
                     SlackThreads.Post(
                         recipient: recipient,

@@ -115,7 +115,7 @@ struct StatusText {
             return "Nodes of \(nodes.cluster): " + (["\(nodes.up) up"] + failed + unmonitored).joined(separator: ", ")
         }
         if self.report.waitingAlerts > 0 {
-            lines.append("Waiting alerts: \(self.report.waitingAlerts)")
+            lines.append("Alerts and jobs that wait to start: \(self.report.waitingAlerts)")
         }
         lines += self.report.freezes.map { freeze in
             "\(freeze.cluster.map { "Cluster \($0) is" } ?? "All clusters are") frozen, \(self.age(of: freeze.since)) ago, by "

@@ -206,7 +206,12 @@ extension MonitorMachine {
             let obstacle = start.obstacle()
             if let obstacle, let wait = obstacle.wait {
                 self.note(obstacle, toJobsFrom: waiting)
-                self.hold(waiting, wait, isExcused: start.namedNode(in: .underWork) != nil)
+                self.hold(
+                    waiting,
+                    wait,
+                    isExcused: start.namedNode(in: .underWork) != nil,
+                    isPlanned: obstacle.isPlanned
+                )
                 self.decide(
                     Decision(
                         runbook: name,
@@ -217,7 +222,7 @@ extension MonitorMachine {
                     by: obstacle
                 )
                 guard wait.isForSubject else {
-                    self.reportAlerts(behind: waiting, because: wait.reason)
+                    self.reportAlerts(behind: waiting, because: wait.reason, isPlanned: obstacle.isPlanned)
                     self.alertHoldUntil[name] = wait.time
                     return true
                 }
@@ -275,9 +280,8 @@ extension MonitorMachine {
         self.runbooks.firstIndex { $0.name == runbook } ?? 0
     }
 
-    private mutating func hold(_ waiting: AlertQueue.Waiting, _ wait: Rules.Wait, isExcused: Bool) {
-        let name = waiting.accepted.runbook
-        let (runbook, key) = (self.runbooks[self.position(of: name)], self.problem(of: waiting))
+    private mutating func hold(_ waiting: AlertQueue.Waiting, _ wait: Rules.Wait, isExcused: Bool, isPlanned: Bool) {
+        let key = self.problem(of: waiting)
         if self.isSilenced(key) || isExcused || self.isQuietJob(waiting, wait) {
             self.problems.obstruct(key, .delayed, wait.reason)
         } else if self.problems.wait(
@@ -286,13 +290,25 @@ extension MonitorMachine {
             isForRun: wait.end == .soon,
             hasKnownEnd: wait.time != nil
         ) {
-            let start = self.facts(ofStartFor: key, runbook, self.reason(waiting), namesNodes: false)
+            let start = self.facts(ofWaiting: waiting, for: key, isPlanned: isPlanned)
             self.problems.record(.startWaits(start, reason: wait.reason, isBrief: self.isBrief(wait)), of: key)
         }
     }
 
+    /// A webhook's job that waits for planned work is only information, as every schedule that waits is.
+    private func facts(
+        ofWaiting waiting: AlertQueue.Waiting,
+        for key: Problem.Key,
+        isPlanned: Bool
+    ) -> IncidentEvent.Start {
+        let runbook = self.runbooks[self.position(of: waiting.accepted.runbook)]
+        var start = self.facts(ofStartFor: key, runbook, self.reason(waiting), namesNodes: false)
+        start.isJob = start.isJob || waiting.trigger.isJob && isPlanned
+        return start
+    }
+
     /// Opens the problems of the alerts that are queued behind one whose wait has been reported.
-    private mutating func reportAlerts(behind first: AlertQueue.Waiting, because why: String) {
+    private mutating func reportAlerts(behind first: AlertQueue.Waiting, because why: String, isPlanned: Bool) {
         let name = first.accepted.runbook
         guard let head = self.problems.open[Problem.Key(of: first.accepted.alert, for: name)], head.isReported else {
             return
@@ -305,12 +321,7 @@ extension MonitorMachine {
             {
                 _ = self.problem(of: waiting)
                 self.problems.obstruct(key, .delayed, "it waits behind earlier alerts")
-                let start = self.facts(
-                    ofStartFor: key,
-                    self.runbooks[self.position(of: name)],
-                    self.reason(waiting),
-                    namesNodes: false
-                )
+                let start = self.facts(ofWaiting: waiting, for: key, isPlanned: isPlanned)
                 self.problems.record(.startWaits(start, reason: why, isBrief: true), of: key)
             }
         }

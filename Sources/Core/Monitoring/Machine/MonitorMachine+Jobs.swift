@@ -14,6 +14,7 @@ extension MonitorMachine {
         let reason: String
         /// `nil` while it only waits its turn.
         let blockedSince: Instant?
+        let isPlanned: Bool
     }
 
     /// Records a wait for a due time, and for those that are queued behind it.
@@ -26,7 +27,11 @@ extension MonitorMachine {
             wait.isForSubject ? [] : self.alerts.waiting(for: first.accepted.runbook, after: first.accepted.number)
         for job in [first] + behind where job.trigger.kind == .cron {
             let since = self.jobWaits[job.accepted.number]?.blockedSince ?? self.now
-            self.jobWaits[job.accepted.number] = JobWait(reason: wait.reason, blockedSince: isTurn ? nil : since)
+            self.jobWaits[job.accepted.number] = JobWait(
+                reason: wait.reason,
+                blockedSince: isTurn ? nil : since,
+                isPlanned: obstacle.isPlanned
+            )
         }
     }
 
@@ -74,7 +79,8 @@ extension MonitorMachine {
                     for: runbook,
                     count: 1,
                     text,
-                    isCovered: self.blockedSince(job) == nil
+                    isCovered: self.blockedSince(job) == nil,
+                    isPlanned: wait?.isPlanned == true
                 )
             }
         }
@@ -102,13 +108,21 @@ extension MonitorMachine {
                 for: missed.runbook,
                 count: missed.dropped,
                 missed.text,
-                isCovered: missed.isCovered
+                isCovered: missed.isCovered,
+                isPlanned: false
             )
         }
     }
 
     /// Opens the job's problem; it is only information if a later run covers the time, or an operator has silenced the job.
-    private mutating func reportDrop(of time: Alert, for name: String, count: Int, _ text: String, isCovered: Bool) {
+    private mutating func reportDrop(
+        of time: Alert,
+        for name: String,
+        count: Int,
+        _ text: String,
+        isCovered: Bool,
+        isPlanned: Bool
+    ) {
         guard let runbook = self.runbooks.first(where: { $0.name == name }), runbook.plan.autonomy != .observe else {
             return
         }
@@ -127,8 +141,18 @@ extension MonitorMachine {
             of: key,
             text,
             isCovered: isCovered || self.silence(of: name) != nil,
+            isPlanned: (isPlanned || self.freeze != nil) && runbook.plan.severity != .critical,
             digest: parameters.map { Work.digest(name, $0) }
         )
+    }
+
+    /// Whether a problem is that of a schedule, or of a webhook that requests work.
+    func isJob(_ problem: Problem) -> Bool {
+        guard problem.key.source == .webhook, let signal = problem.attempt?.signal else {
+            return problem.key.source == .schedule
+        }
+        let alert = Alert(kind: .webhook, name: signal.name, labels: signal.labels, isFiring: true, began: signal.began)
+        return self.runbooks.first { $0.name == problem.key.runbook }?.plan.isJob(for: alert) == true
     }
 
     /// Closes the problems of the schedules that are gone, unless a run has failed.

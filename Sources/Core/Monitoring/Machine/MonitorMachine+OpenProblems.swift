@@ -49,7 +49,7 @@ extension MonitorMachine {
                     severity: isCritical ? .critical : problem.severity,
                     harm: harms.max(),
                     isEscalated: self.problems.isEscalating(problem.incident),
-                    since: problem.since,
+                    since: problem.key.source == .run ? problem.endedRuns.last?.at ?? problem.since : problem.since,
                     summary: (outages.first { sightings[$0.key]?.harm == .crashLoop }?.summary
                         ?? self.currentSummary(of: problem))
                         + (outages.lazy.filter { $0.key.source == .node }.compactMap { sightings[$0.key]?.lostService }
@@ -181,6 +181,17 @@ extension MonitorMachine {
         if problem.key.source == .freeze || problem.key.source == .run && problem.obstacle == nil {
             return nil
         }
+        let isNewDelivery = problem.key.source == .webhook && problem.endedRuns.isEmpty && self.isJob(problem)
+        if isNewDelivery, working != nil || problem.obstacle == nil {
+            return nil
+        }
+        if isNewDelivery, let obstacle = problem.obstacle,
+            obstacle.kind == .delayed || obstacle.kind == .blocked && self.freeze != nil
+        {
+            // One that only waits its turn is not reported, and is no problem.
+            return problem.isReported || self.isSilenced(problem.key)
+                ? (.delayed, "it starts by itself after this wait: \(obstacle.text)") : nil
+        }
         if let run = working {
             let (state, detail) = self.progress(of: run, for: problem, among: active)
             // A schedule that runs on time is not a problem.
@@ -188,7 +199,7 @@ extension MonitorMachine {
                 ? problem.jobTrouble.map { (state, "\(detail); \($0)") } : (state, detail)
         }
         if let trouble = problem.jobTrouble, problem.obstacle?.kind != .refused {
-            let isHarmless = problem.endedRuns.isEmpty && problem.work.drops?.isLoss != true
+            let isHarmless = problem.endedRuns.isEmpty && problem.work.drops?.needsOperator != true
             return (isHarmless ? .delayed : .needsOperator, (left.text.map { "\($0); " } ?? "") + trouble)
         }
         if let history = problem.history {

@@ -29,7 +29,14 @@ extension EscalationRules {
         case .note(.voteCounted(let step, let vote, _, _)): .stop(step, vote.person)
         case .closeGate(let step): .stop(step, nil)
         case .finish(let outcome, _) where remarks.isFailure(outcome) && !remarks.concernsOnlyItsStarter:
-            .start(nil, self.pages(of: self.policies.filter { $0.covers(.failure, .init(of: binding)) }))
+            .start(
+                nil,
+                self.pages(
+                    of: self.policies.filter {
+                        $0.covers(.failure, .init(of: binding, remarks.severityOfFailure(of: binding)))
+                    }
+                )
+            )
         default: nil
         }
     }
@@ -44,9 +51,16 @@ extension EscalationRules {
 
     /// Returns the own addresses of a gate's approvers.
     func destinations(of gate: Gate, in binding: RunBinding) -> [Escalations.Destination] {
+        self.destinations(of: self.approvers(of: gate, in: binding).map(\.name))
+    }
+
+    func destinations(of people: [PersonName]) -> [Escalations.Destination] {
         var level = EscalationPolicy.Level(after: .zero)
         level.recipients = [.approvers]
-        return self.directory.destinations(of: level, approvers: self.approvers(of: gate, in: binding))
+        return self.directory.destinations(
+            of: level,
+            approvers: self.directory.contacts.filter { people.contains($0.name) }
+        )
     }
 
     /// Returns the pages of a gate; with `asksOthers`, the approvers whom no policy pages at once get their own.

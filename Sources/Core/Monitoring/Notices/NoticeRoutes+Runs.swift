@@ -93,6 +93,9 @@ extension NoticeRoutes {
         case .paused(_, let report, _):
             message.id = "\(id)-paused-\(moment.milliseconds)"
             let rows = run.add(message, to: watching.isEmpty ? plan.failureChannels : watching, &changes)
+            if report.hasLostReason, report.occasion == .began {
+                changes.added += self.rows(of: message, toApproversOf: run, besides: rows.map(\.channel))
+            }
             if message.isQuiet == true, !report.isHarmlessWait {
                 changes.added += self.reminders(of: rows, after: self.escalation.patience, key: run.pauseKey)
             }
@@ -131,6 +134,22 @@ extension NoticeRoutes {
         return []
     }
 
+    /// Returns the rows for the channels of a run's approval and for the people who granted it; they wake no one.
+    private func rows(of message: OutboxMessage, toApproversOf run: RunIncident, besides told: [String]) -> [OutboxRow]
+    {
+        let home = run.binding.inventory.home
+        let shared = run.remarks.approvalChannels.filter { !told.contains($0) }.map {
+            OutboxRow(message, to: $0, origin: .run, cluster: home)
+        }
+        let personal = self.escalation.destinations(of: run.remarks.grantedBy).map { destination in
+            var message = message
+            message.id += "-to-\(destination.name)"
+            let addresses = destination.address.map { [$0] } ?? []
+            return OutboxRow(message, to: destination.channel, origin: .run, cluster: home, recipients: addresses)
+        }
+        return (shared + personal).filter { !self.escalation.wakingChannels.contains($0.channel) }
+    }
+
     /// Returns the copies of a question's rows that wake its recipients if it stays unanswered.
     func reminders(of rows: [OutboxRow], after delay: Milliseconds, key: String? = nil) -> [OutboxRow] {
         rows.filter { self.escalation.wakingChannels.contains($0.channel) }.map { row in
@@ -153,7 +172,8 @@ extension NoticeRoutes {
     /// Returns the message of an event, with a link to the run's page or to its approval page.
     func message(_ event: IncidentEvent, of run: RunIncident, at moment: Instant) -> OutboxMessage {
         let (notice, binding) = (IncidentNotice(event), run.binding)
-        let headline = notice.severity == .info ? run.subject : notice.title ?? binding.headline ?? binding.plan.title
+        let isRoutine = notice.severity == .info && notice.purpose != .failure
+        let headline = isRoutine ? run.subject : notice.title ?? binding.headline ?? binding.plan.title
         var message = OutboxMessage(
             id: "\(binding.run)-failed",
             incident: binding.incidentKey,

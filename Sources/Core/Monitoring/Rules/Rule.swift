@@ -124,6 +124,8 @@ extension Rules {
             return "\(verb) (rule '\(self.name)'): \(self.reason)"
         }
 
+        /// Whether people have asked for its wait: by a freeze, a maintenance window or a hold.
+        var isPlanned: Bool { self.rule is Frozen || self.rule is Window || self.rule is Holds }
         var wait: Wait? { if case .wait(let wait) = self.answer { wait } else { nil } }
         var risks: [DataRisk.ID] { if case .ask(_, let risks) = self.answer { risks } else { [] } }
         package var isWait: Bool { self.wait != nil }

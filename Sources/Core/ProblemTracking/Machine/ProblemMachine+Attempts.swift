@@ -79,6 +79,7 @@ extension ProblemMachine {
         of key: Problem.Key,
         _ text: String,
         isCovered: Bool,
+        isPlanned: Bool,
         digest: String?
     ) {
         guard let problem = self.open[key] else {
@@ -86,22 +87,27 @@ extension ProblemMachine {
         }
         let earlier = problem.work.drops
         let isLoss = !isCovered || earlier?.isLoss == true
+        let areAllPlanned = (isPlanned || isCovered) && earlier?.needsOperator != true
         let recent = earlier.flatMap {
-            self.now < $0.reportedAt + Self.reminderInterval && $0.isLoss == isLoss ? $0.reportedAt : nil
+            self.now < $0.reportedAt + Self.reminderInterval && $0.isLoss == isLoss
+                && $0.needsOperator == (isLoss && !areAllPlanned) ? $0.reportedAt : nil
         }
         let drops = Work.Drops(
             count: count + (earlier?.count ?? 0),
             lastAt: self.now,
             last: String(text.prefix(500)),
             reportedAt: recent ?? self.now,
-            isLoss: isLoss
+            isLoss: isLoss,
+            isPlanned: isLoss && areAllPlanned ? true : nil
         )
         self.open[key]?.work.drops = drops
         self.open[key]?.work.digest = digest
         self.usedIncidents.insert(problem.incident)
         self.storing = .now
         if recent == nil {
-            var notice = IncidentNotice(.jobSkipped(job: problem.summary, reason: drops.text, isLoss: !isCovered))
+            let isWarning = !isCovered && problem.severity != .info
+            var notice = IncidentNotice(.jobSkipped(job: problem.summary, reason: drops.text, isLoss: isWarning))
+            notice.isQuiet = isPlanned
             (notice.runbook, notice.incident, notice.source) = (key.runbook, problem.incident, .job)
             notice.cluster = self.settings.isSpanning ? nil : self.settings.cluster
             // Each job has its own limit, so that none is lost behind the others.

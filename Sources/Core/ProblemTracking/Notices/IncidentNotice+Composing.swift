@@ -92,7 +92,8 @@ extension IncidentNotice {
             let situation = "\(run.name) did not start, and no action was taken: \(reason)"
             self.init(failureOf: run, Briefing(situation, request: run.request).text)
         case .authored(let notice): self.init(notice.severity, notice.message, .requested)
-        case .reported(let run, let notice) where run.remarks.isDenied && notice.severity != .info:
+        case .reported(let run, let notice)
+        where (run.remarks.isDenied || run.remarks.isExpired) && notice.severity != .info:
             self.init(
                 .info,
                 run.report(notice.message.replacing("Failed at ", with: "Stopped at ", maxReplacements: 1))
@@ -108,9 +109,14 @@ extension IncidentNotice {
             let text = run.remarks.addingErrors(to: notice.message)
             let hasCommand = run.isManual || text.contains("selfheal ")
             self.init(failureOf: run, run.report(text, command: hasCommand ? nil : run.binding.run.showCommand))
+            self.severity = run.remarks.hasDeclaredSeverity ? .critical : self.severity
             self.isQuiet = run.remarks.concernsOnlyItsStarter
         case .reported(let run, let notice):
-            self.init(notice.severity, run.report(notice.message))
+            let isFailure = run.remarks.hasDeclaredSeverity && !run.remarks.isSucceeding
+            self.init(
+                notice.severity,
+                run.report(isFailure ? run.remarks.addingErrors(to: notice.message) : notice.message)
+            )
             self.isQuiet = run.remarks.concernsOnlyItsStarter
         case .asked(let run, let gate):
             let request = Notice(asking: gate, of: run.binding)
@@ -137,9 +143,13 @@ extension IncidentNotice {
     }
 
     private init(failureOf run: RunIncident, _ text: String) {
-        self.init(.critical, text, .failure)
+        self.init(run.remarks.severityOfFailure(of: run.binding), text, .failure)
         guard !run.remarks.isSucceeding else {
             self.title = "\(run.binding.plan.runbook) has succeeded, and needs a follow-up"
+            return
+        }
+        guard self.severity == .critical else {
+            self.title = "\(run.binding.headline ?? run.binding.plan.runbook) has failed"
             return
         }
         let out = run.remarks.nodesOut.filter { !run.binding.isStandby($0) }.sorted()
@@ -156,6 +166,9 @@ extension IncidentNotice {
         let isNew = report.occasion == .began
         let parts = Briefing(
             "\(run.name) \(isNew ? "is paused" : "has been paused for \(span.rounded)"): \(report.text)",
+            action: report.hasLostReason && !run.remarks.grantedBy.isEmpty
+                ? "The approval by \(run.remarks.grantedBy.map(\.text).joined(separator: " and ")) does not cover this"
+                : nil,
             command: report.remedy(for: run.binding.run)
         )
         let isHarmless = report.stopped.isEmpty && report.pauses.allSatisfy(\.risks.isEmpty)

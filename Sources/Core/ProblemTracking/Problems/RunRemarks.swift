@@ -48,6 +48,14 @@ package struct RunRemarks: Hashable, Sendable {
     package private(set) var hasNotified = false
     /// The denial of its latest question, with the approver.
     private(set) var denial: String?
+    /// The latest approval of a request whose runbook is not critical, and whether its time has run out.
+    private var routineApproval: StepKey?
+    private var hasApprovalExpired = false
+    /// Whether its `finish` has a severity of its own.
+    private(set) var hasDeclaredSeverity = false
+    /// The channels of its latest approval, and the people who have granted that.
+    package private(set) var approvalChannels: [String] = []
+    package private(set) var grantedBy: [PersonName] = []
     /// The nodes that it has out of service.
     private(set) var nodesOut: Set<NodeName> = []
     /// The targets of its changes.
@@ -122,7 +130,8 @@ package struct RunRemarks: Hashable, Sendable {
             (self.lastPage, self.isFullyUndone) = (notice.message, notice.isFullyUndone)
             self.hasPaged = self.hasPaged || !notice.reportsEnding
         case .openGate(let gate):
-            (self.hasAsked, self.denial) = (true, nil)
+            (self.hasAsked, self.denial, self.hasApprovalExpired) = (true, nil, false)
+            self.approvalChannels = gate.kind == .approval ? gate.channels : self.approvalChannels
             let earlier = self.approvers.filter { $0.key != gate.step }.values.joined()
             self.asksOthers = !earlier.isEmpty && !gate.from.allSatisfy(earlier.contains)
             self.approvers = self.approvers.filter { $0.value != gate.from }.merging([gate.step: gate.from]) { $1 }
@@ -138,6 +147,7 @@ package struct RunRemarks: Hashable, Sendable {
     private mutating func add(_ note: RunNote) {
         let isExpected = self.errors.isExpectedTimeout(note)
         self.errors.add(note, afterChange: self.hasActed)
+        self.followApproval(note)
         switch note {
         case .summary(let summary):
             self.leftBehind = summary.leftovers.isEmpty ? self.leftBehind : summary.leftovers.text
@@ -148,6 +158,7 @@ package struct RunRemarks: Hashable, Sendable {
             self.isFinishing = self.isFinishing || step.list.isEmpty
             if step.list.isEmpty, case .finish(let outcome, _)? = label?.state.action {
                 self.isSucceeding = outcome == .succeeded
+                self.hasDeclaredSeverity = label?.state.severity != nil
             }
         case .entered(_, let verb, _):
             self.hasNotified = false
@@ -165,6 +176,32 @@ package struct RunRemarks: Hashable, Sendable {
             self.hasFailed = self.hasActed
         default: break
         }
+    }
+
+    private mutating func followApproval(_ note: RunNote) {
+        switch note {
+        case .entered(let step, "approve", let label?):
+            self.routineApproval = label.binding.isRequest && label.binding.plan.severity != .critical ? step : nil
+            self.grantedBy = []
+        case .voteCounted(_, let vote, _, _) where vote.decision == .granted && !self.grantedBy.contains(vote.person):
+            self.grantedBy.append(vote.person)
+        case .left(let step, let outcome, _) where step == self.routineApproval && self.hasAsked:
+            self.hasApprovalExpired = outcome == .refused || outcome == .timedOut
+        default: break
+        }
+    }
+
+    /// Whether it is a request that was not approved in time, and has neither changed anything nor paged by a step.
+    package var isExpired: Bool {
+        self.hasApprovalExpired && self.denial == nil && !self.hasActed && !self.hasPaged && self.stoppedCleanup == nil
+    }
+
+    /// Returns the severity of the run's failure, which a job may lower unless it leaves a node out of service.
+    package func severityOfFailure(of binding: RunBinding) -> Severity {
+        guard binding.isJob == true, self.nodesOut.isEmpty, !self.hasLeftDrain else {
+            return .critical
+        }
+        return binding.plan.severity == .info ? .info : binding.plan.failsAsWarning == true ? .warning : .critical
     }
 
     /// Adds the errors to the text about a failure, unless the text has them.
@@ -203,8 +240,11 @@ package struct RunRemarks: Hashable, Sendable {
         self.denial != nil && !self.hasFailed && self.stoppedCleanup == nil
     }
 
-    /// Whether a person has ended it early and it has left no harm: a denial, or a completed rollback on request.
+    /// Whether people have ended it early without harm: a denial, an expired request, or a completed rollback on request.
     package func isDismissed(_ outcome: RunOutcome?) -> Bool {
+        guard !self.isExpired else {
+            return outcome?.isEarly == true
+        }
         guard self.leftBehind == nil, self.stoppedCleanup == nil, !self.statuses.contains(where: \.isPartial) else {
             // A retry inherits the leftovers of the earlier run, whose problem stays open.
             return self.isDenied && !self.hasActed

@@ -84,6 +84,10 @@ package struct Work: Hashable, Sendable {
         let reportedAt: Instant
         /// Whether a warning was sent, because no later run covers one of them.
         package let isLoss: Bool
+        /// Whether a freeze, a window or a hold has caused every loss; `nil` means `false`.
+        var isPlanned: Bool?
+
+        package var needsOperator: Bool { self.isLoss && self.isPlanned != true }
 
         package var text: String { self.last + (self.count > 1 ? " (\(self.count) times in all)" : "") }
 
@@ -93,6 +97,7 @@ package struct Work: Hashable, Sendable {
             case last = "last"
             case reportedAt = "reported_at"
             case isLoss = "is_loss"
+            case isPlanned = "is_planned"
         }
     }
 

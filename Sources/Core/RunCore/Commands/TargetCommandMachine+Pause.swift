@@ -36,6 +36,20 @@ extension TargetCommandMachine {
         self.move(to: .paused(asking: act.digest), step, &context)
     }
 
+    /// Describes the step that a pause holds back, and a wipe of its runbook, for an operator who may let it go on.
+    func work(heldBackAt step: StepMachine, _ context: RunContext) -> String {
+        let state = step.planned.state
+        let own = "'\(state.words)'" + (self.target.map { " on \($0)" } ?? "")
+        guard state.action.acting?.effect != .wipes else {
+            return "\(own), which erases data"
+        }
+        let later = context.plan.states.drop { $0.id != step.planned.id }
+        return own
+            + (later.first { $0.state.action.acting?.effect == .wipes }.map {
+                ", and later '\($0.state.words)', which erases data"
+            } ?? "")
+    }
+
     mutating func continueAfterPause(_ step: StepMachine, _ context: inout RunContext) {
         self.firstAt = self.firstAt.map { context.excludingPause(from: $0) }
         guard case .paused(let digest) = self.phase else {

@@ -348,7 +348,8 @@ struct TargetCommandMachine: Hashable, Sendable {
         act.acceptsEarlierDrains =
             context.acceptsEarlierDrains
             || !removed.isEmpty && removed.allSatisfy { !context.certainAbsences(of: $0).isEmpty }
-        if case let question?? = context.consult({ $0.question(before: &act, of: step, &$1) }) {
+        if case var question?? = context.consult({ $0.question(before: &act, of: step, &$1) }) {
+            question.next = self.work(heldBackAt: step, context)
             context.add(question)
             return self.move(to: .paused(asking: nil), step, &context)
         }
@@ -459,6 +460,7 @@ struct TargetCommandMachine: Hashable, Sendable {
             }
             var pause = Pause(report.deferredBy ?? .freeze, reason: reason)
             pause.risks = report.risks
+            pause.next = pause.cause == .changed ? self.work(heldBackAt: step, context) : nil
             pause.expiresAt = report.isHeldByRun ? context.endOfJobWait : nil
             context.add(pause)
             self.move(to: .paused(asking: nil), step, &context)

@@ -57,6 +57,10 @@ package struct StepLabel: Hashable, Sendable {
         return (self.state.title ?? owner?.title).map { "\(plan[region].role == .undo ? "Undo" : "Cleanup"): \($0)" }
     }
 
+    package var binding: RunBinding {
+        self.pinned.binding
+    }
+
     /// The kind of list that the step is in.
     package var role: RegionRole {
         self.pinned.binding.plan[self.planned.id.region].role

@@ -17,6 +17,8 @@ package struct Pause: Hashable, Sendable {
     package var risks: [DataRisk.ID] = []
     /// Whether the question is about the path that a retry takes, so that no answer sends a command.
     var isAboutPath = false
+    /// The work with which the run would go on although its reason has changed.
+    var next: String?
     /// The time at which the question is withdrawn without an answer, or a job stops waiting.
     var expiresAt: Instant?
 
@@ -132,6 +134,11 @@ package struct PauseReport: Hashable, Sendable {
         self.pauses.allSatisfy { $0.cause.isRoutine || $0.cause == .hold && $0.expiresAt != nil }
     }
 
+    /// Whether something that the run had checked no longer holds.
+    package var hasLostReason: Bool {
+        self.pauses.contains { $0.cause == .changed }
+    }
+
     /// Whether the run asks about commands that may all be skipped.
     package var offersSkip: Bool {
         let questions = self.pauses.filter(\.isAboutOneCommand)
@@ -171,7 +178,8 @@ package struct PauseReport: Hashable, Sendable {
                 + "To stop: selfheal cancel \(run)"
         }
         guard !self.pauses.contains(where: { $0.cause == .changed || $0.cause == .unconfirmed }) else {
-            return "Check that, and then go on with: selfheal resume \(run). To stop: selfheal cancel \(run)"
+            let next = self.pauses.compactMap(\.next).first.map { " with \($0)" } ?? ""
+            return "To stop: selfheal cancel \(run). To go on anyway\(next): selfheal resume \(run)"
         }
         guard self.pauses.contains(where: { $0.cause == .question || $0.cause == .drain }) else {
             return "To continue: selfheal resume \(run)"

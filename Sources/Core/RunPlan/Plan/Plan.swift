@@ -62,6 +62,8 @@ package struct Plan: Hashable, Sendable, Codable {
     package var reportTo: [String]?
     /// `true` if a run leaves out the nodes that are held when it starts; otherwise `nil`.
     package var skipsHeld: Bool?
+    /// `true` if it is a job whose author has written `severity: warning`, which is also the default; otherwise `nil`.
+    package var failsAsWarning: Bool?
 
     package init(runbook: String, title: String, severity: Severity, source: String, regions: [PlanRegion]) {
         self.runbook = runbook
@@ -139,6 +141,7 @@ package struct Plan: Hashable, Sendable, Codable {
         case finally = "finally"
         case reportTo = "reportTo"
         case skipsHeld = "skipsHeld"
+        case failsAsWarning = "failsAsWarning"
     }
 }
 

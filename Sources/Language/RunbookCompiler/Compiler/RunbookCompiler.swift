@@ -157,6 +157,8 @@ package struct RunbookCompiler {
         plan.reportTo = channels.isEmpty ? nil : channels
         plan.isForMassFailure = syntax.isForMassFailure
         plan.skipsHeld = syntax.skipsHeld ? true : nil
+        let isJob = syntax.alerts.contains { $0.kind == .cron || $0.isJob }
+        plan.failsAsWarning = isJob && syntax.severity?.value == .warning ? true : nil
         plan.fresh = syntax.fresh?.value ?? plan.fresh
         plan.deadline = syntax.deadline?.value
         plan.parameters = syntax.parameters.compactMap { self.parameter($0) }

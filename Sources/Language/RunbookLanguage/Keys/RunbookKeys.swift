@@ -27,7 +27,11 @@ extension KeyTable {
         ),
         Key("title", .text, "A one-line summary."),
         Key("description", .text, "Prose for operators, of at most 8192 bytes, with paragraphs and Markdown links."),
-        Key("severity", .word(of: Severity.self), "The severity of the failure that the runbook repairs."),
+        Key(
+            "severity",
+            .word(of: Severity.self),
+            "The severity of the failure that the runbook repairs, or of a job's own failure."
+        ),
         Key("owner", .text, "The person or team that maintains the runbook."),
         Key(
             "parameters",

@@ -34,6 +34,7 @@ extension Rules {
                     && start.cause.concerns(subject: start.runs[$0].subject)
             }
             .filter { $0.hasActed || ![.notNeeded, .cancelled].contains($0.outcome) && !$0.remarks.isDenied }
+            .filter { !$0.remarks.isExpired }
             // Jobs are meant to repeat.
             .filter { !isJob || ![.succeeded, .notNeeded].contains($0.outcome) }
             let answer: Answer =
