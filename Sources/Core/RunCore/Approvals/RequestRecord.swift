@@ -8,6 +8,8 @@ import RunVocabulary
 /// The times in a run's journal that decide whether an approval still covers a request after another run's changes.
 package struct RequestRecord: Sendable {
     private let locks: Set<String>
+    /// Whether it repeats an older request, so that its start does not show when it was requested.
+    private let isRestart: Bool
     private var startedAt: Instant?
     private var endedAt: Instant?
     /// The time of each person's first approval.
@@ -17,6 +19,7 @@ package struct RequestRecord: Sendable {
 
     package init(of binding: RunBinding, events: [RunEvent]) {
         self.locks = Set(binding.locks.map(\.name))
+        self.isRestart = binding.restart != nil
         self.startedAt = events.first?.moment
         let used = binding.plan.readsOutsideGuards.steps
         var machine = RunMachine(binding: binding)
@@ -56,7 +59,7 @@ package struct RequestRecord: Sendable {
             return false
         }
         // A vote for an older request that comes after the newer one has ended may be for a forgotten question.
-        return otherStart < start
+        return otherStart < start && !self.isRestart
             || other.endedAt.map { vote < $0 } ?? true
                 && self.approvals.allSatisfy { person, moment in other.approvals[person].map { $0 < moment } ?? false }
     }
