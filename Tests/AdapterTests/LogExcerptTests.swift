@@ -56,6 +56,15 @@ import Testing
         #expect(LogExcerpt.text(of: "1 ERROR password=abc\n2 ERROR password=abc") == "2 ERROR password=***")
     }
 
+    @Test func `remarks on a unit's file are no cause, and neither is the log before a requested stop`() {
+        let remark = "/etc/systemd/system/app.service:4: Special user nobody configured, this is not safe!\n"
+        let log = "Started app.service.\nlistening\n" + remark + remark
+        let (stop, end) = ("Stopping app.service...\n", "app.service: Deactivated successfully.\n")
+        #expect(LogExcerpt.text(of: log + end) == "listening" && !LogExcerpt.showsPlainStop(log + end))
+        #expect(LogExcerpt.showsPlainStop(log + stop + end + "Stopped app.service.\n"))
+        #expect(!LogExcerpt.showsPlainStop(log + "ERROR corrupt file\n" + stop + end))
+    }
+
     @Test func `only a lack of memory explains a kill`() {
         #expect(LogExcerpt.causeOfKill(in: "java.io.IOException: Connection to 2 failed") == nil)
         #expect(LogExcerpt.causeOfKill(in: "java.lang.OutOfMemoryError\nINFO") == "java.lang.OutOfMemoryError")

@@ -88,6 +88,34 @@ import WatchSettings
         }
     }
 
+    @Test(arguments: ["", "report_to: [pager]", "report_to: [chat]"], ["changes", "reads"])
+    func `a repair that has changed something leaves one record in chat`(report: String, effect: String) throws {
+        let plan = try PlanFixture.plan(
+            "runbook: heal\n\(report)\nsteps: [{ run: { local: true, command: [heal], effect: \(effect) } }]"
+        )
+        let inventory = MonitorFixture.inventory(nodes: 1)
+        var binding = RunBinding(run: "run-1", plan: plan, parameters: [:], inventory: inventory, requestedBy: "serve")
+        binding.incident = "problem-1"
+        var rules = EscalationRules(policies: [])
+        rules.wakingChannels = ["pager", "sms"]
+        let routes = NoticeRoutes(title: "", channels: ["chat", "sms"], escalation: rules)
+        var (machine, incident, changes) = (RunMachine(binding: binding), RunIncident(binding), OutboxChanges())
+        let now = Instant(milliseconds: 0)
+        var events: [RunEvent] = [.started(at: now)]
+        while !events.isEmpty {
+            let event = events.removeFirst()
+            let effects = try machine.handle(event)
+            routes.add(event, causing: effects, of: &incident, daemon: NoticeRoutes.Driver(), to: &changes)
+            for case .act(let action) in effects {
+                events += [
+                    .began(action.effect, at: now), .ended(action.effect, CommandReport(.exited(status: 0)), at: now),
+                ]
+            }
+        }
+        let channels = changes.added.filter { !$0.message.kind.isFollowUp }.map(\.channel).filter { $0 != "pager" }
+        #expect(channels == (effect == "changes" || report.contains("chat") ? ["chat"] : []))
+    }
+
     @Test func `a question pages when it stays unanswered, and at once if nothing else would show it`() throws {
         #expect(try Drill().pages == ["sms 60", "pager 60"])
         #expect(try Drill(channels: "sms").pages == ["sms 0", "pager 0"])

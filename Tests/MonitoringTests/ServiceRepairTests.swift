@@ -185,6 +185,48 @@ import WatchSettings
         #expect(site.fixture.notified.contains { $0.contains("3 of 3 nodes are hung") })
     }
 
+    @Test(arguments: [(3, true), (3, false), (4, true)])
+    func `a mass hang pages once as lost service, and advises no restart`(nodes: Int, isHostUp: Bool) throws {
+        var site = try Self.site(nodes: nodes)
+        site.hang("web1", "web2", "web3")
+        if !isHostUp { site.silence("web3", isHostUp: false) }
+        site.wait(.seconds(90))
+        let harm = nodes == 3 ? "the role web has no serving node" : "most nodes do not answer"
+        #expect(site.fixture.notices.map(\.title) == ["\(harm): web1, web2, web3 are not serving"])
+        #expect(site.fixture.notices.map(\.severity) == [.critical])
+        #expect(site.needsOperator && site.fixture.machine.openProblems.allSatisfy { $0.repair == nil })
+        site.wait(.minutes(30))
+        #expect(site.fixture.notified.count == 1, "\(site.fixture.notified)")
+        #expect(!site.fixture.notified.contains { $0.contains("selfheal run") || $0.contains("own network") })
+    }
+
+    @Test(arguments: ["", "04:02:44 ERROR an old fault | "])
+    func `the question after a second crash quotes the line that both crashes have logged`(old: String) throws {
+        var site = try Self.site()
+        for number in 1...2 {
+            site.fail("web1")
+            site.fixture.services["web1"]?["cause"] = .string(
+                "the service 'app' crashed (exit status 1); its log ends: \(old)listening | cannot parse order 991"
+            )
+            site.wait(.seconds(40))
+            if number == 1 { site.repair(1, "web1") }
+        }
+        #expect(site.starts == ["web1", "web1?"])
+        #expect(site.question.contains("its log ends: listening | cannot parse order 991"), "\(site.question)")
+    }
+
+    @Test func `the page after a denial quotes it once`() throws {
+        var site = try Self.site()
+        site.fail("web1", as: .stopped)
+        site.wait(.seconds(40))
+        site.cancel(1, isDenied: true)
+        site.wait(.minutes(15))
+        #expect(
+            site.fixture.notified.map { $0.ranges(of: "ended as cancelled").count } == [1],
+            "\(site.fixture.notified)"
+        )
+    }
+
     @Test func `a question is asked again if the service is stopped meanwhile`() throws {
         var site = try Self.site(isAllowed: false)
         site.hang("web1")

@@ -13,4 +13,12 @@ import Testing
         let text = StartQuestion(runbook: "r", situation: "Not serving: k1", cause: cause, objection: nil).text
         #expect(text.contains(expected), "\(text)")
     }
+
+    @Test func `a log is shortened by whole lines, of which the routine ones go first`() {
+        let error = "FATAL cannot open the file orders.db for writing: No space left on device"
+        let log = "ERROR a client has gone away before its reply | \(error) | 12:00 INFO closing | 12:00 INFO closed"
+        let cause = "Cause on k1: the service 'k' crashed (exit status 1); its log ends: \(log)"
+        let question = StartQuestion(runbook: "r", situation: "Not serving: k1", cause: cause, objection: "it is late")
+        #expect(question.text.contains("Cause on k1: its log ends: \(error)."), "\(question.text)")
+    }
 }

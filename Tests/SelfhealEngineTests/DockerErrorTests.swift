@@ -36,4 +36,15 @@ import Testing
         #expect(ServiceCommands.isDeniedByDocker(denied))
         #expect(!ServiceCommands.isDeniedByDocker(Self.missing))
     }
+
+    @Test func `a long line of the log displaces the state, and a cut is marked`() {
+        let state = "the service is not running (a command of its unit failed), and no stop request was seen"
+        let error = "[emerg] cannot load certificate \(String(repeating: "x", count: 100)): No such file or directory"
+        #expect(ServiceCommands.errorLine(state, log: "bad port") == "\(state); its log says: bad port")
+        #expect(
+            ServiceCommands.errorLine(state, log: "2027/01/05 04:03:17 \(error)") == "the service's log says: \(error)"
+        )
+        let cut = ServiceCommands.errorLine(state, log: error + error)
+        #expect(cut.count == 200 && cut.hasSuffix("…"))
+    }
 }

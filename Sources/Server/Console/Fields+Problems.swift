@@ -132,6 +132,7 @@ extension Fields {
             return row
         }
         let attempted = Set(card.problems.filter { $0.runbook != nil }.flatMap(\.nodes))
+        let areSeveral = page == nil && card.nodes.count > 1
         var seen = Set(card.runs.map(\.run))
         for problem in problems {
             if let run = problem.run, problem.ending != nil || seen.contains(run) {
@@ -140,7 +141,7 @@ extension Fields {
                     problem.ending?.isDismissed == true
                     && problems.contains { $0.source == "run" && $0.runbook == problem.runbook && $0.run != run }
                 if seen.insert(run).inserted, !isOvertaken {
-                    rows.append(self.row(ofEnded: problem, closing: owners[run] ?? problem, for: principal))
+                    rows.append(self.row(ofEnded: problem, closing: owners[run] ?? problem, areSeveral, for: principal))
                 }
             } else if problem.source == "run", problem.leftDrained != nil {
                 // The row of its drain has the button.
@@ -151,7 +152,7 @@ extension Fields {
             } else if problem.runbook != nil || problem.nodes.isEmpty || !attempted.isSuperset(of: problem.nodes),
                 seen.insert(problem.acceptsClosing == true ? problem.id : problem.detail).inserted
             {
-                rows.append(self.row(ofUnattended: problem, for: principal))
+                rows.append(self.row(ofUnattended: problem, areSeveral, for: principal))
             }
         }
         return rows
@@ -174,7 +175,12 @@ extension Fields {
     }
 
     /// Describes the last run of a problem; `closing` is the problem of the same run that an operator may close.
-    private static func row(ofEnded problem: ProblemEntry, closing: ProblemEntry, for principal: Principal) -> Row {
+    private static func row(
+        ofEnded problem: ProblemEntry,
+        closing: ProblemEntry,
+        _ isOneOfSeveral: Bool,
+        for principal: Principal
+    ) -> Row {
         guard let run = problem.run, let ending = problem.ending else {
             return Row()
         }
@@ -193,13 +199,14 @@ extension Fields {
         let start =
             ending.isRetryable
             ? self.starting("Retry…", "runs/\(run)/retry", problem, for: principal)
-            : self.repair(problem, for: principal)
+            : self.repair(problem, isOneOfSeveral: isOneOfSeveral, for: principal)
         let open = self.link("Open the run", "runs/\(run)")
         row.actions = [start, open, self.closing(closing, for: principal)].compactMap { $0 }
         return row
     }
 
-    private static func row(ofUnattended problem: ProblemEntry, for principal: Principal) -> Row {
+    private static func row(ofUnattended problem: ProblemEntry, _ isOneOfSeveral: Bool, for principal: Principal) -> Row
+    {
         var row = Row()
         if let title = problem.title, ["trigger", "alert", "webhook"].contains(problem.source) {
             row.subject = (title, problem.state == "pending" ? "is about to start" : "has not started")
@@ -210,7 +217,8 @@ extension Fields {
         }
         let open = problem.run.map { self.link("Open the run", "runs/\($0)") }
         let runbook = problem.runbookAddress.map { self.link("Open the runbook", $0) }
-        row.actions = [self.repair(problem, for: principal) ?? open ?? runbook, self.closing(problem, for: principal)]
+        let repair = self.repair(problem, isOneOfSeveral: isOneOfSeveral, for: principal)
+        row.actions = [repair ?? open ?? runbook, self.closing(problem, for: principal)]
             .compactMap { $0 }
         return row
     }
@@ -241,13 +249,14 @@ extension Fields {
 
     // MARK: Actions
 
-    private static func repair(_ problem: ProblemEntry, for principal: Principal) -> Fields? {
+    private static func repair(_ problem: ProblemEntry, isOneOfSeveral: Bool, for principal: Principal) -> Fields? {
         guard let values = problem.repair, let address = problem.runbookAddress else {
             return nil
         }
         let items = values.sorted { $0.key < $1.key }.map { "with.\($0.key.percentEncoded)=\($0.value.percentEncoded)" }
         let query = items.isEmpty ? "" : (problem.cluster == nil ? "?" : "&") + items.joined(separator: "&")
-        return self.starting("Start the repair…", address + query, problem, for: principal)
+        let label = isOneOfSeveral && problem.nodes.count == 1 ? "Repair \(problem.nodes[0])…" : "Start the repair…"
+        return self.starting(label, address + query, problem, for: principal)
     }
 
     private static func starting(

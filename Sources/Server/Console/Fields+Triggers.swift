@@ -27,13 +27,14 @@ extension Fields {
             let causes = entry.causes.map { cause -> Fields in
                 ["words": cause.words.printable, "expression": cause.expression?.printableLines]
             }
+            let response = entry.startsOnEvidence ? "runs if that is safe, or asks" : self.responses[entry.autonomy]
             // The reason for a start describes the past, and that of a quiet trigger needs no attention.
             let isFolded = ["quiet", "scheduled", "running", "started"].contains(state.name)
             return [
                 "id": "\(entry.cluster ?? "")/\(entry.runbook)".percentEncoded, "title": entry.title.printable,
                 "address": "runbooks/\(entry.runbook.percentEncoded)"
                     + (entry.cluster.map { "?cluster=\($0.percentEncoded)" } ?? ""),
-                "cluster": entry.cluster, "response": self.responses[entry.autonomy], "state": badge,
+                "cluster": entry.cluster, "response": response, "state": badge,
                 "causes": causes, "reason": Fields.sentence(entry.reason), "outlook": Fields.sentence(entry.outlook),
                 "decidedAt": entry.decidedAt.map { Fields.time($0) }, "nextAt": entry.nextAt.map { Fields.time($0) },
                 "run": entry.runs.last, "isFolded": isFolded,

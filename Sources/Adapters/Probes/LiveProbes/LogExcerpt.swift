@@ -12,7 +12,10 @@ enum LogExcerpt {
     private static let lastLines = 2
     /// In Unicode scalars, because one character can have any number of them.
     private static let lineLength = 240
-    private static let errorWords = ["ERROR", "FATAL", "Exception", "Error:", "[emerg]"]
+    private static let errorWords = [
+        "ERROR", "FATAL", "CRITICAL", "PANIC", "Exception", "Error:", "[emerg]", "fatal:", "fatal error:", "panic:",
+        "panicked at",
+    ]
     private static let jobWords = ["Starting ", "Started ", "Stopping ", "Stopped ", "Failed to start "]
 
     /// Returns the last errors and the very end as one line, without stack frames and control characters.
@@ -46,12 +49,20 @@ enum LogExcerpt {
         self.lines(of: log).contains { !self.isOfSystemd($0) }
     }
 
+    /// Returns whether systemd was asked to stop the last process, which logged no error, so that the log explains nothing.
+    static func showsPlainStop(_ log: String) -> Bool {
+        let job = log.split(whereSeparator: \.isNewline).last {
+            self.jobWords.contains(where: $0.hasPrefix) && $0.hasSuffix(".")
+        }
+        return job?.hasPrefix("Stop") == true && !self.lines(of: log).contains(where: self.isError)
+    }
+
     /// Returns the lines of the last process, without stack frames, and without systemd's own unless there are no others.
     private static func lines(of log: String) -> [Substring] {
         let all = log.split(whereSeparator: \.isNewline).filter { line in
             let words = line.drop(while: \.isWhitespace)
             let isFrame = line.first?.isWhitespace == true && (words.hasPrefix("at ") || words.hasPrefix("... "))
-            return !words.isEmpty && !isFrame
+            return !words.isEmpty && !isFrame && !self.isAboutUnitFile(line)
         }
         guard let last = all.lastIndex(where: { !self.isOfSystemd($0) }) else {
             return all
@@ -74,6 +85,13 @@ enum LogExcerpt {
         let words = line.split(separator: " ", maxSplits: 4)
         return words[0].hasSuffix(".service:") && !line.contains("Failed to ") && !line.contains("Failed at step")
             || self.jobWords.contains { line.hasPrefix($0) } && line.hasSuffix(".")
+    }
+
+    /// Whether it is a remark on a line of the unit's file, which systemd repeats whenever it reads that file.
+    private static func isAboutUnitFile(_ line: Substring) -> Bool {
+        let place = line.prefix { $0 != " " }
+        return place.hasPrefix("/") && place.contains("/systemd/") && place.hasSuffix(":")
+            && place.dropLast().last?.isNumber == true
     }
 
     private static func isError(_ line: Substring) -> Bool {

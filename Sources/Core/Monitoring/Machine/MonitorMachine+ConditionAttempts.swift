@@ -206,7 +206,8 @@ extension MonitorMachine {
                 last,
                 runbook: runbook.name,
                 state: state,
-                troubles: self.troubles(of: runbook),
+                troubles: self.troubles(of: runbook)
+                    + (self.survey.plannedWork(behindLossOf: problem.nodes).map { "\($0). " } ?? ""),
                 cause: self.cause(of: problem)
             )
             self.problems.record(event, of: problem.key)

@@ -92,7 +92,8 @@ extension MonitorMachine {
         }
         let isStartBlocked = problem.obstacle.map { ![.unfixed, .doubt, .task].contains($0.kind) } == true
         status.ending = isStartBlocked ? nil : problem.endedRuns.last
-        if let plan, isOutage, problem.obstacle != nil || problem.endedRuns.last?.outcome.isEarly == true {
+        let isMassHang = self.nodes.massHang != nil && !self.hasDownNode(problem)
+        if let plan, isOutage, !isMassHang, problem.obstacle != nil || problem.endedRuns.last?.outcome.isEarly == true {
             let node = problem.nodes.count == 1 ? self.inventory[problem.nodes[0]] : nil
             status.repair = node.flatMap { node in plan.parameter(taking: node).map { [$0: node.name.text] } } ?? [:]
         }

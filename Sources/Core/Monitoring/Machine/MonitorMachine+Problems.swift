@@ -129,13 +129,11 @@ extension MonitorMachine {
     /// Describes the present doubt about our own connectivity.
     var connectivityText: String {
         let (unseen, all) = self.nodes.reachability
-        let hung = self.nodes.all(.hung).sorted()
         let situation =
-            hung.count >= unseen
-            ? "hung (\(hung.abbreviatedList)). A service that they share"
-            : "unreachable. Selfheal's own network connection"
+            self.nodes.massHang.map { "\($0). A service that they share" }
+            ?? "\(unseen) of \(all) nodes are unreachable. Selfheal's own network connection"
         let failover = self.spanningAttempts.filter { self.inventory[$0.key] != nil }.values.min()
-        return "\(unseen) of \(all) nodes are \(situation) may be the cause, so "
+        return "\(situation) may be the cause, so "
             + (self.label == nil
                 ? "no run starts until more nodes respond."
                 : "no run of this cluster alone starts until more nodes respond. "
@@ -143,6 +141,8 @@ extension MonitorMachine {
     }
 
     /// Pages if our own connectivity stays suspect for `report_after`; the guard rails do not wait for that.
+    ///
+    /// A mass hang is the outage of its nodes, and pages as that.
     mutating func observeConnectivity() {
         let (unseen, all) = self.nodes.reachability
         let isSuspect = Rules.Connectivity.isSuspect((unseen, all))
@@ -157,7 +157,9 @@ extension MonitorMachine {
         }
         let name = self.ownName(Self.connectivity)
         let isOpen = self.problems.open[Problem.Key(.daemon, name)] != nil
-        if let since = self.suspectSince, since + self.settings.reportAfter <= self.now, !isOpen {
+        if let since = self.suspectSince, since + self.settings.reportAfter <= self.now, !isOpen,
+            self.nodes.massHang == nil
+        {
             let message = "\(self.connectivityText) For details: selfheal status"
             self.problems.raise(name, .critical, message, explainsOutages: true)
         } else if !isSuspect, isOpen, self.hasProbedAllNodes {

@@ -87,7 +87,7 @@ extension MonitorMachine {
             && self.problems.keys(of: .trigger).contains {
                 $0.runbook == key.runbook && $0.subject.isEmpty && self.problems.open[$0]?.work.runs.isEmpty == false
             }
-        guard !wait.isForAnswer, !isUnderWay, !self.isSilenced(key), !self.isExcused(key, of: runbook) else {
+        guard !wait.isAnnounced, !isUnderWay, !self.isSilenced(key), !self.isExcused(key, of: runbook) else {
             return self.problems.obstruct(key, .delayed, wait.reason)
         }
         guard self.problems.wait(key, because: wait.reason, isForRun: wait.end == .soon, hasKnownEnd: wait.time != nil),

@@ -5,12 +5,15 @@ import ProblemTracking
 import RunCore
 package import RunPlan
 package import RunVocabulary
+import WatchSettings
 
 /// The triggers of one watched runbook, and their current state.
 package struct TriggerStatus: Hashable, Sendable {
     package let runbook: String
     package let title: String
     package let autonomy: String
+    /// Whether it starts without an approval if its evidence is complete, and asks otherwise.
+    package let startsOnEvidence: Bool
     package let triggers: [TriggerWords]
     /// The latest decision, or `nil` before the first probe results.
     package let decision: Decision?
@@ -32,10 +35,14 @@ extension MonitorMachine {
         let attempted = Set(self.problems.attempting.compactMap(\.key.runbook))
         return self.runbooks.map { runbook in
             let needsApproval = runbook.plan.autonomy == .automatic && runbook.objection != nil
+            let chosen = self.settings.chosenAutonomy(of: runbook.name, in: self.inventory.clusterName)
+            let isTrusted = self.settings.repairsUnattended && chosen != .approve && runbook.plan.autonomy == .approve
             return TriggerStatus(
                 runbook: runbook.name,
                 title: runbook.plan.title,
                 autonomy: needsApproval ? Autonomy.approve.rawValue : runbook.plan.autonomy.rawValue,
+                startsOnEvidence: (isTrusted || runbook.plan.autonomy == .automatic) && !needsApproval
+                    && (runbook.isServiceRepair || runbook.plan.triggers.contains { $0.objection != nil }),
                 triggers: runbook.plan.triggerWords,
                 decision: self.decision(on: runbook.name),
                 isSilenced: self.silence(of: runbook.name) != nil,

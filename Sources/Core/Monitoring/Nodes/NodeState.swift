@@ -73,6 +73,8 @@ struct NodeState: Hashable, Sendable {
         case notOffered
     }
 
+    private static let causeLength = 500
+
     private(set) var stored: Stored
     /// It is not stored, because a new daemon must probe before it acts.
     private(set) var health = HealthModel()
@@ -135,14 +137,10 @@ struct NodeState: Hashable, Sendable {
     /// The reason that its service is not running, without the log lines of the process that failed before it last served.
     var serviceCause: String? {
         guard case .string(let cause)? = self.service["cause"], !cause.isEmpty else { return nil }
-        guard let earlier = self.earlierCause, let lead = cause.firstRange(of: "; its log ends: ") else {
-            return String(cause.prefix(500))
-        }
-        let lines = cause[lead.upperBound...].split(separator: " | ").filter { !earlier.contains($0) }
-        let text =
-            lines.isEmpty
-            ? "\(cause[..<lead.lowerBound])" : "\(cause[..<lead.upperBound])\(lines.joined(separator: " | "))"
-        return String(text.prefix(500))
+        var parts = ServiceCause(cause)
+        parts.removeLines(of: ServiceCause(self.earlierCause ?? ""))
+        parts.shorten { $0.text.count <= Self.causeLength }
+        return parts.text.count > Self.causeLength ? parts.text.prefix(Self.causeLength) + "…" : parts.text
     }
 
     var hasBlindMonitor: Bool {

@@ -107,9 +107,20 @@ struct NodeStates: Hashable, Sendable {
         guard Rules.Connectivity.isSuspect((unseen, all)) else {
             return nil
         }
-        return self.all(.hung).count >= unseen
-            ? "\(unseen) of \(all) nodes are hung; a service that they share may be the cause"
-            : "\(unseen) of \(all) nodes are unreachable; Selfheal's own network connection may be the cause"
+        return self.massHang.map { "\($0); a service that they share may be the cause" }
+            ?? "\(unseen) of \(all) nodes are unreachable; Selfheal's own network connection may be the cause"
+    }
+
+    /// Counts the nodes that do not answer, if they are a majority only with the hung ones, which our network does reach.
+    var massHang: String? {
+        let (unseen, all) = self.reachability
+        guard Rules.Connectivity.isSuspect((unseen, all)),
+            case let hung = self.all(.hung).subtracting(self.all(.unreachableUnderWork)).count,
+            !Rules.Connectivity.isSuspect((unseen - hung, all))
+        else {
+            return nil
+        }
+        return "\(unseen) of \(all) nodes are \(hung < unseen ? "hung or unreachable" : "hung")"
     }
 
     /// Describes a node's flapping.

@@ -72,7 +72,8 @@ extension NoticeRoutes {
             // The channels that are paged for an outage must learn why its repair has failed.
             let isFailedRepair = message.purpose == .failure && NoticeSource(of: run.binding) == .outage
             let others = isFailedRepair ? watching.filter { !notice.channels.contains($0) } : []
-            run.add(message, to: notice.channels + others, &changes)
+            let record = notice.reportsEnding && !isFailedRepair ? self.channels(lackingRecordOf: run) : []
+            run.add(message, to: notice.channels + others + record.filter { !notice.channels.contains($0) }, &changes)
         case .asked(_, let gate):
             let delay = self.escalation.delay(of: gate, openedAt: moment, in: run.binding)
             message.isQuiet = delay == .zero ? nil : true
@@ -119,6 +120,10 @@ extension NoticeRoutes {
             }
             return [notice]
         case .ended(_, let outcome):
+            if outcome == .succeeded, plan.reportTo == nil {
+                message.id = "\(id)-record"
+                run.add(message, to: self.channels(lackingRecordOf: run), &changes)
+            }
             // The daemon resolves an incident that is more than this run when its last problem closes.
             let isWholeIncident = message.incident == id.text || daemon == nil && run.isManual && !outcome.isEarly
             message.id = "\(id)-ended"
@@ -132,6 +137,16 @@ extension NoticeRoutes {
             changes.add(followUp: message, cluster: run.binding.inventory.home)
         }
         return []
+    }
+
+    /// Returns the site's channels that wake no one, and have not heard of a repair that has changed something.
+    private func channels(lackingRecordOf run: RunIncident) -> [String] {
+        guard run.remarks.hasActed, NoticeSource(of: run.binding) == .outage else {
+            return []
+        }
+        return self.channels(in: run.binding.inventory.clusterName).filter {
+            !self.escalation.wakingChannels.contains($0) && !run.remarks.toldChannels.contains($0)
+        }
     }
 
     /// Returns the rows for the channels of a run's approval and for the people who granted it; they wake no one.

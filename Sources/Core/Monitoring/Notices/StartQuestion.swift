@@ -14,7 +14,8 @@ struct StartQuestion {
     private static let reservedForCause = 10
     /// A shorter excerpt of a cause would say nothing.
     private static let shortestCause = 6
-    private static let logLead = "its log ends: "
+    /// The words of the log that are quoted even beyond the limit.
+    private static let reservedForLog = 14
 
     let runbook: String
     /// The failing nodes, or else the trigger.
@@ -42,26 +43,22 @@ struct StartQuestion {
 
     /// Shortens the cause in the middle, because it begins with its node and ends with the log's error.
     private func cause(within room: Int) -> String? {
-        guard let cause = self.cause.map(Self.withoutRoutineLog),
-            !(self.situation + (self.objection ?? "")).contains(cause.trimmingPrefix("Cause: "))
-        else {
+        guard var cause = self.cause.map(ServiceCause.init) else { return nil }
+        cause.removeRoutineLines()
+        guard !(self.situation + (self.objection ?? "")).contains(cause.text.trimmingPrefix("Cause: ")) else {
             return nil
         }
-        let words = cause.split(separator: " ")
-        guard words.count > room else { return cause }
+        let words = cause.text.split(separator: " ")
+        guard words.count > room else { return cause.text }
         guard room >= Self.shortestCause else { return nil }
         let lead = words[0] == "Cause:" ? ["Cause", "on", words[1] + ":"] : words.prefix(3)
-        let log = cause.firstRange(of: Self.logLead).map { cause[$0.lowerBound...].split(separator: " ") } ?? words
-        return (lead + (log.count <= room - 3 ? log : ["…"] + words.suffix(room - 4))).joined(separator: " ")
-    }
-
-    /// Leaves out the end of a log that has only information, as after a clean shutdown.
-    private static func withoutRoutineLog(_ cause: String) -> String {
-        guard let lead = cause.firstRange(of: "; \(Self.logLead)"),
-            cause[lead.upperBound...].split(separator: " | ").allSatisfy({ $0.contains(" INFO ") })
-        else {
-            return cause
+        guard !cause.lines.isEmpty else {
+            return (lead + ["…"] + words.suffix(room - 4)).joined(separator: " ")
         }
-        return String(cause[..<lead.lowerBound])
+        let limit = max(room - 6, Self.reservedForLog)
+        cause.shorten { $0.log.split(separator: " ").count <= limit }
+        let log = cause.log.split(separator: " ")
+        let quote: [Substring] = log.count <= limit ? ["its log ends:"] + log : ["…"] + log.suffix(limit)
+        return (lead + quote).joined(separator: " ")
     }
 }

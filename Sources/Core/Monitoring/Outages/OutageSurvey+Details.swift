@@ -14,7 +14,9 @@ extension OutageSurvey {
         details.troubles = self.nodes.troubles(among: nodes).droppingFinalPeriod
         details.lapse = nodes.lazy.compactMap(self.nodes.lapse).first
         details.isLeftByRun = nodes.compactMap { self.nodes[$0].leftDownBy }.first?.run != nil
-        details.loss = Self.text(of: self.losses(around: nodes))
+        details.loss = Self.text(of: self.losses(around: nodes)).map { loss in
+            self.plannedWork(behindLossOf: nodes).map { "\(loss); \($0)" } ?? loss
+        }
         // Only the findings name the nodes behind a service that a symptom shows to be lost.
         let isUnattributed = nodes.isEmpty && symptoms.contains { $0.outage?.harm == .lostService }
         details.cause = self.nodes.cause(
@@ -27,6 +29,14 @@ extension OutageSurvey {
             details.cause = "Cause on \(node): \(self.nodes[node].reason.prefix(200).printable)"
         }
         return details
+    }
+
+    /// Describes the work that keeps a node of a lost role out of service, because its end may restore the service.
+    func plannedWork(behindLossOf nodes: [NodeName]) -> String? {
+        let losses = self.losses(around: nodes)
+        return self.nodes.all(.held).sorted().first {
+            self.nodes.state(of: $0).isOutage && self.loss(of: $0, losses) != nil && !nodes.contains($0)
+        }.flatMap { self.nodes[$0].hold?.text }
     }
 
     private static let lossesListed = 10

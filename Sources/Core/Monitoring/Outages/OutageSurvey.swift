@@ -16,6 +16,8 @@ struct OutageSurvey {
         let isQuorum: Bool
     }
 
+    private static let massHang = "most nodes do not answer"
+
     let nodes: NodeStates
     let inventory: Inventory
     let runbooks: [WatchedRunbook]
@@ -29,11 +31,11 @@ struct OutageSurvey {
     /// Returns the state of each outage whose subject this daemon has probed.
     func sightings(of outages: [Problem]) -> [Problem.Key: Sighting] {
         let losses = self.losses(around: outages.flatMap(\.nodes))
-        let blind = self.blindMonitors
+        let (blind, massHang) = (self.blindMonitors, self.nodes.massHang)
         var sightings: [Problem.Key: Sighting] = [:]
         for problem in outages {
             switch problem.outage?.subject {
-            case .node: sightings[problem.key] = self.sighting(ofNode: problem, losses)
+            case .node: sightings[problem.key] = self.sighting(ofNode: problem, losses, massHang)
             case .symptom(let finding): sightings[problem.key] = self.sighting(of: finding, problem)
             case .blindness:
                 sightings[problem.key] = self.sighting(of: blind[problem.key, default: []], problem)
@@ -43,7 +45,7 @@ struct OutageSurvey {
         return sightings
     }
 
-    private func sighting(ofNode problem: Problem, _ losses: [String: Loss]) -> Sighting? {
+    private func sighting(ofNode problem: Problem, _ losses: [String: Loss], _ massHang: String?) -> Sighting? {
         let node = NodeName(problem.key.subject)
         let record = self.nodes[node]
         let headline = "\(node) \(record.stored.isFlapping ? "is flapping" : record.text)"
@@ -70,9 +72,13 @@ struct OutageSurvey {
         }
         // The page about our own connectivity is for the nodes that do not answer.
         let connectivity =
-            record.state == .unreachable
+            record.state == .unreachable && massHang == nil
             ? self.nodes.connectivityProblem ?? self.reconnection.explanation(for: node) : nil
-        let loss = record.stored.hasOutage && connectivity == nil ? self.loss(of: node, losses) : nil
+        // No repair starts during a mass hang, so it is as urgent as the loss of a role.
+        let hang = (record.health.isHung && losses.isEmpty ? massHang : nil).map {
+            Loss(headline: Self.massHang, text: $0, since: sighting.since, isQuorum: false)
+        }
+        let loss = record.stored.hasOutage && connectivity == nil ? self.loss(of: node, losses) ?? hang : nil
         if let loss {
             (sighting.harm, sighting.since, sighting.severity) = (.lostService, loss.since, .critical)
             sighting.lostService = loss.headline

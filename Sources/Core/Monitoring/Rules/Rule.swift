@@ -86,8 +86,8 @@ extension Rules {
         let isForSubject: Bool
         /// The run whose hold it waits for.
         var holder: RunID?
-        /// Whether it waits for the answer to a question, which has notified the approvers already.
-        var isForAnswer = false
+        /// Whether another message gives its reason: a question to the approvers, or the page of the outage.
+        var isAnnounced = false
 
         var time: Instant? { if case .at(let time) = self.end { time } else { nil } }
     }

@@ -12,7 +12,8 @@ package struct IncidentHistory {
     /// Returns the parts of a page, with one command unless `action` has its own.
     func briefing(_ situation: String, action: String, orElse command: String) -> Briefing {
         var errors = [self.cause].compactMap { $0 }.filter { !situation.contains($0.trimmingPrefix("Cause: ")) }
-        if var last = self.lastRun {
+        // The reason that nothing is being done may tell of the same run.
+        if var last = self.lastRun, !(action.contains(last.run.text) && last.error.map(action.contains) == true) {
             // The service's log may lack the run's error, and the pager shows only the latest page.
             let core = last.error?.split(separator: ": ").last ?? ""
             last.error = errors.contains { $0.contains(core) } ? nil : last.error

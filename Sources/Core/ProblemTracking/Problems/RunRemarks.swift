@@ -56,6 +56,8 @@ package struct RunRemarks: Hashable, Sendable {
     /// The channels of its latest approval, and the people who have granted that.
     package private(set) var approvalChannels: [String] = []
     package private(set) var grantedBy: [PersonName] = []
+    /// The channels of its questions and of its `notify` steps.
+    package private(set) var toldChannels: Set<String> = []
     /// The nodes that it has out of service.
     private(set) var nodesOut: Set<NodeName> = []
     /// The targets of its changes.
@@ -116,6 +118,9 @@ package struct RunRemarks: Hashable, Sendable {
     }
 
     package mutating func add(_ effect: RunEffect) {
+        if case .notify(let notice) = effect, !notice.reportsEnding {
+            self.toldChannels.formUnion(notice.channels)
+        }
         switch effect {
         case .act(let action):
             self.hasActed = self.hasActed || action.effectClass.isMutating
@@ -130,6 +135,7 @@ package struct RunRemarks: Hashable, Sendable {
             (self.lastPage, self.isFullyUndone) = (notice.message, notice.isFullyUndone)
             self.hasPaged = self.hasPaged || !notice.reportsEnding
         case .openGate(let gate):
+            self.toldChannels.formUnion(gate.channels)
             (self.hasAsked, self.denial, self.hasApprovalExpired) = (true, nil, false)
             self.approvalChannels = gate.kind == .approval ? gate.channels : self.approvalChannels
             let earlier = self.approvers.filter { $0.key != gate.step }.values.joined()

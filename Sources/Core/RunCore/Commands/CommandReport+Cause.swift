@@ -6,6 +6,9 @@ import RunVocabulary
 
 /// Selects the line of a failed command's output that its reason quotes.
 extension CommandReport {
+    /// The characters of ``causeLine`` that are kept.
+    package static let causeLength = 200
+
     /// The beginnings of lines that follow an error without stating it: references to help, and Java's stack frames.
     private static let trailers = ["See ", "Try '", "\tat ", "\t... "]
 
@@ -49,6 +52,6 @@ extension CommandReport {
         let cause = lines.last { line in
             !line.allSatisfy(\.isWhitespace) && !Self.trailers.contains { line.hasPrefix($0) }
         }
-        return (cause ?? lines.last)?.prefix(200)
+        return (cause ?? lines.last)?.prefix(Self.causeLength)
     }
 }

@@ -51,6 +51,8 @@ package struct TriggerEntry: Hashable, Sendable {
     /// `nil` if the daemon has one cluster, or if the runbook spans several.
     package var cluster: String?
     package var autonomy: String
+    /// Whether it starts without an approval if its evidence is complete, and asks otherwise.
+    package var startsOnEvidence = false
     /// The kind of the latest decision that still applies, `silenced`, or `nil` before the first probe results.
     package var state: String?
     package var causes: [Cause] = []

@@ -59,7 +59,7 @@ extension ControlService {
                     state: status.isSilenced ? "silenced" : (status.isPast ? .quiet : status.decision?.kind)?.rawValue
                 )
                 entry.causes = status.triggers.map { TriggerEntry.Cause(words: $0.words, expression: $0.expression) }
-                entry.reason = status.decision?.reason
+                (entry.reason, entry.startsOnEvidence) = (status.decision?.reason, status.startsOnEvidence)
                 if let decision = status.decision, [.started, .refused, .observed].contains(decision.kind) {
                     entry.decidedAt = decision.at.milliseconds
                 }

@@ -160,7 +160,7 @@ extension ControlService {
         return .explanation(
             wasPaging
                 ? "acknowledged: the remaining pages of problem \(id) are cancelled"
-                : "problem \(id) has no pending pages"
+                : "problem \(id) has no pending pages, so nothing was changed"
         )
     }
 

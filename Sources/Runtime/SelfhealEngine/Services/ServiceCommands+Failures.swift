@@ -84,8 +84,18 @@ extension ServiceCommands {
         let reader = self.reader(subject)
         let reading = await reader.reading()
         let log = await reader.causeInLog()
-        return reading.state == nil
-            ? nil : "the service \(reading.summary)" + (log.map { "; its log says: \($0)" } ?? "")
+        return reading.state == nil ? nil : Self.errorLine("the service \(reading.summary)", log: log)
+    }
+
+    /// Returns a line that fits into a run's reason; the state gives way to the log, and the log's time to its words.
+    static func errorLine(_ state: String, log: String?) -> String {
+        guard let log else {
+            return state
+        }
+        let words = log.split(separator: " ").drop { $0.allSatisfy { $0.isNumber || "[]/-:.,+TZ".contains($0) } }
+        let short = "the service's log says: \(words.joined(separator: " "))"
+        let limit = CommandReport.causeLength
+        return ["\(state); its log says: \(log)", short].first { $0.count <= limit } ?? short.prefix(limit - 1) + "…"
     }
 }
 

@@ -47,10 +47,7 @@ extension ServiceCommands {
         if case .failed(let state) = result {
             let log = subject.verb == .stop ? nil : await self.reader(subject).causeInLog()
             report.ending = .exited(status: act.failureStatus)
-            report.add(
-                errorLine: "after the \(subject.verb.rawValue), \(name) \(state)"
-                    + (log.map { "; its log says: \($0)" } ?? "")
-            )
+            report.add(errorLine: Self.errorLine("after the \(subject.verb.rawValue), \(name) \(state)", log: log))
             return report
         }
         let doubt = act.hasVerify ? nil : await self.doubt(about: result, unit, subject)

@@ -75,7 +75,7 @@ package struct ServiceReader: Sendable {
             return text
         }
         do {
-            guard let log = try await self.log() else {
+            guard let log = try await self.log(), reading.state != .stopped || !LogExcerpt.showsPlainStop(log) else {
                 return text
             }
             guard !reading.isCrashByKill else {

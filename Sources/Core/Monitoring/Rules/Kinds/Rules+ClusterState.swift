@@ -27,7 +27,13 @@ extension Rules {
 
         func answer(to start: TriggeredStart) -> Answer {
             guard let problem = start.nodes.connectivityProblem else { return .pass }
-            return .wait(problem + start.manualRepair, until: .unknown)
+            guard start.nodes.massHang != nil, start.outageStart != nil,
+                !start.namedNodes.contains(where: { start.nodes.state(of: $0) == .down })
+            else {
+                return .wait(problem + start.manualRepair, until: .unknown)
+            }
+            // A restart does not help a node that waits for another, and may harm that other one.
+            return .wait(Wait(reason: problem, end: .unknown, isForSubject: false, isAnnounced: true))
         }
 
         func answer(to command: PendingCommand) -> Answer {
@@ -84,7 +90,7 @@ extension Rules {
             }
             guard start.isApproved || !start.openQuestions.contains(where: { !$0.covered.isEmpty }) else {
                 let reason = share + ", and an approver has been asked"
-                return .wait(Wait(reason: reason, end: .soon, isForSubject: false, isForAnswer: true))
+                return .wait(Wait(reason: reason, end: .soon, isForSubject: false, isAnnounced: true))
             }
             return .ask(share)
         }
