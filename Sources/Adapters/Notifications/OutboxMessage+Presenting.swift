@@ -82,7 +82,9 @@ extension OutboxMessage {
 
     /// A sanitized message as mail and chat show it.
     var plainText: String {
-        var lines = ["[\(self.severity.rawValue)] \(self.title)", "", self.fullText, ""]
+        // A resolution has the title of its outage.
+        let lead = self.kind == .resolved ? "Resolved: " : ""
+        var lines = ["[\(self.severity.rawValue)] \(lead)\(self.title)", "", self.fullText, ""]
         lines += self.runbook == "watch" ? [] : ["runbook: \(self.runbook)"]
         lines += self.run == Self.noRun ? [] : ["run: \(self.run)"]
         lines.append("at: \(self.time.rfc3339)")

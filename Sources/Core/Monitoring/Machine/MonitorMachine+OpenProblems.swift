@@ -238,7 +238,7 @@ extension MonitorMachine {
         among active: [RunID: KnownRun]
     ) -> (ProblemStatus.State, String) {
         let remark = problem.work.resolution == nil || self.hasDownNode(problem) ? "" : ", although the cause is over"
-        guard let known = active[run], known.isWaiting else {
+        guard let known = active[run], known.isWaiting || known.isAsked else {
             return (.running, "run \(run) is in progress\(remark)")
         }
         guard !known.isAsked else {
