@@ -47,7 +47,8 @@ struct RetryFindingTests {
             #expect(host.text(of: "loads") == "load\nload\n")
         }
 
-        try await expectRefusal(of: older, naming: "run \(id) of 'job' has changed web1 since")
+        try await expectRefusal(of: older, naming: "\(id) of 'job', requested by")
+        try await expectRefusal(of: older, naming: "with the same parameters, has changed web1 since")
         try await expectRefusal(password: "another-made-up-word", naming: "may have changed since")
         for name in ["plain", "secret"] {
             let content = host.text(of: name)
@@ -67,7 +68,7 @@ struct RetryFindingTests {
     }
 
     @Test(arguments: [["--from", "config"], ["--start-over"]])
-    func `a file that is written again still counts as changed, and a later run matters only for skipped work`(
+    func `a file that is written again still counts as changed, and only a new start ignores a later run`(
         flags: [String]
     ) async throws {
         let (host, port) = (try await ServiceHost(), try ClosedPort())
@@ -91,7 +92,7 @@ struct RetryFindingTests {
                 let exec = host.project.arguments(["exec", "--node", node, "--effect", "changes"]) + ["--", "true"]
                 try #require(await Selfheal.run(exec).status == 0)
                 let preview = try await host.project.run("retry", id, "--dry-run")
-                #expect(preview.status == 0 && preview.output.contains("asks about") == (node == "web1"), "\(preview)")
+                #expect(preview.status == 0 && preview.output.contains("asks about"), "\(preview)")
             }
             let refused = try await host.project.run("retry", id, "--yes")
             #expect(refused.complaint.contains("has changed web1 since") && host.ledger.isEmpty, "\(refused)")

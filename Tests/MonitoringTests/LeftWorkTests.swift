@@ -26,13 +26,13 @@ import Testing
         """
 
     /// Returns the remarks of a roll of one node, in which only the installation can fail.
-    private static func remarks(on node: String = "n2", succeeds: Bool) throws -> RunRemarks {
+    private static func remarks(on node: String = "n2", succeeds: Bool, text: String = roll) throws -> RunRemarks {
         var inventory = MonitorFixture.inventory(nodes: 3)
         let nodes = inventory.nodes.map { Node(name: $0.name, host: $0.host, roles: $0.roles) }
         inventory = Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: [])
         let binding = RunBinding(
             run: "roll",
-            plan: try PlanFixture.plan(Self.roll),
+            plan: try PlanFixture.plan(text),
             parameters: ["version": .string("2.0"), "server": .string(node)],
             inventory: inventory,
             requestedBy: "lin"
@@ -212,5 +212,22 @@ import Testing
         watching.answer(["serving": .bool(false)], from: "n1")
         watching.wait(.minutes(30))
         #expect(watching.launches.count == 1 && watching.machine.triggerStatuses.map(\.isPast) == [false])
+    }
+
+    @Test(arguments: ["restarts", "changes"])
+    func `a later release ends a failure that left no node out, if it restarts the node`(effect: String) throws {
+        let text = """
+            runbook: roll
+            parameters: { version: { type: string }, server: { type: node } }
+            steps:
+              - { id: install, run: { targets: parameters.server, command: [install], effect: changes } }
+              - { id: load, run: { targets: parameters.server, command: [load], effect: \(effect) } }
+            """
+        var watching = MonitorFixture([])
+        Self.start("first", "2.0", in: &watching)
+        watching.send(.runEnded("first", .failed, try Self.remarks(succeeds: false, text: text), at: watching.now))
+        Self.start("second", "2.1", in: &watching)
+        watching.send(.runEnded("second", .succeeded, try Self.remarks(succeeds: true, text: text), at: watching.now))
+        #expect(watching.machine.openProblems.isEmpty == (effect == "restarts"))
     }
 }

@@ -128,4 +128,20 @@ import WatchSettings
             watching.notified.count == 1 && watching.notified.allSatisfy { $0.contains("n1 was left down by run r1") }
         )
     }
+
+    @Test func `a node is up as soon as the run that restarted it has it back`() {
+        var watching = MonitorFixture([])
+        watching.wait(.minutes(1))
+        var hold = Hold(nodes: ["n1"], by: "lin", reason: "roll", since: watching.now, until: nil)
+        hold.run = "roll"
+        watching.send(.holdsChanged([hold], at: watching.now))
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.seconds(31))
+        #expect(watching.machine.nodes.state(of: "n1") == .down)
+
+        watching.answer(Self.up, from: "n1")
+        watching.send(.holdsChanged([], at: watching.now))
+        watching.wait(.seconds(1))
+        #expect(watching.machine.nodes.state(of: "n1") == .up && watching.machine.openProblems.isEmpty)
+    }
 }

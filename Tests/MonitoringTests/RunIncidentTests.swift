@@ -279,4 +279,49 @@ import WatchSettings
         #expect(watching.machine.openProblems.isEmpty == isDenied)
         #expect(watching.notified.contains { $0.contains("are suspended") } != isDenied)
     }
+
+    @Test(arguments: [true, false], ["none", "restore", "migrate"])
+    func `a followed run pages unless it has undone everything`(isFollowed: Bool, left: String) throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: push
+            targets: { all: { role: node } }
+            report_to: [chat, sms]
+            on_failure: undo
+            steps:
+              - { id: migrate, when: \(left == "migrate"), run: { local: true, command: [migrate], effect: changes } }
+              - id: write
+                run: { targets: all, command: [write], effect: changes }
+                undo: { run: { command: [restore], effect: changes } }
+              - { id: check, run: { targets: all, command: [check], effect: reads } }
+            """
+        )
+        let nodes = [Node(name: "n1", host: "n1", roles: ["node"])]
+        let inventory = Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: [])
+        let binding = RunBinding(run: "run-1", plan: plan, parameters: [:], inventory: inventory, requestedBy: "lin")
+        var drill = try Drill()
+        (drill.machine, drill.incident, drill.changes) = (RunMachine(binding: binding), RunIncident(binding), .init())
+        let (now, daemon) = (Instant(milliseconds: 0), NoticeRoutes.Driver(isFollowed: isFollowed))
+        var events = [RunEvent.started(at: now)]
+        while !events.isEmpty {
+            let event = events.removeFirst()
+            let effects = try drill.machine.handle(event)
+            drill.routes.add(event, causing: effects, of: &drill.incident, daemon: daemon, to: &drill.changes)
+            for effect in effects {
+                if case .act(let action) = effect {
+                    let fails = action.step.stepName == "check" || action.step.isUndo && left == "restore"
+                    let report = CommandReport(.exited(status: fails ? 1 : 0))
+                    events += [.began(action.effect, at: now), .ended(action.effect, report, at: now)]
+                } else if case .notify(let notice) = effect {
+                    events.append(.notified(notice.id, deliveries: [], at: now))
+                }
+            }
+        }
+
+        let isHarmless = isFollowed && left == "none"
+        let report = try #require(drill.changes.added.first { $0.channel == "chat" }?.message)
+        #expect(drill.pages.isEmpty == isHarmless && report.severity == (isHarmless ? .warning : .critical))
+        #expect(drill.incident.remarks.needsOperator(try #require(drill.machine.outcome)) != isHarmless)
+        #expect(report.title.contains("the rollback failed on n1") == (left == "restore"))
+    }
 }

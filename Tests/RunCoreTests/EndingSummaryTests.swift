@@ -117,4 +117,27 @@ import Testing
         _ = try run.drain()
         #expect(run.machine.reason.contains("the output of 'Read the version' is not JSON"), "\(run.machine.reason)")
     }
+
+    @Test func `a node whose check stops the run before its first change has not failed`() throws {
+        let steps = """
+              - id: each
+                for_each: { as: node, in: ensemble }
+                steps:
+                  - { id: others, ensure: node.name != "zk2" }
+                  - { id: rotate, run: { targets: node, command: [rotate], effect: changes } }
+            """
+        var run = try Transcript(runbook(steps))
+        try run.start()
+        try run.drain()
+        #expect(run.machine.summary?.nodeLines == ["done: zk1", "not tried: zk2 (stopped at 'others'); zk3"])
+    }
+
+    @Test func `a run in doubt says which command settles it`() throws {
+        var run = try Transcript(runbook("  [{ \(Self.rotate) }]"))
+        try run.start()
+        #expect(run.machine.awaitedAnswer == nil)
+        try run.execute(.inDoubt(reason: "the host restarted", mayStillRun: false))
+        let answer = try #require(run.machine.awaitedAnswer)
+        #expect(answer.isDoubt && answer.text.contains("'rotate' on zk1") && answer.text.contains("selfheal settle"))
+    }
 }

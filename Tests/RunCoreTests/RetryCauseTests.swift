@@ -59,7 +59,7 @@ import Testing
         #expect(retry.finish?.outcome == .succeeded)
     }
 
-    @Test func `a later run is no cause if no work is skipped`() throws {
+    @Test func `a finding is no cause if no work is skipped`() throws {
         var retry = try Self.retry(Self.failed(Self.loop, at: "a on zk1"))
         #expect(try retry.drain().count == 3 && retry.finish?.outcome == .succeeded)
     }

@@ -60,7 +60,9 @@ import Testing
         var run = try Self.failed(Self.upgrade)
         try run.clock(after: .minutes(30))
         #expect(run.finish?.outcome == .escalated && run.acts.count == 7)
-        #expect(run.machine.summary?.nodeLines == ["left half done: b1, b2 (changed by 'stop', 'install', 'start')"])
+        #expect(
+            run.machine.summary?.nodeLines == ["done and not undone: b1, b2 (changed by 'stop', 'install', 'start')"]
+        )
     }
 
     @Test func `a run of the previous version neither asks nor reorders`() throws {

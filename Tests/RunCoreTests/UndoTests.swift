@@ -103,7 +103,7 @@ import Testing
         try run.execute()
         let lines = try run.execute(.exited(status: 7))
         let reason =
-            "the undoing stopped: 'mark' for zk2 (2 of 3): zk2: exit status 7; not undone: 'mark' for zk2 (2 of 3), 'mark' for zk1 (1 of 3), 'stop'"
+            "the rollback did not finish: 'mark' for zk2 (2 of 3): zk2: exit status 7; not undone: 'mark' for zk2 (2 of 3), 'mark' for zk1 (1 of 3), 'stop'"
         #expect(lines == ["tell oncall: the engine's machine: exit status 1; \(reason)"])
         #expect(try run.notified().first?.hasPrefix("finish escalated: ") == true)
     }
