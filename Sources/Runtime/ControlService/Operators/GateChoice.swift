@@ -27,7 +27,7 @@ struct GateChoice {
         } else {
             problem =
                 gates.isEmpty
-                ? "is not waiting for \(self.awaited)"
+                ? "is not waiting for \(self.awaited)\(machine.awaitedAnswer.map { "; it \($0.text.printableLines)" } ?? "")"
                 : "is waiting for several \(gates.allSatisfy { $0.gate.kind == .approval } ? "approvals" : "answers"); name one of \(names)"
         }
         throw ControlFailure(.conflict, "run \(run) \(problem)")

@@ -47,7 +47,7 @@ extension ReachableRun {
             return .continued(self.id, waitingFor: "without waiting for \(awaited.abbreviatedList)")
         }
         guard let report = machine.pause else {
-            var state = machine.openGates.isEmpty ? "" : "; it is waiting for an answer, see 'selfheal show \(self.id)'"
+            var state = machine.awaitedAnswer.map { "; it \($0.text.printableLines)" } ?? ""
             state += awaited.isEmpty ? "" : "; it waits for \(awaited.abbreviatedList), and --skip ends that wait"
             throw ControlFailure(.conflict, "run \(self.id) is not paused\(state)")
         }
