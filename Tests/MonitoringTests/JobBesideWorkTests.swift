@@ -46,6 +46,30 @@ import WatchSettings
         #expect(watching.notified == [])
     }
 
+    @Test func `pushes that run or wait their turn are no problems`() throws {
+        var watching = MonitorFixture([try Self.plan("webhook: ci, job: true")])
+        watching.wait(.seconds(30))
+        for number in 1...4 {
+            Self.push(number, &watching)
+        }
+        watching.wait(.minutes(2))
+        #expect(watching.machine.openProblems.isEmpty && watching.machine.waitingAlerts == 3)
+    }
+
+    @Test(arguments: ["webhook: ci, job: true", #"cron: "*/3 * * * *""#])
+    func `a job that a freeze holds up wakes no one, and needs no operator`(trigger: String) throws {
+        var watching = MonitorFixture([try Self.plan(trigger)])
+        watching.wait(.seconds(30))
+        watching.send(.froze(Freeze(by: "ada", because: "audit", since: watching.now), at: watching.now))
+        for number in trigger.hasPrefix("webhook") ? [1, 2] : [] {
+            Self.push(number, &watching)
+        }
+        watching.wait(.minutes(130))
+        #expect(watching.notified.first?.contains("frozen by ada") == true)
+        #expect(watching.notices.allSatisfy { ($0.severity == .info || $0.isQuiet) && $0.escalation == nil })
+        #expect(Set(watching.machine.openProblems.map(\.state)) == [.delayed])
+    }
+
     @Test func `the sender of a repair is told of the brake`() throws {
         var watching = MonitorFixture([try Self.plan("webhook: ci, cooldown: 0s")])
         watching.wait(.seconds(30))

@@ -122,6 +122,71 @@ import WatchSettings
         #expect(try Drill(sources: [.manual]).pages == ["sms 60", "pager 0"])
     }
 
+    @Test func `a check that fails after the approval tells the approver what resuming would do`() throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: drill
+            targets: { all: { role: node } }
+            steps:
+              - { id: look, probe: { tcp: { port: 80 }, targets: all } }
+              - ensure: steps.look.results.all(r, r.answered)
+              - { id: allow, approve: { message: Go?, from: [role:sre], channels: [dba], timeout: 1h, on_timeout: refused } }
+              - { title: Prepare, run: { targets: all, command: [prepare], effect: changes } }
+              - { title: Wipe, run: { targets: all, command: [wipe], effect: wipes } }
+            """
+        )
+        let nodes = [Node(name: "n1", host: "n1", roles: ["node"])]
+        let inventory = Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: [])
+        let binding = RunBinding(run: "run-1", plan: plan, parameters: [:], inventory: inventory, requestedBy: "lin")
+        var (machine, incident, changes) = (RunMachine(binding: binding), RunIncident(binding), OutboxChanges())
+        let routes = NoticeRoutes(title: "", channels: ["chat"], escalation: EscalationRules(policies: []))
+        var events = [RunEvent.started(at: Instant(milliseconds: 0))]
+        while let event = events.popLast() {
+            let effects = try machine.handle(event)
+            routes.add(event, causing: effects, of: &incident, daemon: NoticeRoutes.Driver(), to: &changes)
+            for case .probe(let id, _) in effects {
+                let report = ProbeReport(target: "n1", facts: ["answered": .bool(event.moment.milliseconds == 0)])
+                events.append(.probed(id, reports: [report], at: event.moment))
+            }
+            for case .openGate(let gate) in effects {
+                let vote = Vote(person: "ada", roles: ["sre"], decision: .granted, digest: gate.digest, comment: "")
+                events.append(.voted(gate.step, vote, at: Instant(milliseconds: 360_000)))
+            }
+        }
+        let rows = changes.added.filter { $0.message.purpose == .failure }
+        #expect(rows.map(\.channel) == ["chat", "dba"])
+        let text = try #require(rows.first?.message.text)
+        #expect(
+            text.contains("approval by ada") && text.contains("'Prepare' on n1, and later 'Wipe', which erases"),
+            "\(text)"
+        )
+    }
+
+    @Test(arguments: ["warning", "critical"])
+    func `a request that expires needs an operator only if its runbook is critical`(severity: String) throws {
+        var drill = try Drill(severity: severity, reportsTo: "chat")
+        try drill.send(.clockReached(at: Instant(milliseconds: 1_000_000)))
+        let report = try #require(drill.changes.added.last { $0.message.step == "report_to" })
+        #expect(report.message.severity == (severity == "critical" ? .critical : .info))
+        #expect(drill.incident.remarks.needsOperator(.failed) == (severity == "critical"))
+    }
+
+    @Test(arguments: [("severity: info", Severity.info), ("severity: warning", .warning), ("", .critical)])
+    func `a job fails with the severity that its author has written`(head: String, severity: Severity) throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: drill
+            \(head)
+            triggers: [{ cron: "* * * * *" }]
+            report_to: [chat]
+            steps: [{ run: { local: true, command: [import], effect: changes } }]
+            """
+        )
+        let drill = try Drill { ($0.plan, $0.isJob, $0.incident) = (plan, true, "job") }
+        let report = try #require(drill.changes.added.first { $0.channel == "chat" })
+        #expect(report.message.severity == severity && report.message.text.contains("exit status 1"))
+    }
+
     @Test(arguments: [true, false]) func `a followed run that fails notifies only if it leaves a drain`(
         drains: Bool
     ) throws {

@@ -58,6 +58,21 @@ import Testing
         #expect(mock.calls.map(\.method) == ["chat.postMessage", "chat.update"])
     }
 
+    @Test func `a success starts no thread, and a warning about a failure is also shown in the channel`() async throws {
+        let mock = try SlackMock()
+        defer { mock.stop() }
+        try await withWorld { transfer, _ in
+            let sender = try Sender(Self.app(mock), transfer)
+            var (success, pause) = (OutboxMessage.sample(), OutboxMessage.sample())
+            (success.step, success.severity) = ("report_to", .info)
+            (pause.purpose, pause.severity) = (.failure, .warning)
+            for notice in [success, success, .followUp(.resolved), .request(), pause] { try await sender.send(notice) }
+        }
+        #expect(mock.calls.allSatisfy { $0.method == "chat.postMessage" })
+        #expect(mock.calls.map { $0.arguments["reply_broadcast"] == true } == [false, false, false, true])
+        #expect(mock.calls.count { $0.arguments["thread_ts"] != nil } == 1)
+    }
+
     @Test func `a run has one thread, whose messages are updated when their gate closes and the run ends`() async throws
     {
         let mock = try SlackMock()

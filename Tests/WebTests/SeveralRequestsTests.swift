@@ -86,6 +86,8 @@ import Testing
         try await second.writes("started, requested by oli")
         #expect(shop.received.count.load(ordering: .sequentiallyConsistent) == 1)
         let again = try #require(second.output.firstMatch(of: /run (\S+) of 'greet' started/)?.1)
+        let cancelled = try await shop.site.call("/runs/\(older)", as: approver).json
+        #expect(cancelled["restarted_as"] == .string(String(again)) && !cancelled.text.contains("cancelled by oli"))
         let question = try await shop.approve(String(again), as: approver)
         #expect(question.contains("run \(newer) has changed web1") && question.contains("Deploy 1.0?"), "\(question)")
         try await second.writes("run \(again) ended as succeeded")
@@ -101,15 +103,44 @@ import Testing
         let daemon = try await shop.site.serve()
         defer { daemon.signal(SIGKILL) }
         let (starter, approver) = (try await shop.site.token(for: "oli"), try await shop.site.token(for: "lin"))
-        let first = try await shop.start("1.0", as: starter).run
-        let second = try await shop.start("2.0", as: starter).run
-        try await shop.approve(first, as: approver)
-        try await daemon.writes("run \(first) ended as succeeded")
-        try await shop.approve(second, as: approver, verb: isApproved ? "approve" : "deny")
-        try await daemon.writes("run \(second) ended as \(isApproved ? "cancelled" : "failed")")
+        let older = try await shop.start("1.0", as: starter).run
+        let newer = try await shop.start("2.0", as: starter).run
+        try await shop.approve(newer, as: approver)
+        try await daemon.writes("run \(newer) ended as succeeded")
+        try await shop.approve(older, as: approver, verb: isApproved ? "approve" : "deny")
+        try await daemon.writes("run \(older) ended as \(isApproved ? "cancelled" : "failed")")
         try await daemon.writes("started, requested by oli", times: isApproved ? 3 : 2)
         // The same values are refused only while a run has them.
-        #expect(try await (shop.start("2.0", as: starter).status == 409) == isApproved)
+        #expect(try await (shop.start("1.0", as: starter).status == 409) == isApproved)
+    }
+
+    @Test func `requests that are approved while another works go on in the order of their approvals`() async throws {
+        let shop = try Shop(locks: "finally: [{ confirm: { message: Done?, timeout: 30m } }]")
+        defer { shop.server.stop() }
+        let daemon = try await shop.site.serve()
+        defer { daemon.signal(SIGKILL) }
+        let (starter, approver) = (try await shop.site.token(for: "oli"), try await shop.site.token(for: "lin"))
+        var runs: [String] = []
+        for version in 1...4 {
+            runs.append(try await shop.start("\(version)", as: starter).run)
+        }
+        func detail(_ run: String) async throws -> JSON { try await shop.site.call("/runs/\(run)", as: approver).json }
+        for run in runs.reversed() {
+            try await shop.approve(run, as: approver)
+            try await waitUntil("run \(run) works or waits") {
+                let detail = try await detail(run)
+                return detail["pause"]?.text.contains("changes first") == true
+                    || detail["gates"]?.text.contains("Done?") == true
+            }
+        }
+        for (place, run) in runs.reversed().enumerated() {
+            try await waitUntil("run \(run) has worked") {
+                try await detail(run)["gates"]?.text.contains("Done?") == true
+            }
+            #expect(shop.received.count.load(ordering: .sequentiallyConsistent) == place + 1)
+            try #require(try await shop.site.project.run("confirm", run).status == 0)
+            try await daemon.writes("run \(run) ended as succeeded")
+        }
     }
 
     @Test func `an outdated request starts again once, although the daemon dies after it has cancelled it`()
