@@ -62,7 +62,7 @@ import Testing
         let failed = try Self.failed(on: node)
         var retry = try Self.retry(failed, after: [Self.later(version: version)])
         let values = version == "v2" ? "the same parameters" : "version=v3 (this retry has version=v2)"
-        #expect(retry.question.contains("r9 of 'mend', requested by tom with \(values), has changed zk1, zk2 and zk3"))
+        #expect(retry.question.contains("r9 of 'mend', requested by tom with \(values), has changed zk1, zk2, zk3"))
         #expect(retry.acts.isEmpty && retry.machine.pause?.offersSkip == false)
         let forecast = try RetryForecast(of: retry.binding, after: failed.retryPlan())
         #expect(

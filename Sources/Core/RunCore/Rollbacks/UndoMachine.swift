@@ -64,7 +64,7 @@ struct UndoMachine: Hashable, Sendable {
         /// Whether only the undos of withheld nodes are left, so that an outer rollback goes on.
         var isLimited = false
 
-        private static let namedLimit = 3
+        private static let namedLimit = 4
 
         func reason(_ context: RunContext) -> String {
             let names = self.left.reversed().map { context.leftoverName(of: $0.key) ?? $0.key.text }
