@@ -98,8 +98,8 @@ extension RetryForecast.Line.Kind {
         case .skipped: "skipped"
         case .checked: "skipped after a check"
         case .asked: "asks first"
-        case .sentIfAgreed: "sent if you agree"
-        case .sent: "sent"
+        case .sentIfAgreed: "to send if you agree"
+        case .sent: "to send"
         case .refused: "refused"
         }
     }
