@@ -45,7 +45,9 @@ struct PortedDryRunTests {
         return try String(contentsOfFile: path, encoding: .utf8)
             .replacing("/srv", with: directory).replacing(/become: \w+(, )?/, with: "")
             .replacing(/(\[|\| |- |  |\()(nginx|lsof|openssl|socat|psql)\b/) { "\($0.1)\(directory)/bin/\($0.2)" }
-            .replacing("user: selfheal", with: "password: '${PASSWORD}'").replacing("9200", with: "\(port)")
+            .replacing("user: selfheal", with: "password: '${PASSWORD}'")
+            // The directory's random name may contain these digits too.
+            .replacing(/(\W)9200(?!\w)/) { "\($0.1)\(port)" }
     }
 
     @Test func `a correct procedure has no objection and is short`() async throws {

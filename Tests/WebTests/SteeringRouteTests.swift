@@ -56,7 +56,10 @@ import Testing
                 run: { local: true, command: [sh, -c, "echo sent 60\\nexit 1"], effect: moves_data }
               - { title: Mark, run: { local: true, command: [echo, "set sent = true"], effect: changes } }
             """
-        let site = try Site(files: ["clean.yaml": runbook])
+        let site = try Site(
+            Site.people + "\nsecurity: { rbac: { permissions: { sre: ['*:*'] } } }",
+            files: ["clean.yaml": runbook]
+        )
         let daemon = try await site.serve()
         defer { daemon.signal(SIGKILL) }
         let (token, lin) = (try await site.token(for: "lin"), try await site.signIn("lin"))
