@@ -193,6 +193,13 @@ package struct RunRemarks: Hashable, Sendable {
             self.grantedBy.append(vote.person)
         case .left(let step, let outcome, _) where step == self.routineApproval && self.hasAsked:
             self.hasApprovalExpired = outcome == .refused || outcome == .timedOut
+        case .entered(_, _, let label?):
+            // The author wants an operator to know.
+            if case .finish(let outcome, _) = label.state.action,
+                outcome == .escalated || label.state.severity == .critical
+            {
+                self.hasApprovalExpired = false
+            }
         default: break
         }
     }
