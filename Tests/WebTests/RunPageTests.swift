@@ -229,7 +229,8 @@ import Testing
                 run: { local: true, command: ["true"], effect: changes }
                 undo: { run: { local: true, command: [sh, -c, "echo v1 is missing >&2; exit 1"], effect: changes } }
               - title: Restart
-                run: { local: true, command: [echo, restart], effect: changes, timeout: 3s }
+                run: { local: true, command: [echo, restart], effect: changes }
+                timeout: 3s
                 verify: { http: { url: "http://127.0.0.1:\(try ClosedPort().port)/" }, expect: result.status == 200 }
             """
         let site = try Site(files: ["greet.yaml": runbook])
