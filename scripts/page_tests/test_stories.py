@@ -138,6 +138,8 @@ class Stories(Story):
             self.wait_for_page()
             self.acknowledge()
             self.observe(report_after)
+            repeats = [message.shown for message in self.phone.received("pagerduty") if "has been for" in message.shown]
+            self.expect("the outage does not repeat the run's failure", not repeats, "\n".join(repeats))
             self.narrate("Ada corrects the configuration of web2")
             shop.set_listen_options("web2", "")
             self.follow("retry", failed, "--yes")

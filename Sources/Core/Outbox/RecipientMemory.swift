@@ -21,6 +21,8 @@ struct RecipientMemory: Hashable, Codable {
     private var isAnswered: Bool?
     /// The ``OutboxMessage/topic`` of the latest message.
     private var topic: String?
+    /// The run of the latest page about a failure, which a question may have followed.
+    private var failedRun: String?
 
     /// The deployment that the keys of the open alerts name; those of version 0.4.0 and earlier name none.
     private var deployment: String?
@@ -43,7 +45,8 @@ struct RecipientMemory: Hashable, Codable {
         guard message.isUpdate != true else {
             return isRepeat ? nil : self.update(with: message, as: audience)
         }
-        guard message.restatedRun == nil || !isRepeat || self.isNews(message) else {
+        guard message.restatedRun == nil || !isRepeat && message.restatedRun != self.failedRun || self.isNews(message)
+        else {
             return nil
         }
         var isPage = message.isPage
@@ -68,6 +71,9 @@ struct RecipientMemory: Hashable, Codable {
         }
         if isPage || message.purpose == .recovery {
             self.topic = message.topic
+        }
+        if isPage, message.purpose == .failure, message.kind == .message, message.run != OutboxMessage.noRun {
+            self.failedRun = message.restatedRun ?? message.run
         }
         (self.count, self.title) = (self.count ?? 0, self.title ?? message.title)
         return isPage ? [self.open(for: message)] : []
@@ -101,7 +107,7 @@ struct RecipientMemory: Hashable, Codable {
 
     /// Lets the latest message be sent again.
     mutating func forgetTopic() {
-        self.topic = nil
+        (self.topic, self.failedRun) = (nil, nil)
     }
 
     /// Whether a page opens an alert: it is the first, reports greater harm, or reports a failure after an answer.
@@ -162,6 +168,7 @@ struct RecipientMemory: Hashable, Codable {
         case title = "title"
         case isAnswered = "is_answered"
         case topic = "topic"
+        case failedRun = "failed_run"
         case deployment = "deployment"
     }
 }

@@ -24,7 +24,7 @@ extension ProblemMachine {
             notice.title = Self.headline(of: outages) ?? "\(first.key.runbook.map { "\($0): " } ?? "")\(first.summary)"
             notice.node = outages.count == 1 && outages[0].nodes.count == 1 ? outages[0].nodes[0] : nil
             notice.run = asking
-            let failures = Set(group.map(self.failure(restatedBy:)))
+            let failures = Set(group.map { self.failure(restatedBy: $0) ?? self.failure(leavingDown: $0) })
             notice.restatedRun = failures.count == 1 ? failures.first ?? nil : nil
         }
         // A node that is down gets only a warning while its repair is still to come, and pages at its deadline.
@@ -69,6 +69,17 @@ extension ProblemMachine {
             return nil
         }
         return last.run
+    }
+
+    /// Returns the run that has just failed and left the node of an outage down, unless the outage is worse than that.
+    private func failure(leavingDown problem: Problem) -> RunID? {
+        guard problem.key.source == .node, problem.outage?.exceedsPage == false else {
+            return nil
+        }
+        return self.problems(of: .run).filter { $0.incident == problem.incident }.compactMap(\.endedRuns.last).first {
+            $0.hasFailed && $0.left?.down.contains(where: problem.nodes.contains) == true
+                && self.now <= $0.at + self.settings.settleTime * 2 + self.settings.delay
+        }?.run
     }
 
     /// Whether the probes may still be finding the nodes of the outage that opened an incident's alert.
