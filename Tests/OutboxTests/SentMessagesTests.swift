@@ -73,6 +73,8 @@ import Testing
 
         #expect(Self.told([failed, again, again, worse], audience).map(\.id) == ["failed", "worse"])
         #expect(Self.told([Self.message("down"), again, again], audience).map(\.id) == ["down", "again"])
+        let question = Self.message("question", .approvalRequest)
+        #expect(Self.told([failed, question, again], audience).map(\.id) == ["failed", "question"])
     }
 
     @Test func `a thread gets its end once`() {
