@@ -127,7 +127,8 @@ import Testing
             return
         }
         let second = try await self.ask(service, Self.slow, parameters)
-        #expect(self.refusal(second)?.text == "'slow' is still running: \(binding.run)")
+        // The command to approve follows once the first run has reached its gate.
+        #expect(self.refusal(second)?.text.hasPrefix("'slow' is still running: \(binding.run)") == true)
         let third = try await self.ask(service, Self.slow, parameters, isAnyway: true)
         #expect(self.refusal(third) == nil)
         let line = OperatorClient(configuration: service.engine.configuration)
