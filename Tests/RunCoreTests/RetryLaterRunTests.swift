@@ -19,7 +19,9 @@ import Testing
     )
 
     private static func failed(on node: String) throws -> Transcript {
-        var run = try Transcript(Self.release)
+        var binding = try Transcript(Self.release).binding
+        binding.parameters["version"] = .string("v2")
+        var run = Transcript(binding: binding)
         try run.start()
         try run.drain(failing: "a on \(node)")
         return run

@@ -61,7 +61,7 @@ import Testing
         try run.clock(after: .minutes(30))
         #expect(run.finish?.outcome == .escalated && run.acts.count == 7)
         #expect(
-            run.machine.summary?.nodeLines == ["done and not undone: b1, b2 (changed by 'stop', 'install', 'start')"]
+            run.machine.summary?.nodeLines == ["left half done: b1, b2 (changed by 'stop', 'install', 'start')"]
         )
     }
 
