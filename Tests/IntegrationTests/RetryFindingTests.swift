@@ -68,7 +68,7 @@ struct RetryFindingTests {
     }
 
     @Test(arguments: [["--from", "config"], ["--start-over"]])
-    func `a file that is written again still counts as changed, and only a new start ignores a later run`(
+    func `a file that is written again still counts as changed, and a later command matters only for skipped work`(
         flags: [String]
     ) async throws {
         let (host, port) = (try await ServiceHost(), try ClosedPort())
@@ -92,7 +92,7 @@ struct RetryFindingTests {
                 let exec = host.project.arguments(["exec", "--node", node, "--effect", "changes"]) + ["--", "true"]
                 try #require(await Selfheal.run(exec).status == 0)
                 let preview = try await host.project.run("retry", id, "--dry-run")
-                #expect(preview.status == 0 && preview.output.contains("asks about"), "\(preview)")
+                #expect(preview.status == 0 && preview.output.contains("asks about") == (node == "web1"), "\(preview)")
             }
             let refused = try await host.project.run("retry", id, "--yes")
             #expect(refused.complaint.contains("has changed web1 since") && host.ledger.isEmpty, "\(refused)")

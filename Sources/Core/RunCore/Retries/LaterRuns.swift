@@ -12,6 +12,9 @@ package struct OtherRun: Sendable {
     fileprivate let home: String?
     fileprivate let request: RequestSummary
     fileprivate let hasSucceeded: Bool
+    fileprivate let locks: Set<String>
+    /// Whether it is one command from `exec`, or the daemon has started it.
+    fileprivate let isUpkeep: Bool
     /// The time at which it last sent a change to each node; `nil` stands for local commands and requests.
     fileprivate var changes: [NodeName?: Instant]
 
@@ -30,6 +33,8 @@ package struct OtherRun: Sendable {
         }
         (self.run, self.runbook, self.home) = (binding.run, binding.plan.runbook, binding.inventory.home)
         (self.request, self.hasSucceeded) = (RequestSummary(of: binding), machine.outcome == .succeeded)
+        self.locks = Set(binding.plan.locks.map(\.name))
+        self.isUpkeep = binding.plan.runbook == Plan.adHocRunbook || binding.requestedBy == RunBinding.daemonName
         self.changes = Dictionary(sent.values.compactMap { change in change.moment.map { (change.target, $0) } }) {
             max($0, $1)
         }
@@ -37,6 +42,11 @@ package struct OtherRun: Sendable {
 
     fileprivate func isLike(_ binding: RunBinding) -> Bool {
         self.runbook == binding.plan.runbook && self.home == binding.inventory.home
+    }
+
+    /// Whether a run may overwrite its work; the command that repairs a failure's cause is no reason to ask.
+    fileprivate func competes(with binding: RunBinding) -> Bool {
+        !self.isUpkeep || self.isLike(binding) || binding.plan.locks.contains { self.locks.contains($0.name) }
     }
 
     /// Whether it has done the work of a run, or has done that work with other values.
@@ -70,10 +80,12 @@ package struct LaterRuns: Sendable {
     /// Selects the changes on `nodes`, which the retry may change; local commands and requests count within one runbook.
     package init(among others: [OtherRun], after plan: RetryPlan, for retry: RunBinding, nodes: Set<NodeName>) {
         let (reach, inherited) = (plan.reach(including: nodes), plan.unacceptedRuns)
+        let begun = plan.nodesWithFinishedWork
         let later = others.compactMap { other -> OtherRun? in
             var other = other
+            let relevant = other.competes(with: retry) ? reach : begun
             other.changes = other.changes.filter { [other] node, moment in
-                reach.contains(node) && (node != nil || other.isLike(retry))
+                relevant.contains(node) && (node != nil || other.isLike(retry))
                     && (moment > plan.startedAt || inherited.contains(other.run))
             }
             return other.changes.isEmpty ? nil : other
@@ -117,6 +129,10 @@ extension RetryPlan {
         }
         let later = progress.trace.laterRuns
         return later?.targets.contains(where: progress.mustAsk(beforeChanging:)) == true ? later?.runs ?? [] : []
+    }
+
+    fileprivate var nodesWithFinishedWork: Set<NodeName?> {
+        Set(self.commands.filter(\.state.isCompleted).flatMap { [$0.target] + ($0.drained ?? []).map(Optional.some) })
     }
 
     fileprivate func reach(including nodes: Set<NodeName>) -> Set<NodeName?> {
