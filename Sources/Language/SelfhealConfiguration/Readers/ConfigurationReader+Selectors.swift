@@ -59,7 +59,7 @@ extension KeyTable {
             Key(
                 "sources",
                 .oneOrMore(.word(of: NoticeSource.self)),
-                "What it is for: outages and their repairs, scheduled jobs, manual runs, or the daemon itself. Defaults to all."
+                "What it is for: outages and their repairs, jobs, manual runs, or the daemon itself. Defaults to all."
             ),
         ]
     )

@@ -253,7 +253,7 @@ extension KeyTable {
     )
 
     static let slackApp = ConfigurationReader.KindWord.slack.table(
-        "Posts as a Slack app, with one thread per run.",
+        "Posts as a Slack app, with one thread per incident.",
         name: "slack_app",
         including: [.route, .clientTLS],
         Key("token", .text, required: true, "The bot token (xoxb-…), as ${NAME} or ${file:PATH}."),
