@@ -146,7 +146,7 @@ class Units(UnitCase):
         # systemd remembers the result only while another unit refers to this one.
         self.host.add_unit("referrer", f"[Unit]\nWants={self.name}.service\n[Service]\n{SLEEP}\n")
         self.host.run("systemctl", "start", "referrer")
-        self.assertIn("a condition of its unit is not met", self.do("start", status=1))
+        self.assertIn("unmet condition check (ConditionPathExists=/run/condition)", self.do("start", status=1))
         self.host.run("touch", "/run/condition")
         self.do("start")
         self.assertNotIn("not verified", self.ending())
