@@ -85,6 +85,19 @@ import Testing
         #expect(mock.accepted == [["a": .string("{\(hostile)} {unknown} "), "b": [1, "critical"]]])
     }
 
+    @Test(arguments: [false, true]) func `the title in a webhook tells of a resolution`(hasBody: Bool) async throws {
+        let mock = try VendorMock.gateway()
+        defer { mock.stop() }
+        try await withWorld { transfer, _ in
+            var webhook = Self.endpoint(mock)
+            webhook.body = hasBody ? Secret(["title": "{title}"]) : nil
+            let sender = try Sender(.webhook(webhook), transfer)
+            for notice in [OutboxMessage.sample(), .followUp(.resolved)] { try await sender.send(notice) }
+        }
+        let title = OutboxMessage.sample().title
+        #expect(mock.accepted.map { $0["title"]?.stringValue } == [title, "Resolved: \(title)"])
+    }
+
     @Test func `a wrong routing key is a permanent failure that names the setting and hides the key`() async throws {
         let mock = try VendorMock.pagerDuty()
         defer { mock.stop() }

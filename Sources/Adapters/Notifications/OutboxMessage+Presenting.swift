@@ -69,7 +69,7 @@ extension OutboxMessage {
                 JSONMember("runbook", .string(self.runbook)),
                 JSONMember("step", self.step.map { .string($0) } ?? .null),
                 JSONMember("severity", .string(self.severity.rawValue)),
-                JSONMember("title", .string(self.title)),
+                JSONMember("title", .string(self.standaloneTitle)),
                 JSONMember("message", .string(self.fullText)),
                 JSONMember(
                     "facts",
@@ -80,11 +80,12 @@ extension OutboxMessage {
         )
     }
 
+    /// The title for channels that do not show the kind; that of a resolution is otherwise its outage's.
+    var standaloneTitle: String { self.kind == .resolved ? "Resolved: \(self.title)" : self.title }
+
     /// A sanitized message as mail and chat show it.
     var plainText: String {
-        // A resolution has the title of its outage.
-        let lead = self.kind == .resolved ? "Resolved: " : ""
-        var lines = ["[\(self.severity.rawValue)] \(lead)\(self.title)", "", self.fullText, ""]
+        var lines = ["[\(self.severity.rawValue)] \(self.standaloneTitle)", "", self.fullText, ""]
         lines += self.runbook == "watch" ? [] : ["runbook: \(self.runbook)"]
         lines += self.run == Self.noRun ? [] : ["run: \(self.run)"]
         lines.append("at: \(self.time.rfc3339)")

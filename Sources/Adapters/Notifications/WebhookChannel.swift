@@ -46,7 +46,7 @@ struct WebhookChannel: Channel {
         ChannelConfiguration.Webhook.Placeholder.allCases.reduce(into: [:]) { values, name in
             let value: String? =
                 switch name {
-                case .title: notice.title
+                case .title: notice.standaloneTitle
                 case .text: notice.fullText
                 case .severity: notice.severity.rawValue
                 case .cluster: notice.cluster
