@@ -299,6 +299,51 @@ import WatchSettings
         #expect(changes.added.map(\.message.isQuiet) == [true, true])
     }
 
+    @Test(arguments: [(PauseCause.freeze, 2, false), (.freeze, 1, true), (.hold, 2, true)])
+    func `a freeze pages at first only if the run has drained a whole role`(
+        cause: PauseCause,
+        count: Int,
+        pagesEarly: Bool
+    ) throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: deploy
+            targets: { all: { role: node } }
+            steps:
+              - for_each: { as: node, in: all }
+                steps:
+                  - { id: drain, run: { local: true, command: [drain], effect: changes, drains: node } }
+                  - { id: back, run: { local: true, command: [back], effect: changes, returns: node } }
+            """
+        )
+        let nodes = (1...count).map { Node(name: NodeName("n\($0)"), host: "n\($0)", roles: ["node"]) }
+        let inventory = Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: [])
+        let binding = RunBinding(run: "run-1", plan: plan, parameters: [:], inventory: inventory, requestedBy: "lin")
+        var drill = try Drill()
+        (drill.machine, drill.incident, drill.changes) = (RunMachine(binding: binding), RunIncident(binding), .init())
+        let now = Instant(milliseconds: 0)
+        var events = [RunEvent.started(at: now)]
+        while !events.isEmpty {
+            let event = events.removeFirst()
+            let effects = try drill.machine.handle(event)
+            drill.routes.add(event, causing: effects, of: &drill.incident, daemon: .init(), to: &drill.changes)
+            for case .act(let action) in effects {
+                events +=
+                    action.step.stepName == "drain"
+                    ? [
+                        .began(action.effect, at: now),
+                        .ended(action.effect, CommandReport(.exited(status: 0)), at: now),
+                    ]
+                    : [.ended(action.effect, CommandReport(deferredBy: cause, reason: "by ada"), at: now)]
+            }
+        }
+        let told = try #require(drill.changes.added.first { $0.channel == "chat" }?.message)
+        #expect(told.text.contains("Out of service: n1") && told.severity == (pagesEarly ? .critical : .warning))
+        #expect(drill.pages == (pagesEarly ? ["sms 60"] : []))
+        try drill.send(.clockReached(at: now + .minutes(30)))
+        #expect(drill.pages.last == "sms 1800" && drill.changes.added.last?.message.severity == .critical)
+    }
+
     @Test(arguments: [true, false]) func `a change that was never sent concerns only its starter`(isSent: Bool) throws {
         let drill = try Drill(before: "run: { local: true, command: [migrate], effect: changes }, timeout: 1m")
         var (machine, remarks) = (RunMachine(binding: drill.incident.binding), RunRemarks())

@@ -97,7 +97,7 @@ extension NoticeRoutes {
             if report.hasLostReason, report.occasion == .began {
                 changes.added += self.rows(of: message, toApproversOf: run, besides: rows.map(\.channel))
             }
-            if message.isQuiet == true, !report.isHarmlessWait {
+            if message.isQuiet == true, !report.isHarmlessWait, !run.isHarmlessChoice(report) {
                 changes.added += self.reminders(of: rows, after: self.escalation.patience, key: run.pauseKey)
             }
         case .cleanupFailed(_, let step, _, let own):

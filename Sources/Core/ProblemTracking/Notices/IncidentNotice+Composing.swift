@@ -171,7 +171,8 @@ extension IncidentNotice {
                 : nil,
             command: report.remedy(for: run.binding.run)
         )
-        let isHarmless = report.stopped.isEmpty && report.pauses.allSatisfy(\.risks.isEmpty)
+        let isHarmless =
+            report.stopped.isEmpty && report.pauses.allSatisfy(\.risks.isEmpty) || isNew && run.isHarmlessChoice(report)
         let isJobsTurn = isNew && run.binding.isJob == true && report.isRoutine
         self.init(isHarmless ? (isJobsTurn ? .info : .warning) : .critical, parts.text, isNew ? .failure : .requested)
         self.isQuiet = isNew && (run.isManual || report.isHarmlessWait || report.pauses.last?.cause == .freeze)

@@ -24,6 +24,14 @@ package struct RunIncident: Sendable {
     /// The requester, the parameters and the overrides, for the messages that report its result.
     var request: String? { RequestSummary(of: self.binding).briefForResult }
 
+    /// Whether only operators' own freezes and requests have paused the run, which has left a node in each role.
+    package func isHarmlessChoice(_ pause: PauseReport) -> Bool {
+        let (nodes, out) = (self.binding.inventory.nodes, Set(pause.stopped))
+        let kept = Set(nodes.filter { !out.contains($0.name) }.flatMap(\.roles))
+        return pause.pauses.allSatisfy { $0.cause == .freeze || $0.cause == .request }
+            && nodes.allSatisfy { kept.isSuperset(of: $0.roles) }
+    }
+
     /// Takes one of the `effects` of an event, and returns what it means for the incident.
     package mutating func follow(_ effect: RunEffect, among effects: [RunEffect], of event: RunEvent) -> [IncidentEvent]
     {
