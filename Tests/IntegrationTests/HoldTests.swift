@@ -123,6 +123,7 @@ import Testing
             try await waitUntil("a request for approval") { host.notices.contains("may be half upgraded") }
             try await waitUntil("the page") { host.notices.contains("and has been for") }
             #expect(host.notices.contains(". web1 was left down by run \(run)"), "\(host.notices)")
+            #expect(host.notices.contains("'selfheal retry \(run)' continues that run"), "\(host.notices)")
             #expect(host.ledger == ["stop web1"])
 
             try await host.control("start", "web1")

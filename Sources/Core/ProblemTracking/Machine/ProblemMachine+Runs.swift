@@ -303,5 +303,5 @@ extension ProblemMachine {
 }
 
 extension String {
-    fileprivate var droppingFullStop: Substring { self.dropLast(self.last == "." ? 1 : 0) }
+    var droppingFullStop: Substring { self.dropLast(self.last == "." ? 1 : 0) }
 }

@@ -19,7 +19,8 @@ package struct IncidentHistory {
             last.error = errors.contains { $0.contains(core) } ? nil : last.error
             errors += ["Earlier, \(last.text)", last.request].compactMap { $0 }
         }
-        var parts = Briefing(situation, error: errors.joined(separator: ". "), action: action)
+        let error = errors.map(\.droppingFullStop).joined(separator: ". ")
+        var parts = Briefing(situation, error: error, action: action)
         if !parts.text.contains("selfheal ") {
             parts.command =
                 self.lastRun.flatMap { $0.hasFailed ? $0.run.showCommand : nil } ?? "For details: \(command)"

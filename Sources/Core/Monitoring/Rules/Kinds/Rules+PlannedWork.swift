@@ -80,7 +80,12 @@ extension Rules {
             }
             guard let lapsed else { return .pass }
             let text = lapsed.hold.text(for: lapsed.node, at: start.now)
-            return .ask("\(text), and may be half upgraded or fenced ('\(Hold.release(of: lapsed.node))' releases it)")
+            // The question replaces the page about the run's failure, and a repair does not finish that run.
+            let retry =
+                lapsed.hold.isIntended == true
+                ? nil : lapsed.hold.run.map { "; 'selfheal retry \($0)' continues that run" }
+            let remedies = "'\(Hold.release(of: lapsed.node))' releases it\(retry ?? "")"
+            return .ask("\(text), and may be half upgraded or fenced (\(remedies))")
         }
 
         func answer(to start: RunStart) -> Answer {

@@ -135,11 +135,12 @@ extension Rules {
             }
             guard let run = recent.max(by: { $0.last < $1.last }) else { return .pass }
             let hasReturned = start.cause.isCondition && run.outcome == .succeeded && run.hasActed
-            let end = run.last + cooldown
+            let (end, age) = (run.last + cooldown, start.now.elapsed(since: run.last))
+            let ending = age < .seconds(1) ? "has just ended" : "ended \(age.rounded) ago"
             return self.answer(
                 to: start,
                 because: (hasReturned ? "the problem is back after a repair: " : "")
-                    + "its last run ended \(start.now.elapsed(since: run.last).rounded) ago, and its cooldown of "
+                    + "its last run \(ending), and its cooldown of "
                     + "\(cooldown) ends in \(end.elapsed(since: start.now).rounded)",
                 until: .at(end),
                 isForSubject: true
