@@ -200,6 +200,69 @@ import WatchSettings
         #expect(!site.fixture.notified.contains { $0.contains("selfheal run") || $0.contains("own network") })
     }
 
+    @Test(arguments: [(3, "hang"), (4, "hang"), (3, "stop")])
+    func `a restart of the daemon does not page again for the same lost service`(nodes: Int, fault: String) throws {
+        var site = try Self.site(nodes: nodes, isAllowed: false)
+        if fault == "hang" {
+            site.hang("web1", "web2", "web3")
+        } else {
+            site.fail("web1", "web2", "web3", as: .stopped)
+        }
+        site.wait(.minutes(3))
+        #expect(site.fixture.notices.contains { $0.severity == .critical && $0.escalation != nil })
+        site.restartDaemon()
+        site.wait(.minutes(5))
+        #expect(site.fixture.notices.allSatisfy { $0.escalation == nil }, "\(site.fixture.notified)")
+        #expect(site.needsOperator)
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func `the end of a mass hang pages no one`(restartsDaemon: Bool, restartsServices: Bool) throws {
+        for delay in 0..<10 {
+            var site = try Self.site()
+            site.hang("web1", "web2", "web3")
+            site.wait(.minutes(2))
+            if restartsDaemon { site.restartDaemon() }
+            site.wait(.seconds(120) + .seconds(1) * delay)
+            let known = site.fixture.notices.count
+            if restartsServices {
+                site.fail("web1", "web2", "web3", as: .running)
+                site.wait(.seconds(10))
+            }
+            for node: NodeName in ["web1", "web2", "web3"] { site.serve(node) }
+            site.wait(.minutes(2))
+            let later = site.fixture.notices.dropFirst(known)
+            #expect(later.allSatisfy { $0.severity == .info }, "\(delay): \(later.map(\.message))")
+            #expect(site.starts == [] && site.fixture.resolved.count == 1 && site.fixture.machine.openProblems.isEmpty)
+        }
+    }
+
+    @Test func `a service that returns after a restart of the daemon pages when it is lost again`() throws {
+        var site = try Self.site(isAllowed: false)
+        site.hang("web1", "web2", "web3")
+        site.wait(.minutes(2))
+        site.restartDaemon()
+        site.wait(.minutes(1))
+        site.serve("web1")
+        site.wait(.minutes(2))
+        let known = site.fixture.notices.count
+        site.hang("web1")
+        site.wait(.minutes(2))
+        #expect(site.fixture.notices.dropFirst(known).contains { $0.severity == .critical && $0.escalation != nil })
+    }
+
+    @Test func `a doubt about the network after a restart of the daemon joins the open alert`() throws {
+        var site = try Self.site()
+        site.hang("web1", "web2", "web3")
+        site.wait(.minutes(2))
+        let incident = try #require(site.fixture.notices.first?.incident)
+        site.restartDaemon()
+        for node: NodeName in ["web1", "web2", "web3"] { site.silence(node, isHostUp: false) }
+        site.wait(.minutes(3))
+        #expect(site.fixture.notified.contains { $0.contains("own network") })
+        #expect(site.fixture.notices.allSatisfy { $0.incident == incident && $0.escalation?.worsening == nil })
+    }
+
     @Test(arguments: ["", "04:02:44 ERROR an old fault | "])
     func `the question after a second crash quotes the line that both crashes have logged`(old: String) throws {
         var site = try Self.site()

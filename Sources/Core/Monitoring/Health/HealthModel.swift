@@ -101,9 +101,16 @@ package struct HealthModel: Hashable, Sendable {
     private(set) var latest = State.unprobed
     /// Whether it has stalled `downAfter` times; its health is unknown then.
     private(set) var isHung = false
+    /// Whether a hang explains its state: it is hung, or it was, and its later results await their confirmation.
+    private(set) var isInHang = false
 
     /// Creates the health of a node with one monitor.
     package init() {}
+
+    /// Creates the health of a node that the previous daemon may have found hung, so that one stall continues the hang.
+    init(mayBeHung: Bool) {
+        self.isInHang = mayBeHung
+    }
 
     /// `nil` until the node has been probed.
     package var health: Health? { self.state.health }
@@ -120,7 +127,7 @@ package struct HealthModel: Hashable, Sendable {
             return opinion
         }
         if monitors.isEmpty {
-            (self.state, self.latest, self.isHung) = (.unprobed, .unprobed, false)
+            (self.state, self.latest, self.isHung, self.isInHang) = (.unprobed, .unprobed, false, false)
         }
     }
 
@@ -194,6 +201,8 @@ package struct HealthModel: Hashable, Sendable {
         case (.unprobed, _): break
         case (let state, _): self.state = state
         }
+        let isOtherFault = !opinion.isOptional && (seen == .unreadable || seen == .unreachable && opinion.stalls == 0)
+        self.isInHang = self.isHung || self.isInHang && !isOtherFault && self.state != .up && self.state != .down
         let hasChanged = self.state.health != before.health && !(before == .unprobed && self.state == .up)
         return (self.state.health, hasChanged ? self.state.health : nil)
     }

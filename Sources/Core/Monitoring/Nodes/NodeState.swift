@@ -77,7 +77,7 @@ struct NodeState: Hashable, Sendable {
 
     private(set) var stored: Stored
     /// It is not stored, because a new daemon must probe before it acts.
-    private(set) var health = HealthModel()
+    private(set) var health: HealthModel
     /// The words of the latest result that was not up.
     private(set) var reason = ""
     private var sights: [String: Sight] = [:]
@@ -108,6 +108,7 @@ struct NodeState: Hashable, Sendable {
 
     init(_ stored: Stored = Stored()) {
         self.stored = stored
+        self.health = HealthModel(mayBeHung: stored.hasOutage && stored.health == .unknown)
     }
 
     // MARK: Reading
@@ -118,6 +119,9 @@ struct NodeState: Hashable, Sendable {
     var text: String {
         if self.health.isHung { "is hung" } else if self.health.isStalled { "is unresponsive" } else { self.state.text }
     }
+
+    /// Whether its outage may be worse than it looks, because the probes have yet to confirm it or its end.
+    var isUnsettled: Bool { self.state == .unprobed || self.health.isInHang && !self.health.isHung }
 
     /// Whether it is down or hung, so that a start or a restart could repair it.
     var needsRepair: Bool { self.state == .down || self.health.isHung }

@@ -15,7 +15,8 @@ extension NodeStates {
             return nodes.isEmpty ? "" : "\(words): \(nodes.abbreviatedList). "
         }
         return sentence("Not serving") { $0.state == .down } + sentence("Hung", where: \.isHung)
-            + sentence("Unreachable") { $0.state == .unreachable && !$0.isStalled }
+            + sentence("Unreachable") { $0.state == .unreachable && !$0.isStalled && $0.latest != .up }
+            + sentence("Recovering") { $0.state == .unreachable && !$0.isStalled && $0.latest == .up }
             + sentence("Unresponsive") { $0.isStalled && !$0.isHung }
             + sentence("Unreadable") { $0.state == .unreadable }
     }

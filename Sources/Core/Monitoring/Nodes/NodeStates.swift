@@ -18,6 +18,8 @@ struct NodeStates: Hashable, Sendable {
         case withFinding
         case unreachableUnderWork
         case hung
+        /// The hung nodes, and the unreachable ones whose hang is ending or is being confirmed after a restart.
+        case inHang
         /// The nodes whose record is not plain.
         case stored
 
@@ -31,6 +33,7 @@ struct NodeStates: Hashable, Sendable {
             case .withFinding: record.finding != nil
             case .unreachableUnderWork: record.state == .unreachable && !record.stored.work.isEmpty
             case .hung: record.health.isHung
+            case .inHang: record.health.isHung || record.health.isInHang && record.state == .unreachable
             case .stored: !record.stored.isPlain
             }
         }
@@ -115,7 +118,7 @@ struct NodeStates: Hashable, Sendable {
     var massHang: String? {
         let (unseen, all) = self.reachability
         guard Rules.Connectivity.isSuspect((unseen, all)),
-            case let hung = self.all(.hung).subtracting(self.all(.unreachableUnderWork)).count,
+            case let hung = self.all(.inHang).subtracting(self.all(.unreachableUnderWork)).count,
             !Rules.Connectivity.isSuspect((unseen - hung, all))
         else {
             return nil
@@ -228,10 +231,11 @@ struct NodeStates: Hashable, Sendable {
         // A copy of the whole record would make each result allocate.
         let (state, stored) = (self.records[place].state, self.records[place].stored)
         let texts = (self.records[place].finding, self.records[place].leftDownBy)
-        let wasHung = self.records[place].health.isHung
+        let hang = (self.records[place].health.isHung, self.records[place].health.isInHang)
         change(&self.records[place], self.settings)
         let record = self.records[place]
-        let isSignificant = record.state != state || record.stored != stored || record.health.isHung != wasHung
+        let isSignificant =
+            record.state != state || record.stored != stored || (record.health.isHung, record.health.isInHang) != hang
         if isSignificant || (record.finding, record.leftDownBy) != texts {
             self.counts[state.rawValue] -= 1
             self.counts[record.state.rawValue] += 1

@@ -87,6 +87,7 @@ extension OutageSurvey {
         if let since = lostSince.moment {
             sighting.since = since
         }
+        sighting.mayHideLoss = self.nodes.count(.unprobed) > 0 || monitors.contains { $0.words == nil }
         switch stakes.max() {
         case nil where monitors.contains { $0.words == nil }: return nil
         case nil: (sighting.harm, sighting.excuse) = (nil, excuses.first)

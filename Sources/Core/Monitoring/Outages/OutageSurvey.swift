@@ -32,10 +32,13 @@ struct OutageSurvey {
     func sightings(of outages: [Problem]) -> [Problem.Key: Sighting] {
         let losses = self.losses(around: outages.flatMap(\.nodes))
         let (blind, massHang) = (self.blindMonitors, self.nodes.massHang)
+        let isUnsettled = outages.contains {
+            $0.key.source == .node && self.nodes[NodeName($0.key.subject)].isUnsettled
+        }
         var sightings: [Problem.Key: Sighting] = [:]
         for problem in outages {
             switch problem.outage?.subject {
-            case .node: sightings[problem.key] = self.sighting(ofNode: problem, losses, massHang)
+            case .node: sightings[problem.key] = self.sighting(ofNode: problem, losses, massHang, isUnsettled)
             case .symptom(let finding): sightings[problem.key] = self.sighting(of: finding, problem)
             case .blindness:
                 sightings[problem.key] = self.sighting(of: blind[problem.key, default: []], problem)
@@ -45,7 +48,12 @@ struct OutageSurvey {
         return sightings
     }
 
-    private func sighting(ofNode problem: Problem, _ losses: [String: Loss], _ massHang: String?) -> Sighting? {
+    private func sighting(
+        ofNode problem: Problem,
+        _ losses: [String: Loss],
+        _ massHang: String?,
+        _ isUnsettled: Bool
+    ) -> Sighting? {
         let node = NodeName(problem.key.subject)
         let record = self.nodes[node]
         let headline = "\(node) \(record.stored.isFlapping ? "is flapping" : record.text)"
@@ -75,7 +83,7 @@ struct OutageSurvey {
             record.state == .unreachable && massHang == nil
             ? self.nodes.connectivityProblem ?? self.reconnection.explanation(for: node) : nil
         // No repair starts during a mass hang, so it is as urgent as the loss of a role.
-        let hang = (record.health.isHung && losses.isEmpty ? massHang : nil).map {
+        let hang = (self.nodes.all(.inHang).contains(node) && losses.isEmpty ? massHang : nil).map {
             Loss(headline: Self.massHang, text: $0, since: sighting.since, isQuorum: false)
         }
         let loss = record.stored.hasOutage && connectivity == nil ? self.loss(of: node, losses) ?? hang : nil
@@ -83,6 +91,7 @@ struct OutageSurvey {
             (sighting.harm, sighting.since, sighting.severity) = (.lostService, loss.since, .critical)
             sighting.lostService = loss.headline
         }
+        sighting.mayHideLoss = isUnsettled || connectivity != nil
         sighting.excuse =
             record.excuse(ofFailureSince: problem.since, losingQuorum: loss?.isQuorum == true, at: self.now)?.text
         sighting.leftBy = record.leftDownBy?.run

@@ -120,6 +120,9 @@ package struct ProblemMachine: Hashable, Sendable {
             self.update.calmedIncidents.append(problem.incident)
             self.endPages(of: problem, "Problem \(self.id(of: problem.key)) replaces it.")
         }
+        self.latestFailure =
+            self.problems(of: .node).filter { $0.outage?.isExcused == false }
+            .max { ($0.since, $0.key.subject) < ($1.since, $1.key.subject) }?.key
         self.startupEnd = problems.isEmpty ? self.now : self.now + self.settings.settleTime
         self.wakeAt = problems.isEmpty ? nil : self.now
         // A first snapshot tells the next daemon from when on it must look for runs.

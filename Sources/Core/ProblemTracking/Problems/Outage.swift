@@ -129,8 +129,8 @@ package struct Outage: Hashable, Sendable {
         self.harm = sighting.harm
         if let harm = sighting.harm {
             self.isUnplanned = true
-            // Service that has returned can be lost again.
-            self.report = self.report == .paged(.lostService) ? .paged(harm) : self.report
+            // Service that was seen to return can be lost again.
+            self.report = self.report == .paged(.lostService) && !sighting.mayHideLoss ? .paged(harm) : self.report
         }
     }
 

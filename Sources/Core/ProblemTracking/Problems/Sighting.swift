@@ -24,6 +24,8 @@ package struct Sighting {
     package var severity: Severity
     package var deadline = Deadline.pageAfter
     package var lostService: String?
+    /// Whether the probes cannot tell yet if a lost service has returned, as after a restart of the daemon.
+    package var mayHideLoss = false
     /// The planned work that excuses it.
     package var excuse: String?
     /// The ended run that has left its node down.
