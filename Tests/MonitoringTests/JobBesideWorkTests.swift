@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Escalations
 import ProblemTracking
 import RunCore
 import RunPlan
@@ -68,6 +69,130 @@ import WatchSettings
         #expect(watching.notified.first?.contains("frozen by ada") == true)
         #expect(watching.notices.allSatisfy { ($0.severity == .info || $0.isQuiet) && $0.escalation == nil })
         #expect(Set(watching.machine.openProblems.map(\.state)) == [.delayed])
+    }
+
+    /// Returns a site with a webhook job whose deliveries differ in the parameter `n`.
+    private static func publishing(locks: String = "locks: [site]", isJob: Bool = true) throws -> MonitorFixture {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: work
+            parameters: { n: { type: string } }
+            targets: { all: { role: node } }
+            triggers: [{ webhook: ci, \(isJob ? "job: true, " : "")parameters: { n: n } }]
+            autonomy: automatic
+            \(locks)
+            steps: [{ run: { targets: all, command: [publish], effect: changes } }]
+            """
+        )
+        var watching = MonitorFixture([plan])
+        watching.wait(.seconds(30))
+        return watching
+    }
+
+    private static func hold(_ watching: inout MonitorFixture) {
+        let hold = Hold(
+            nodes: ["n2"],
+            by: "ada",
+            reason: "disk",
+            since: watching.now,
+            until: watching.now + .minutes(60)
+        )
+        watching.send(.holdsChanged([hold], at: watching.now))
+    }
+
+    @Test(arguments: [
+        ("locks: [site]", [0, 0, 0, 3]), ("", [0, 1, 2, 3]), (#"locks: ["site-${{ parameters.n }}"]"#, [0, 1, 2, 3]),
+    ])
+    func `the failures of pushes with the same lock are one incident until the next success`(
+        locks: String,
+        firsts: [Int]
+    ) throws {
+        var watching = try Self.publishing(locks: locks)
+        for number in 1...4 {
+            Self.push(number, &watching)
+            watching.end(number, number == 3 ? .succeeded : .failed)
+            watching.wait(.minutes(2))
+        }
+        let incidents = watching.launches.map(\.incident)
+        #expect(incidents.map { incidents.firstIndex(of: $0) } == firsts)
+    }
+
+    @Test func `pushes that fail after a reported wait are one incident, and every incident is resolved`() throws {
+        var watching = try Self.publishing()
+        Self.hold(&watching)
+        for number in 1...2 {
+            Self.push(number, &watching)
+            watching.wait(.minutes(2))
+        }
+        let waits = watching.notices.compactMap(\.incident)
+        watching.send(.holdsChanged([], at: watching.now))
+        for number in 1...2 {
+            watching.wait(.minutes(1))
+            watching.end(number, .failed)
+        }
+        #expect(waits.count == 2 && watching.launches.map(\.incident) == [waits.first, waits.first])
+        // A retry of the older push would replace the newer one.
+        #expect(watching.machine.openProblems.map { $0.detail.hasSuffix("selfheal retry run-2") } == [false, true])
+        #expect(watching.machine.openProblems.first?.detail.contains("retry") == false)
+        #expect(watching.closeProblem() == nil && watching.closeProblem() == nil)
+        #expect(watching.resolved == waits.reversed())
+    }
+
+    @Test func `a push that waits for a hold is delayed, and closing it names the run that is dropped`() throws {
+        var watching = try Self.publishing()
+        Self.hold(&watching)
+        Self.push(1, &watching)
+        watching.wait(.minutes(2))
+        let problem = try #require(watching.machine.openProblems.first)
+        #expect(problem.state == .delayed && problem.detail.hasSuffix("Closing the problem drops this delivery"))
+        #expect(
+            problem.closingSummary(in: nil) == """
+                webhook ci (n=1)
+                Its waiting run of 'work' is dropped, and will not start. To start it manually: selfheal run work --param n=1
+                """
+        )
+        #expect(watching.closeProblem() == nil && watching.machine.waitingAlerts == 0)
+    }
+
+    @Test(arguments: [true, false]) func `the notices of a webhook have the source of its runs`(isJob: Bool) throws {
+        var watching = try Self.publishing(isJob: isJob)
+        Self.hold(&watching)
+        Self.push(1, &watching)
+        #expect(watching.notices.map(\.source) == [isJob ? .job : .outage])
+    }
+
+    @Test func `a push is named by its parameters, with a short commit`() throws {
+        var watching = try Self.publishing()
+        let labels = ["n": String(repeating: "ab", count: 20), "before": String(repeating: "0", count: 40)]
+        let alert = Alert(kind: .webhook, name: "ci", labels: labels, isFiring: true, began: "1")
+        watching.send(
+            .alerted([AcceptedAlert(number: 1, runbook: "work", alert: alert, at: watching.now)], at: watching.now)
+        )
+        #expect(watching.launches.map(\.headline) == ["webhook ci (n=abababababab)"])
+    }
+
+    @Test(arguments: [
+        ("info", false, ProblemStatus.State.delayed), ("info", true, .needsOperator),
+        ("warning", false, .needsOperator),
+    ])
+    func `a failed schedule needs no operator if it is only information`(
+        severity: String,
+        warns: Bool,
+        state: ProblemStatus.State
+    ) throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: work
+            severity: \(severity)
+            triggers: [{ cron: "1 * * * *" }]
+            autonomy: automatic
+            steps: [{ pause: 1s }]
+            """
+        )
+        var watching = MonitorFixture([plan])
+        watching.wait(.minutes(2))
+        watching.end(1, .failed, lastPage: warns ? "The disk is full" : nil)
+        #expect(watching.machine.openProblems.map(\.state) == [state])
     }
 
     @Test func `the sender of a repair is told of the brake`() throws {

@@ -366,11 +366,9 @@ package final class Engine: Sendable {
         }
         if isNew, !despiteDoubt, refusal == nil {
             refusal = try await self.holdAgainstStart(of: binding, hasLocks: true)
-                .map {
-                    binding.requestedBy == Self.daemonName
-                        ? $0
-                        : "\($0); start it after the hold, or use --skip-held to leave out the held nodes, or --force to change them anyway"
-                }
+            if let reason = refusal, binding.requestedBy != Self.daemonName {
+                refusal = "\(reason); \(try await self.adviceAgainstHolds(for: binding))"
+            }
         }
         return try await self.execute(
             binding,

@@ -62,7 +62,8 @@ struct CloseCommand: AsyncParsableCommand {
         commandName: "close",
         abstract: "Close a problem whose end the daemon cannot observe, and resolve its pages.",
         discussion:
-            "The problem of a node or a condition cannot be closed: it closes when the daemon sees the recovery."
+            "The problem of a node or a condition cannot be closed: it closes when the daemon sees the recovery. "
+            + "Closing the problem of an alert or a job that waits to start drops that start."
     )
 
     @Argument(help: "The problem's id, which 'selfheal status' shows.")

@@ -107,6 +107,11 @@ struct AlertQueue: Hashable, Sendable {
         self.lines.values.reduce(0) { $0 + $1.count }
     }
 
+    /// The alerts of all runbooks.
+    var all: some Sequence<Waiting> {
+        self.lines.values.joined()
+    }
+
     var isEmpty: Bool {
         self.lines.isEmpty
     }

@@ -45,6 +45,11 @@ package struct HoldRules: Sendable {
         }
     }
 
+    /// Returns the holds among those conflicts that have not lapsed.
+    package func activeHolds(atStartUnder holds: [Hold], at moment: Instant) -> [Hold] {
+        self.conflicts(atStartUnder: holds, at: moment).map(\.hold).filter { $0.isActive(at: moment) }
+    }
+
     /// Returns the hold that keeps a command from being sent, or `nil`.
     func conflict(with act: Action, in records: NodeClaims, at moment: Instant) -> Conflict? {
         guard self.isTriggered || self.binding.follows(.checksHoldsInManualRuns) else {

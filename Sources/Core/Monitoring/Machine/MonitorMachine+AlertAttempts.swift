@@ -24,15 +24,19 @@ extension MonitorMachine {
             return self.problems.observeOverflow(of: runbook, severity, beyond: Self.alertProblemLimit)
         }
         let targets = waiting.values.values.map { NodeName($0) }.filter { self.inventory[$0] != nil }.sorted()
-        let attempt = Attempt(alert, seenAt: max(waiting.accepted.lastSeen, self.began), targets: targets)
+        let seen = max(waiting.accepted.lastSeen, self.began)
+        let attempt = Attempt(alert, seenAt: seen, targets: targets, job: self.job(of: alert, for: runbook))
         self.problems.observe(
             attempt,
             as: key,
             severity,
-            alert.summary(for: runbook),
+            self.summary(of: alert, for: runbook),
             on: targets.filter(self.isFailing),
             since: waiting.accepted.at
         )
+        if startsRun {
+            self.problems.joinFailureOfJob(key)
+        }
         return key
     }
 
@@ -108,15 +112,16 @@ extension Alert {
 }
 
 extension Attempt {
-    init(_ alert: Alert, seenAt moment: Instant, targets: [NodeName]) {
+    init(_ alert: Alert, seenAt moment: Instant, targets: [NodeName], job: String? = nil) {
         let labels = alert.kind == .webhook ? alert.labels.map { ($0.name, $0.value) } : []
-        let signal = Signal(
+        var signal = Signal(
             name: alert.name,
             labels: Dictionary(labels) { $1 },
             began: alert.began,
             lastSeen: moment,
             lifetime: alert.kind == .alert ? alert.lifetime : nil
         )
+        signal.job = job
         self.init(.signal(signal), targets: targets)
     }
 }

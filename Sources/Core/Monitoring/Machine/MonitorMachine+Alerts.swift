@@ -288,7 +288,8 @@ extension MonitorMachine {
             key,
             because: wait.reason,
             isForRun: wait.end == .soon,
-            hasKnownEnd: wait.time != nil
+            hasKnownEnd: wait.time != nil,
+            isPlanned: isPlanned
         ) {
             let start = self.facts(ofWaiting: waiting, for: key, isPlanned: isPlanned)
             self.problems.record(.startWaits(start, reason: wait.reason, isBrief: self.isBrief(wait)), of: key)

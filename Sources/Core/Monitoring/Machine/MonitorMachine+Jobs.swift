@@ -155,6 +155,47 @@ extension MonitorMachine {
         return self.runbooks.first { $0.name == problem.key.runbook }?.plan.isJob(for: alert) == true
     }
 
+    /// Whether a schedule with `severity: info` has failed without a warning or a leftover, and will run again.
+    func isMinorFailure(_ problem: Problem) -> Bool {
+        problem.severity == .info && self.timetable.problemKeys.contains(problem.key)
+            && problem.endedRuns.allSatisfy { $0.hasWarned != true && $0.leftBehind == nil }
+    }
+
+    /// Returns the digest that the deliveries of one webhook job share, or `nil` for any other alert.
+    ///
+    /// Deliveries that take the same locks for the same nodes are one job. Without locks, all parameters must be equal.
+    func job(of alert: Alert, for name: String) -> String? {
+        guard let (runbook, given) = self.delivery(alert, toJob: name) else {
+            return nil
+        }
+        let locks = runbook.locks(given: given, in: self.inventory).map(\.name).sorted()
+        let subjects = given.filter { locks.isEmpty || self.inventory[NodeName($0.value.text)] != nil }
+        return Work.digest(([name] + locks).joined(separator: " "), subjects)
+    }
+
+    /// Returns the name of an alert's problem; a webhook job is named by its parameters, with commits abbreviated.
+    func summary(of alert: Alert, for name: String) -> String {
+        guard let (_, given) = self.delivery(alert, toJob: name) else {
+            return alert.summary(for: name)
+        }
+        let pairs = given.isEmpty ? alert.labels.map { ($0.name, $0.value) } : given.map { ($0, $1.text) }
+        let values = pairs.sorted { $0.0 < $1.0 }.prefix(4).map { name, value in
+            "\(name)=\(value.prefix(value.count >= 40 && value.allSatisfy(\.isHexDigit) ? 12 : 60))"
+        }
+        return ("webhook \(alert.name)" + (values.isEmpty ? "" : " (\(values.joined(separator: ", ")))")).printable
+    }
+
+    /// Returns the runbook of a webhook job, and the parameters that a delivery gives it.
+    private func delivery(_ alert: Alert, toJob name: String) -> (WatchedRunbook, [String: Fact])? {
+        guard alert.kind == .webhook, let runbook = self.runbooks.first(where: { $0.name == name }),
+            let trigger = runbook.trigger(for: alert), trigger.isJob
+        else {
+            return nil
+        }
+        let parameters = (try? runbook.parameters(from: alert, trigger)) ?? [:]
+        return (runbook, parameters.filter { trigger.parameters.map(\.name).contains($0.key) })
+    }
+
     /// Closes the problems of the schedules that are gone, unless a run has failed.
     mutating func followSchedules() {
         let keys = self.timetable.problemKeys

@@ -32,6 +32,9 @@ extension MonitorMachine {
         let harmful = self.problems.outages.filter { $0.outage?.harm != nil }.sorted { $0.key.subject < $1.key.subject }
         let headlines = Dictionary(grouping: harmful, by: \.incident).compactMapValues(ProblemMachine.headline)
         let manual = self.problems.problems(of: .run).filter { !$0.work.runs.isEmpty }
+        let queued = Dictionary(
+            self.alerts.all.map { (Problem.Key(of: $0.accepted.alert, for: $0.accepted.runbook), $0.values) }
+        ) { $1 }
         let tracked: [ProblemStatus] = self.problems.open.values.filter { !included.contains($0.key) }.compactMap {
             problem in
             let outages = problem.outage == nil ? parts[problem.key] ?? [] : [problem]
@@ -63,6 +66,7 @@ extension MonitorMachine {
                     pageID: ([problem] + outages).lazy.compactMap(\.pages.id).first
                 )
                 (status.headline, status.left) = (headlines[problem.incident], left)
+                status.waitingStart = queued[problem.key]
                 if problem.key.source == .run {
                     status.repeatedIncident = attempts.first(where: problem.repeats)?.incident
                 }
@@ -186,12 +190,14 @@ extension MonitorMachine {
         if isNewDelivery, working != nil || problem.obstacle == nil {
             return nil
         }
-        if isNewDelivery, let obstacle = problem.obstacle,
-            obstacle.kind == .delayed || obstacle.kind == .blocked && self.freeze != nil
-        {
+        if isNewDelivery, let obstacle = problem.obstacle, obstacle.kind.isWait {
+            let warning = "Closing the problem drops this delivery"
+            guard obstacle.kind == .delayed || obstacle.isPlanned == true || self.freeze != nil else {
+                return (.needsOperator, "\(obstacle.text). \(warning)")
+            }
             // One that only waits its turn is not reported, and is no problem.
             return problem.isReported || self.isSilenced(problem.key)
-                ? (.delayed, "it starts by itself after this wait: \(obstacle.text)") : nil
+                ? (.delayed, "it starts by itself after this wait: \(obstacle.text). \(warning)") : nil
         }
         if let run = working {
             let (state, detail) = self.progress(of: run, for: problem, among: active)
@@ -200,6 +206,9 @@ extension MonitorMachine {
                 ? problem.jobTrouble.map { (state, "\(detail); \($0)") } : (state, detail)
         }
         if let trouble = problem.jobTrouble, problem.obstacle?.kind != .refused {
+            if !problem.endedRuns.isEmpty, self.isMinorFailure(problem) {
+                return (.delayed, "\(trouble); the job runs again at its next time")
+            }
             let isHarmless = problem.endedRuns.isEmpty && problem.work.drops?.needsOperator != true
             return (isHarmless ? .delayed : .needsOperator, (left.text.map { "\($0); " } ?? "") + trouble)
         }
@@ -227,7 +236,9 @@ extension MonitorMachine {
         }
         if let obstacle = problem.obstacle {
             let isDelayed = obstacle.kind == .delayed || obstacle.kind.isWait && problem.key.source == .schedule
-            return (isDelayed ? .delayed : .needsOperator, obstacle.text)
+            let retry = obstacle.kind == .unfixed ? self.problems.runToRetry(for: problem) : nil
+            let text = retry.map { Briefing(obstacle.text, command: "To try again: selfheal retry \($0)").line }
+            return (isDelayed ? .delayed : .needsOperator, text ?? obstacle.text)
         }
         return (.pending, problem.outage == nil ? "a run is starting" : "it has not been probed yet")
     }

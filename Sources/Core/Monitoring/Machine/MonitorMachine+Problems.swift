@@ -32,10 +32,10 @@ extension MonitorMachine {
             let nodes = self.problems.open[key]?.nodes ?? []
             if let alert = run.alert {
                 self.problems.observe(
-                    Attempt(alert, seenAt: self.now, targets: nodes),
+                    Attempt(alert, seenAt: self.now, targets: nodes, job: self.job(of: alert, for: run.runbook)),
                     as: key,
                     severity,
-                    alert.summary(for: run.runbook),
+                    self.summary(of: alert, for: run.runbook),
                     on: nodes,
                     since: run.began,
                     continuing: incident

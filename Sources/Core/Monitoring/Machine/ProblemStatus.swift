@@ -51,9 +51,23 @@ package struct ProblemStatus: Hashable, Sendable {
     package internal(set) var left = LeftNodeStates()
     /// The parameters with which an operator can start its runbook for its outage, or `nil` if it has no such repair.
     package internal(set) var repair: [String: String]?
+    /// The parameters of the queued start that closing it would drop, or `nil` if none waits.
+    package internal(set) var waitingStart: [String: String]?
 
     /// The incident under which it is listed, although a manual run has pages of its own.
     package var listedIncident: String { self.repeatedIncident ?? self.incident }
+
+    /// Returns its summary, and the start that is dropped when an operator closes it.
+    package func closingSummary(in cluster: String?) -> String {
+        guard let values = self.waitingStart, let runbook = self.key.runbook else {
+            return self.summary
+        }
+        let words =
+            ["selfheal", "run", runbook] + (cluster.map { ["--cluster", $0] } ?? [])
+            + values.sorted { $0.key < $1.key }.flatMap { ["--param", "\($0)=\($1)"] }
+        return "\(self.summary)\nIts waiting run of '\(runbook)' is dropped, and will not start. "
+            + "To start it manually: \(words.map(ShellWords.quote).joined(separator: " ").printable)"
+    }
 
     package func isNamed(_ name: String) -> Bool {
         self.id == name || self.pageID == name

@@ -35,8 +35,15 @@ extension ProblemMachine {
     /// Records that a start waits, and returns whether that needs a notification now.
     ///
     /// A wait for another run is reported only if it outlasts the delay. One without a known end is repeated hourly.
-    package mutating func wait(_ key: Problem.Key, because reason: String, isForRun: Bool, hasKnownEnd: Bool) -> Bool {
+    package mutating func wait(
+        _ key: Problem.Key,
+        because reason: String,
+        isForRun: Bool,
+        hasKnownEnd: Bool,
+        isPlanned: Bool = false
+    ) -> Bool {
         self.obstruct(key, isForRun || hasKnownEnd ? .delayed : .blocked, reason)
+        self.open[key]?.obstacle?.isPlanned = isPlanned ? true : nil
         guard let problem = self.open[key], let obstacle = problem.obstacle, problem.pages.unsent == nil else {
             return false
         }
@@ -160,6 +167,7 @@ extension ProblemMachine {
             }
             var notice = self.notice(for: group, beginningWith: first)
             self.describe(&notice, about: group)
+            notice.source = problem.noticeSource
             let owner = problem.key.source == .daemon ? problem.key.subject : problem.key.runbook ?? ""
             let origin = problem.obstacle?.kind == .observed ? "" : owner
             let topic = "\(origin) \(problem.obstacle?.kind.rawValue ?? "")"

@@ -117,6 +117,7 @@ extension ProblemMachine {
         } else if hasLeftDoubt {
             self.leave(.doubt, "The run left a command in doubt.", after: run, of: first)
         } else if let outcome, remarks.isUnremarkable(outcome) {
+            self.recordSuccessOfJob(like: first)
             self.closeAttempts(like: first, "Run \(run) has succeeded.", hasSucceeded: true)
             self.closeFailures(coveredBy: run, remarks, like: first)
             // It also finishes the work of a failed repair whose node the monitor has yet to see up.
@@ -156,6 +157,7 @@ extension ProblemMachine {
             hasActed: remarks.hasActed && !remarks.wasBlocked,
             isUnremarkable: remarks.isUnremarkable(outcome),
             hasAsked: remarks.hasAsked ? true : nil,
+            hasWarned: remarks.lastPage != nil ? true : nil,
             leftBehind: remarks.leftBehind.map { String($0.prefix(500)) },
             error: outcome.isEarly
                 ? (remarks.isDenied ? remarks.denial : remarks.reason).map {
@@ -163,7 +165,8 @@ extension ProblemMachine {
                 } : nil,
             isDismissed: remarks.isDismissed(outcome) ? true : nil,
             isDiagnosis: outcome == .escalated && !remarks.hasActed && remarks.lastPage != nil ? true : nil,
-            isRepeat: known.isEmpty ? nil : true,
+            isRepeat: known.isEmpty && self.latestFailure(ofJobOf: key)?.incident != self.open[key]?.incident
+                ? nil : true,
             rolledBackOn: remarks.isFailure(outcome) && remarks.isRolledBack
                 && remarks.changedNodes.count <= LeftNodes.limit ? remarks.changedNodes.sorted() : nil,
             left: remarks.isUnremarkable(outcome) ? nil : LeftNodes(remarks),

@@ -280,7 +280,7 @@ package struct ProblemMachine: Hashable, Sendable {
         self.incidentSizes[problem.incident] = size == 0 ? nil : size
     }
 
-    private mutating func insert(_ problem: Problem) {
+    mutating func insert(_ problem: Problem) {
         self.index(problem)
         for run in problem.work.runs {
             self.owners[run, default: []].append(problem.key)

@@ -25,6 +25,8 @@ package struct Attempt: Hashable, Sendable {
         package internal(set) var lastSeen: Instant
         /// The time after `lastSeen` at which the problem closes, if it does.
         package internal(set) var lifetime: Milliseconds?
+        /// A digest that the deliveries of one webhook job share, or `nil` if it is no such delivery.
+        package var job: String?
 
         package init(name: String, labels: [String: String], began: String, lastSeen: Instant, lifetime: Milliseconds?)
         {
@@ -40,6 +42,7 @@ package struct Attempt: Hashable, Sendable {
             case began = "began"
             case lastSeen = "last_seen"
             case lifetime = "lifetime"
+            case job = "job"
         }
     }
 

@@ -46,12 +46,15 @@ package struct Problem: Hashable, Sendable {
         package internal(set) var since: Instant
         /// The time of the latest notification about it.
         package internal(set) var reportedAt: Instant?
+        /// Whether the start waits for a freeze, a window or a hold; `nil` means `false`.
+        package internal(set) var isPlanned: Bool?
 
         private enum CodingKeys: String, CodingKey {
             case kind = "kind"
             case text = "text"
             case since = "since"
             case reportedAt = "reported_at"
+            case isPlanned = "is_planned"
         }
     }
 

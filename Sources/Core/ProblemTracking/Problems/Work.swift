@@ -16,6 +16,8 @@ package struct Work: Hashable, Sendable {
 
         /// Whether it asked a person; `nil` means `false`.
         package internal(set) var hasAsked: Bool?
+        /// Whether it ended with a warning or a critical notice; `nil` means `false`.
+        package internal(set) var hasWarned: Bool?
         package internal(set) var leftBehind: String?
         /// The reason of an early ending.
         package internal(set) var error: String?
@@ -23,8 +25,10 @@ package struct Work: Hashable, Sendable {
         package internal(set) var isDismissed: Bool?
         /// Whether it has only read, and then reported its findings; `nil` means `false`.
         var isDiagnosis: Bool?
-        /// Whether its problem had an earlier run; `nil` means `false`.
+        /// Whether its problem had an earlier run, or its webhook job an earlier failure; `nil` means `false`.
         var isRepeat: Bool?
+        /// Whether its webhook job has succeeded since; `nil` means `false`.
+        var precedesSuccess: Bool?
         /// The nodes that it has changed, if it has failed and undone all of its changes.
         var rolledBackOn: [NodeName]?
         /// `nil` if the run was unremarkable, or if a released version has stored it.
@@ -62,11 +66,13 @@ package struct Work: Hashable, Sendable {
             case hasActed = "has_acted"
             case isUnremarkable = "is_unremarkable"
             case hasAsked = "has_asked"
+            case hasWarned = "has_warned"
             case leftBehind = "left_behind"
             case error = "error"
             case isDismissed = "is_dismissed"
             case isDiagnosis = "is_diagnosis"
             case isRepeat = "is_repeat"
+            case precedesSuccess = "precedes_success"
             case rolledBackOn = "rolled_back_on"
             case left = "left"
             case title = "title"

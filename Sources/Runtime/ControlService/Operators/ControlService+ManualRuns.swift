@@ -212,8 +212,7 @@ extension ControlService {
                 throw ControlFailure(.invalid, left.text, help: ControlFailure.settleFirst)
             }
             if !order.isAnyway, let refusal = try await self.engine.holdAgainstStart(of: binding, hasLocks: false) {
-                let help =
-                    "start it after the hold, or use --skip-held to leave out the held nodes, or --force to change them anyway"
+                let help = try await self.engine.adviceAgainstHolds(for: binding)
                 let holders = try await self.engine.runsHoldingNodes(of: binding)
                 throw await self.engine.refusal(.conflict, refusal, help: help, behind: holders)
             }

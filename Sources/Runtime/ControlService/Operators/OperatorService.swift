@@ -51,6 +51,14 @@ package struct OperatorService: Sendable {
             let clusters = self.configuration.clusterNames(of: binding)
             if case .vote(_, _, let decision, _, _, _, _) = request, !decision.isAboutApproval {
                 try principal.requirePermission(toAnswer: binding, inEach: clusters)
+            } else if case .vote(_, _, .granted, _, _, nil, _) = request, principal.name == binding.requestedBy,
+                !binding.requesterMayApprove, !principal.may(.approve, on: binding.plan.runbook, inEach: clusters)
+            {
+                // The permission would not let the requester approve.
+                throw ControlFailure(
+                    .forbidden,
+                    "\(principal.name) requested this run, so another person must approve it"
+                )
             } else {
                 try principal.require(request.action, on: binding.plan.runbook, inEach: clusters)
             }

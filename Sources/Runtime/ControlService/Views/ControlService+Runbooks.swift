@@ -161,7 +161,7 @@ extension ControlService {
         switch await progress.first(where: { _ in true }) {
         case .began: return
         case .refused(let failure) where failure.help == ControlFailure.anyway:
-            throw ControlFailure(.conflict, failure.text, help: "force the start to begin another run anyway")
+            throw ControlFailure(.conflict, failure.text, help: "force the start (--force) to begin another run anyway")
         case .refused(let failure) where failure.help == ControlFailure.settleFirst:
             throw ControlFailure(.conflict, failure.text, help: failure.help)
         case .refused(let failure): throw failure

@@ -114,7 +114,7 @@ extension ControlService {
         guard self.engine.daemon != nil else {
             throw ControlFailure.noDaemon
         }
-        guard let (monitor, _, problem) = self.problems(for: principal).first(where: { $0.entry.id == id }) else {
+        guard let (monitor, status, problem) = self.problems(for: principal).first(where: { $0.entry.id == id }) else {
             throw ControlFailure(
                 .notFound,
                 "there is no open problem '\(id.prefix(100))'; 'selfheal status' lists them"
@@ -133,7 +133,10 @@ extension ControlService {
         await self.engine.auditTrail.record(
             [AuditEvent(.problemClosed, at: self.engine.clock.now, by: principal.name.text, run: problem.run, details)]
         )
-        return .closed(problem: id, summary: problem.summary)
+        return .closed(
+            problem: id,
+            summary: status.closingSummary(in: self.configuration.hasSeveralClusters ? problem.cluster : nil)
+        )
     }
 
     /// Stops the pages of an open problem, or returns `nil` if there is none with that id.

@@ -36,6 +36,16 @@ extension Engine {
         return try await self.holds.current().filter { !$0.nodes.isDisjoint(with: nodes) }.compactMap(\.run)
     }
 
+    /// Returns the advice for a manual start that a hold refuses; the hold of an unfinished run ends by itself.
+    package func adviceAgainstHolds(for binding: RunBinding) async throws -> String {
+        let holds = binding.holdRules.activeHolds(atStartUnder: try await self.holds.current(), at: self.clock.now)
+        guard let run = holds.first?.run, holds.allSatisfy({ $0.run != nil }) else {
+            return
+                "start it after the hold, or use --skip-held to leave out the held nodes, or --force to change them anyway"
+        }
+        return "wait until run \(run) has ended, and start it again; for its progress: selfheal show \(run)"
+    }
+
     /// Whether a paused run needs no operator: it has no node out of service, and no hold in its way has lapsed.
     package func continuesAfterHold(_ run: RunID) async -> Bool {
         guard let machine = try? await self.reach(run).machine(), machine.pause?.isHarmlessWait == true,
