@@ -60,6 +60,20 @@ import Testing
         #expect(watching.launches.map(\.plan.hasEntryGate) == [false, false, false])
     }
 
+    @Test(arguments: [condition, "alert: Down, limit: 1 per 24h"], [true, false])
+    func `a repair whose approval is out of date starts again at once`(trigger: String, isOutdated: Bool) throws {
+        let alert = Alert(kind: .alert, name: "Down", labels: [:], isFiring: true, began: "1")
+        let accepted = AcceptedAlert(number: 1, runbook: "heal", alert: alert, at: Instant(milliseconds: 0))
+        let alerts = trigger.hasPrefix("alert") ? [accepted] : []
+        var watching = MonitorFixture([try Self.plan(trigger)], alerts: alerts, down: ["n1"])
+        var remarks = RunRemarks()
+        remarks.needsNewApproval = isOutdated
+        watching.wait(.minutes(1))
+        watching.send(.runEnded(watching.run(1), .cancelled, remarks, at: watching.now))
+        watching.wait(.seconds(1))
+        #expect(watching.launches.count == (isOutdated ? 2 : 1))
+    }
+
     @Test(arguments: [condition, "alert: Down, limit: 1 per 24h"])
     func `a blocked repair keeps its trigger across restarts`(trigger: String) throws {
         let alert =

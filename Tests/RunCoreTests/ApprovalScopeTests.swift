@@ -54,6 +54,32 @@ import Testing
         #expect(run.acts.isEmpty)
     }
 
+    @Test(arguments: ["repair", "manual", "job", "fourth", "changed", "route"])
+    func `a repair that has changed nothing gives way to a new request`(kind: String) throws {
+        let first = "  - { id: first, run: { local: true, command: [y], effect: changes } }"
+        let text = Self.text(Self.down, between: kind == "changed" ? first : "")
+        let lines = text.split(separator: "\n").filter { !$0.contains("strange") || kind == "route" }
+        var binding = try Transcript(lines.joined(separator: "\n") + "\n").binding
+        (binding.incident, binding.isJob) = (kind == "manual" ? nil : "i1", kind == "job")
+        binding.ruleVersion = kind == "fourth" ? .fourth : .newest
+        var run = Transcript(binding: binding)
+        try run.start()
+        try run.observed(serving("zk1", "zk3", down: ["zk2"]))
+        run.now = run.now + .minutes(5)
+        try run.vote("lin")
+        if kind == "changed" {
+            try run.execute()
+        }
+        try run.observed(serving("zk1", down: ["zk2", "zk3"]))
+        #expect(run.finish?.outcome == (kind == "repair" ? .cancelled : kind == "route" ? .escalated : .failed))
+        #expect(run.finish?.reason.contains("approved for zk2, but would now affect zk3") == true)
+        #expect(run.acts.allSatisfy { $0.target == nil })
+        let asksAgain = run.notes.contains {
+            if case .paused(let report) = $0 { report.pauses.contains(where: \.needsNewApproval) } else { false }
+        }
+        #expect(asksAgain == (kind == "repair"))
+    }
+
     @Test func `a subset of the approved nodes may be changed`() throws {
         var run = try Transcript(Self.text(Self.down))
         try run.start()

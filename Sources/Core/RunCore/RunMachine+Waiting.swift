@@ -1,7 +1,19 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import RunVocabulary
+
 extension RunMachine {
+    /// The nodes that the run waits for, and that an operator may accept as they are.
+    package var acceptableNodes: [NodeName] {
+        guard self.outcome == nil, self.pause == nil,
+            let rules = self.knowledge.obligations?.value.rules as? Obligations
+        else {
+            return []
+        }
+        return rules.awaitedNodes(self.knowledge)
+    }
+
     /// Whether the run only watches, sleeps or waits for an operator, so that it can yield a lock.
     ///
     /// It cannot while a command may be running. Nor can it while it keeps a node stopped or drained, because it would then

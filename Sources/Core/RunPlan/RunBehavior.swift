@@ -53,6 +53,8 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
     case keepsGuards
     /// A manual run names the targets that are already down before its first change.
     case namesDownTargets
+    /// A roll waits for a later node that has gone down, and asks about an earlier one that went down after it was back.
+    case noticesLostNodes
     /// After a delay, the run also checks fences, local stops, and the stops of nodes that were not serving.
     case rechecksEveryStop
     /// After a delay, the run repeats the `probe` steps whose results a guard has read.
@@ -83,6 +85,8 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
 
     /// A delayed run that has changed nothing ends when its trigger resolves.
     case endsOnResolvedTrigger
+    /// A repair that has changed nothing cancels itself if it would affect nodes that its approval does not cover.
+    case endsOnUnapprovedNodes
     /// A run learns that its trigger has resolved while it was waiting to start.
     case noticesResolutionBeforeStart
     /// A manual step directly before a change counts as a delay, as an approval does.
@@ -218,6 +222,7 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
         case .asksBeforeEmptyingRole: (.fifth, .newest)
         case .confirmsEarlierOutages: (.fifth, .newest)
         case .continuesRollbackPastDownNodes: (.fifth, .newest)
+        case .endsOnUnapprovedNodes: (.fifth, .newest)
         case .expectsTimeoutsOfWaits: (.fifth, .newest)
         case .keepsDrains: (.fifth, .newest)
         case .keepsGuards: (.fifth, .newest)
@@ -225,6 +230,7 @@ package enum RunBehavior: Hashable, Sendable, CaseIterable {
         case .letsJobsMeetPlannedWork: (.fifth, .newest)
         case .namesDownTargets: (.fifth, .newest)
         case .namesTimeoutKey: (.fifth, .newest)
+        case .noticesLostNodes: (.fifth, .newest)
         case .omitsStandbyFromReport: (.fifth, .newest)
         case .queuesRequests: (.fifth, .newest)
         case .quotesConditions: (.fifth, .newest)

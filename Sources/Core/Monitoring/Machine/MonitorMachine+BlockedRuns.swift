@@ -11,7 +11,7 @@ extension MonitorMachine {
     private static let blockedRunLimit = 3
 
     /// Lets the trigger of a repair fire again if the rules have kept its run from changing anything, or if the run was
-    /// an offer that got no answer.
+    /// an offer that got no answer or is out of date.
     mutating func restoreTrigger(ofBlocked id: RunID, for attempts: [Problem.Key], lastSeen: Instant? = nil) {
         guard let run = self.runs.last(where: { $0.run == id }),
             run.origin == .repair || run.origin == .job && run.wasOnlyOffered,

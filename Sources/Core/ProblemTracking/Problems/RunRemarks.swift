@@ -12,6 +12,8 @@ package struct RunRemarks: Hashable, Sendable {
     package var hasActed = false
     /// Whether a rule has refused its start or a command, and it has ended early without sending any change.
     package var wasBlocked = false
+    /// Whether it has ended without a change, because its approval does not cover the nodes that it would now affect.
+    package var needsNewApproval = false
     /// The text of a warning or critical notice after which the run did no more work.
     package var lastPage: String?
     /// The reason that a step in `finally` failed.
@@ -173,6 +175,7 @@ package struct RunRemarks: Hashable, Sendable {
             }
         case .left(_, .refused, let reason?) where reason.hasPrefix(Gate.denialLead):
             self.denial = String(reason.prefix(Self.textLimit))
+        case .paused(let report) where report.pauses.contains(where: \.needsNewApproval): self.needsNewApproval = true
         case .tookDown(let node, _): self.nodesOut.insert(node)
         case .returned(let node): self.nodesOut.remove(node)
         case .left(_, .timedOut, _) where !isExpected: (self.hasNotified, self.hasFailed) = (false, self.hasActed)

@@ -159,6 +159,7 @@ struct CommandMachine: Hashable, Sendable {
             }
             guard self.batch(of: step).pause == .zero else {
                 self.restUntil = context.now + self.batch(of: step).pause
+                context.track(.resting(until: context.now + self.batch(of: step).pause))
                 return nil
             }
             self.beginBatch(step, &context)

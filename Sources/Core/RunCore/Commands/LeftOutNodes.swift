@@ -75,3 +75,9 @@ extension PlanAction {
         if case .run(let action) = self { action.targets?.nodes.text } else { nil }
     }
 }
+
+extension RunBinding {
+    func leavesOut(_ node: NodeName) -> Bool {
+        if let leftOut = self.leftOut { leftOut.contains(node) } else { false }
+    }
+}

@@ -7,8 +7,8 @@ import RunVocabulary
 
 /// Moves a node's state as the run waits for it and its probes answer.
 extension NodeRecord {
-    /// The least time between the two probes that find a node down beforehand.
-    private static let secondProbeDelay = Milliseconds.seconds(1)
+    /// The least time between the two probes that find a node down.
+    static let secondProbeDelay = Milliseconds.seconds(1)
 
     /// Begins to wait for it, unless it is excused.
     mutating func expect(within time: Milliseconds, from round: Int, at now: Instant) {

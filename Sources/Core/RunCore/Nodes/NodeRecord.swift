@@ -131,6 +131,7 @@ struct NodeRecord: Hashable, Sendable {
     var possibleReversal: Set<StateID> = []
     /// Whether it has served while drained, so that its monitors cannot show a return.
     var hidesDrain = false
+    var loss = Loss()
 
     init(_ name: NodeName) {
         self.name = name
@@ -178,7 +179,7 @@ struct NodeRecord: Hashable, Sendable {
 
     /// Whether the probes cannot decide that it is back, but an operator can.
     var isQuestion: Bool {
-        self.state == .unconfirmed || self.state == .overdue && self.hasPassedCheck
+        self.state == .unconfirmed || self.state == .overdue && (self.hasPassedCheck || self.isBystander)
     }
 
     /// Describes why it is missing.

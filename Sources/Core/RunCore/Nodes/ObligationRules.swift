@@ -26,6 +26,8 @@ enum RunProgress {
     case ran(Action, CommandReport, StepMachine)
     case ended(TargetCommandMachine, StepMachine, Outcome)
     case loopBegan(StepKey, elements: [CELValue])
+    /// A roll pauses between its batches, or within an iteration.
+    case resting(until: Instant)
     case iterationFailed(prefix: String)
     /// The steps have succeeded, and the last wait is over.
     case succeeding

@@ -31,6 +31,7 @@ extension Obligations {
         nodes += self.nodes(possiblyRestoredBy: change, context).filter { $0.health == .serving }.map(\.name)
         if self.needsPeers(change), !isPartial {
             nodes += self.recheck(before: change, in: context.ledger, at: context.now)
+            nodes += self.bystanders(before: change, &context)
         }
         self.rounds.want(nodes)
         return Check(
@@ -95,7 +96,8 @@ extension Obligations {
         if case .open(let nodes, _, _) = self.question {
             names += nodes
         }
-        self.rounds.send(polling: names, every: isEarly ? Self.interval : Self.slowInterval, &context)
+        let interval = (names.isEmpty ? self.rest?.interval : nil) ?? (isEarly ? Self.interval : Self.slowInterval)
+        self.rounds.send(polling: names + (self.rest?.polled(context) ?? []), every: interval, &context)
     }
 
     mutating func receive(_ event: RunEvent, _ context: inout RunContext) {
@@ -146,7 +148,7 @@ extension Obligations {
             let records = nodes.map { context.ledger[$0] }
             let isNeeded =
                 context.isPaused
-                && (isAboutLoop ? records.allSatisfy { $0.health != .serving } : records.contains(where: \.isQuestion))
+                && (isAboutLoop ? records.allSatisfy { $0.health != .serving } : records.contains(where: \.needsAnswer))
             if !isNeeded || context.now >= deadline {
                 self.question = isNeeded ? .unanswered : .none
                 context.pause?.value.withdraw(.unconfirmed)
@@ -159,7 +161,7 @@ extension Obligations {
         var brokers: [NodeName] = []
         for report in reports {
             if let name = report.target, context.ledger[name].isMonitored {
-                context.judge(name) { brokers += $0.see(report, in: self.rounds.current, at: $1) ? [name] : [] }
+                brokers += context.see(report, of: name, in: self.rounds.current) ? [name] : []
             }
         }
         return brokers
@@ -201,7 +203,7 @@ extension Obligations {
 
 extension RunContext {
     /// Updates a watched node, and ends the run's hold on it if it is no longer expected.
-    fileprivate mutating func judge(_ name: NodeName, _ body: (inout NodeRecord, _ now: Instant) -> Void) {
+    mutating func judge(_ name: NodeName, _ body: (inout NodeRecord, _ now: Instant) -> Void) {
         let (wasOpen, now) = (self.ledger[name].isOpen, self.now)
         self.ledger.update(name) { body(&$0, now) }
         if wasOpen, !self.ledger[name].isOpen {

@@ -72,6 +72,7 @@ extension Obligations {
             if self.hasTakedowns, context.binding.follows(.asksBeforeEmptyingRole) {
                 self.reversals.loops[loop] = Set(elements.compactMap(NodeValue.nodeName))
             }
+        case .resting(let end): self.beginRest(until: end, context)
         case .iterationFailed(let prefix):
             let absences = context.ledger.all(.held).flatMap(\.absences).filter { $0.isInForce && $0.step.isIn(prefix) }
             self.failToReverse(absences.map(\.node), because: "its iteration failed", &context)
@@ -91,6 +92,9 @@ extension Obligations {
         } else if cause == .unconfirmed, case .open(let nodes, _, _) = self.question {
             self.letStayDown(nodes, context)
             self.confirm(nodes.filter { context.ledger[$0].isQuestion }, &context)
+            for name in nodes {
+                context.ledger.update(name) { $0.loss.forget() }
+            }
             self.question = .none
         }
         // The cluster may have been changed manually during the pause, however short it was.

@@ -114,6 +114,9 @@ extension Obligations {
         for name in change.restored where context.ledger[name].before == .notProbed {
             context.releaseStarted(name)
         }
+        if hasSucceeded {
+            context.excuseOutages(after: change)
+        }
         // Any change may be the one that lets a node serve again, such as a return that is not declared.
         for name in change.concerned where hasSucceeded && context.ledger[name].state != .unchecked {
             context.ledger.update(name) { node in
@@ -223,11 +226,5 @@ extension Obligations {
         let absences = node.machine.flatMap { context.ledger[$0].absences }
             .filter { $0.isInForce && (!onlyCertain || $0.state != .uncertain) }
         return Set(absences.map { .absence(of: $0.node, $0.step) } + (self.isInFullStop(context) ? [.fullStop] : []))
-    }
-}
-
-extension RunBinding {
-    func leavesOut(_ node: NodeName) -> Bool {
-        if let leftOut = self.leftOut { leftOut.contains(node) } else { false }
     }
 }

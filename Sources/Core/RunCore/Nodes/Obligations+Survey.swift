@@ -52,7 +52,8 @@ extension Obligations {
         }
         // What a later node owes is decided at its turn, because the steps before it may be meant to affect it.
         for node in nodes where node.before == .serving && node.state == .untouched && !own.contains(node.name) {
-            context.ledger.update(node.name) { $0.before = .notProbed }
+            let isAwaited = context.binding.follows(.noticesLostNodes)
+            context.ledger.update(node.name) { ($0.before, $0.loss.wasSurveyed) = (.notProbed, isAwaited) }
         }
     }
 }

@@ -3,7 +3,7 @@
 
 import RunActions
 import RunPlan
-package import RunVocabulary
+import RunVocabulary
 
 /// Everything that a run relies on: the guards that it has passed, the stops that must hold, and the nodes that must serve again.
 ///
@@ -52,6 +52,7 @@ struct Obligations: ObligationRules {
     /// The nodes of the runbook's `full_stop`, on which any other node may depend.
     var fullStop: Set<NodeName> = []
     var rounds = ProbeRounds()
+    var rest: Rest?
     var checks: [FactFreshness.Lane: Check] = [:]
     /// The iterations whose first change has been sent.
     var begunIterations: Set<StepKey> = []
@@ -93,6 +94,8 @@ struct Obligations: ObligationRules {
                 }
                 if case let peers = self.peers(of: change, among: missing, in: context.ledger), !peers.isEmpty {
                     return self.expect(peers, in: &check, &context)
+                } else if let clearance = self.decideRelapses(before: change, in: &check, context) {
+                    return clearance
                 }
             }
             if self.premises.doubt != nil, !change.isCompletion {
@@ -147,6 +150,7 @@ struct Obligations: ObligationRules {
         if case .open = self.question, context.isPaused, !outcome.isEarly {
             return .wait
         }
+        self.dismissBystanders(&context)
         guard outcome != .cancelled || context.isRollingBack else {
             return .clear
         }
@@ -275,17 +279,5 @@ struct Obligations: ObligationRules {
 
     func nodes(that standing: NodeStanding, _ context: RunContext) -> [NodeName] {
         context.ledger.watched.filter { standing.includes($0, in: context.binding) }.map(\.name).sorted()
-    }
-}
-
-extension RunMachine {
-    /// The nodes that the run waits for, and that an operator may accept as they are.
-    package var acceptableNodes: [NodeName] {
-        guard self.outcome == nil, self.pause == nil,
-            let rules = self.knowledge.obligations?.value.rules as? Obligations
-        else {
-            return []
-        }
-        return rules.awaitedNodes(self.knowledge)
     }
 }

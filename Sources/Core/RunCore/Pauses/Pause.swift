@@ -15,6 +15,8 @@ package struct Pause: Hashable, Sendable {
     package var offersSkip = false
     /// The risks to data that its reason states, which an operator accepts by continuing the run.
     package var risks: [DataRisk.ID] = []
+    /// Whether the run ends because it would affect nodes that its approval does not cover.
+    package var needsNewApproval = false
     /// Whether the question is about the path that a retry takes, so that no answer sends a command.
     var isAboutPath = false
     /// The work with which the run would go on although its reason has changed.

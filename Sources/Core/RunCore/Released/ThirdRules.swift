@@ -39,7 +39,7 @@ struct ThirdRules: ObligationRules {
         case .ended(let lane, let step, let outcome): context.settle(lane, of: step, as: outcome)
         case .succeeding: context.forgetRunningNodes()
         case .lastWaitCancelled(let person): context.abandonReturns(by: person)
-        case .received, .handledEvent, .approved, .paused, .lifted, .loopBegan, .iterationFailed: break
+        case .received, .handledEvent, .approved, .paused, .lifted, .loopBegan, .resting, .iterationFailed: break
         }
     }
 

@@ -177,6 +177,7 @@ struct LoopMachine: Hashable, Sendable {
         let pause = step.pause ?? action.pause
         if pause > .zero, self.next < self.elements.count {
             self.restUntil = context.now + pause
+            context.track(.resting(until: context.now + pause))
         }
     }
 

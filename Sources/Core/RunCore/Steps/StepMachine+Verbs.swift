@@ -104,7 +104,14 @@ extension StepMachine {
                 return early
             }
             if let reason = context.refusal(of: nodes, at: self.state) {
-                return StepCompletion(.refused, reason: reason)
+                guard context.mayAskAgain(insteadOfRefusing: self) else {
+                    return StepCompletion(.refused, reason: reason)
+                }
+                var pause = Pause(.obsolete, reason: reason)
+                pause.needsNewApproval = true
+                context.add(pause)
+                self.phase = .paused
+                return nil
             }
             var batch: Batch?
             do throws(ComputedKeyProblem) {
@@ -230,7 +237,7 @@ extension StepMachine {
         return completion
     }
 
-    mutating func begin(pause length: Expression, _ context: RunContext) -> StepCompletion? {
+    mutating func begin(pause length: Expression, _ context: inout RunContext) -> StepCompletion? {
         guard case .duration(let duration) = context.decideDuration(length) else {
             return StepCompletion(
                 .refused,
@@ -243,6 +250,9 @@ extension StepMachine {
         let until = context.now + Milliseconds(nanoseconds: duration.nanoseconds)
         guard until > context.now else {
             return StepCompletion(.succeeded)
+        }
+        if self.key.iteration != nil {
+            context.track(.resting(until: until))
         }
         self.phase = .pausing(until: until)
         return nil

@@ -371,7 +371,7 @@ struct StepMachine: Hashable, Sendable {
         case .parallel(let action): return self.begin(action, &context)
         case .call(let action): return self.begin(action, &context)
         case .set(let values): return self.set(values, context)
-        case .pause(let length): return context.assumePause(length, of: self) ?? self.begin(pause: length, context)
+        case .pause(let length): return context.assumePause(length, of: self) ?? self.begin(pause: length, &context)
         case .finish(let outcome, let message):
             var completion = StepCompletion(.succeeded, reason: message.map { context.text(of: $0) })
             completion.finish = Finish(

@@ -3,6 +3,7 @@
 
 import CELExpressions
 import RunPlan
+import RunVocabulary
 
 extension RunContext {
     /// Whether the run has no reason to go on if its trigger resolves now, during a delay.
@@ -19,6 +20,15 @@ extension RunContext {
     /// Whether a trigger other than a schedule has started it.
     var isRepair: Bool {
         self.isTriggered && !(self.binding.isJob ?? false)
+    }
+
+    /// Whether a step that would affect unapproved nodes cancels the run, so that its trigger asks about all of them.
+    ///
+    /// The author's own route for a refusal comes first.
+    func mayAskAgain(insteadOfRefusing step: StepMachine) -> Bool {
+        self.binding.follows(.endsOnUnapprovedNodes) && self.isRepair && !self.isTerse && !self.isDryRun
+            && !self.hasChanged && self.actionInProgress == nil && !self.wasCancelled && !step.key.isFailureHandling
+            && step.planned.state.routes.refused == .fail
     }
 }
 

@@ -56,8 +56,11 @@ struct OpenQuestion: Hashable, Sendable {
 extension KnownRun {
     /// Whether it was only an offer, which has ended without a change and so uses up no limit.
     var wasOnlyOffered: Bool {
-        self.outcome == .cancelled && !self.hasActed && self.question.map { $0.isForLimit || $0.isReplaced } == true
+        self.outcome == .cancelled && !self.hasActed && (self.isReplaced || self.question?.isForLimit == true)
     }
+
+    /// Whether it has given way to a new decision about its trigger.
+    var isReplaced: Bool { self.question?.isReplaced == true || self.remarks.needsNewApproval }
 
     /// Whether the limits count it.
     var isCounted: Bool { !self.remarks.wasBlocked && !self.wasOnlyOffered }

@@ -87,7 +87,7 @@ extension TriggeredStart {
             return false
         }
         let hasFailed = self.attempts(since: start).contains {
-            $0.outcome != .succeeded && $0.outcome != .notNeeded && $0.question?.isReplaced != true
+            $0.outcome != .succeeded && $0.outcome != .notNeeded && !$0.isReplaced
         }
         guard !hasFailed else {
             return false
