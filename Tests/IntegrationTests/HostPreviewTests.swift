@@ -13,6 +13,11 @@ struct HostPreviewTests {
         "- { run: { targets: web, effect: changes, \(keys) }\(more) }\n"
     }
 
+    private static func useradd(_ options: String) -> String {
+        self.change("script: 'id no-such || useradd \(options) no-such'")
+    }
+
+    private static let newUser = change("command: [uname], become: no-such")
     private static let known = change("command: [touch, DIR/mark]")
     private static let unknown = change("command: [uname]")
     private static let copy = change("command: [cp, DIR/build/app.conf, DIR/live/]")
@@ -35,6 +40,22 @@ struct HostPreviewTests {
         (known + change("command: [uname], directory: DIR/build"), "'DIR/build' does not exist", true),
         (known + "- file: { targets: web, path: DIR/build/a, content: a }\n", "'DIR/build' does not exist", true),
         ("- file: { targets: web, path: DIR/a, content: a, owner: no-such }\n", "'no-such' does not exist", true),
+        ("- file: { targets: web, path: DIR/a, content: a, group: no-such }\n", "the group 'no-such' does not", true),
+        ("- file: { local: true, path: DIR/a, content: a, group: no-such }\n", "the group 'no-such' does not", true),
+        ("- file: { targets: web, path: DIR/live/app.conf, content: a }\n", nil, false),
+        (known + "- file: { targets: web, path: DIR/live, content: a }\n", "is not a regular file", true),
+        (
+            "- file: { targets: web, path: DIR/a, content: a, validate: 'no-such $CANDIDATE' }\n",
+            "'no-such' is missing", true
+        ),
+        (useradd("--system") + newUser, "no-such will have no home directory for its receipts", true),
+        (useradd("--system") + unknown + newUser, "the receipts of no-such were not checked", false),
+        (useradd("") + newUser, "or set 'become.receipts'", false),
+        (useradd("-r -m") + newUser, "unless an earlier step creates the user", false),
+        (
+            useradd("-r") + change("command: [uname], become: { user: no-such, receipts: DIR/r }"), "write in 'DIR/r'",
+            false
+        ),
         (change("command: [passwd, -l, no-such]"), "the user 'no-such' does not exist", true),
         (change("command: [passwd, -l, root]"), nil, false),
         (change("command: [uname, --config=DIR/live/ap.conf]"), "but 'app.conf' does", true),

@@ -339,10 +339,22 @@ struct DryRunDriver {
         }
         let (state, followsChange) = (self.report.state(of: act.step), self.lastUnaffected != act.step)
         var obstacle = await self.inspector.obstacle(toStartOf: act, followsChange: followsChange, &self.lookups)
+        let isChanged = forecast?.result.isChanged
         if obstacle == nil {
             // A read with a route for its failure asks a question.
             let isProbe = !act.effectClass.isMutating && state?.routes.failed != .fail
-            obstacle = await self.inspector.obstacle(inFilesOf: act, isProbe: isProbe, &self.lookups)
+            obstacle = await self.inspector.obstacle(
+                inFilesOf: act,
+                isProbe: isProbe,
+                isUnchanged: isChanged == false,
+                &self.lookups
+            )
+        }
+        if obstacle == nil || obstacle?.doubt != nil, forecast?.result != .fails,
+            let finding = await self.inspector.obstacle(toWriteOf: act, isChanged: isChanged, &self.lookups),
+            obstacle == nil || finding.doubt == nil
+        {
+            obstacle = finding
         }
         if obstacle == nil, isStale, !self.changes.startsOrStops, case .run(let run)? = state?.action,
             case .service(let name, .start) = run.command, let target = act.target,
@@ -357,6 +369,7 @@ struct DryRunDriver {
                 self.report.failedLogins.append(target)
             }
         }
+        self.add(self.inspector.obstacle(toReceiptsOf: act), at: act.step, on: place, under: conditions)
         self.report.hasSkippedLookups = self.lookups?.hasSkipped == true
         self.report.add(act, .assumed(isChecked: verdict == .admitted), under: conditions, details: details)
         var output: String?

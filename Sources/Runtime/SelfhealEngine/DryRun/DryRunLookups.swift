@@ -119,7 +119,9 @@ struct DryRunLookups {
             self.failedLogins.insert(login)
             let problem = ["problem", "stderr"].compactMap { facts[$0]?.text.split(separator: "\n").first }.first
             let user = act.setting.become.map { " as \($0.user)" } ?? ""
-            return .init(text: "the login\(user) fails: \(problem ?? "it runs no commands")", isLogin: true)
+            // Without the host's name, the same failure on several hosts is one finding.
+            let reason = problem?.replacing(" (\(node.name)\(user))", with: "") ?? "it runs no commands"
+            return .init(text: "the login\(user) fails: \(reason)", isLogin: true)
         }
         guard let query = needs.query,
             let output = await self.answer(to: Self.request(query, for: act, on: node))?.first?.facts["stdout"]
@@ -164,6 +166,20 @@ struct DryRunLookups {
             return nil
         }
         return needs.obstacle(in: HostFact.all(in: output.text))
+    }
+
+    /// Checks the file that a step would replace, as its user.
+    mutating func obstacle(to act: Action, needing needs: WriteConditions) async -> StartConditions.Finding? {
+        guard let node = act.node(in: self.inventory) else {
+            return act.isLocal && act.setting.become == nil ? needs.obstacle(in: WriteFacts(local: needs)) : nil
+        }
+        guard node.pod == nil, !self.failedLogins.contains(Self.request(["true"], for: act, on: node)),
+            let output = await self.answer(to: Self.request(WriteFacts.query(for: needs), for: act, on: node))?.first?
+                .facts["stdout"]
+        else {
+            return nil
+        }
+        return needs.obstacle(in: WriteFacts(in: output.text))
     }
 
     private static func request(_ words: [String], for act: Action, on node: Node) -> ProbeRequest {

@@ -17,6 +17,9 @@ struct FileConditions {
         "passwd": ["-l", "-u", "-d", "-e", "--lock", "--unlock", "--delete", "--expire"], "chage": ["-l", "--list"],
     ]
 
+    /// The programs of a `file` step that a small image may lack.
+    private static let fileTools = ["mktemp", "sha256sum", "stat", "sync"]
+
     private enum Need {
         /// `earlier` has the paths that precede the command, which may be those of its own script.
         case path(PathUse.Need, earlier: Footprint)
@@ -33,7 +36,16 @@ struct FileConditions {
     private let shell: String
 
     /// `words` are those of the host's earlier changes, which may name a program or a user that they install.
-    init(of act: Action, as user: String, after footprint: Footprint, words: Set<String>, isProbe: Bool) {
+    ///
+    /// A file that `isUnchanged` is not validated.
+    init(
+        of act: Action,
+        as user: String,
+        after footprint: Footprint,
+        words: Set<String>,
+        isProbe: Bool,
+        isUnchanged: Bool
+    ) {
         let outline = ScriptOutline(act.command, act.setting)
         (self.isProbe, self.user) = (isProbe, user)
         self.shell = act.setting.file == nil ? outline.script?.shell ?? "sh" : "sh"
@@ -46,8 +58,14 @@ struct FileConditions {
             let inside = file.path.reversed().drop { $0 != "/" }.reversed() + ".selfheal"
             let use = PathUse(program: "touch", [String(inside)], outputs: [])
             self.needs = use.needs.map { (.path($0, earlier: earlier), isOpen) }
-            if let owner = file.owner, !words.contains(owner), owner.allSatisfy({ $0.isLetter || "-_".contains($0) }) {
-                self.needs.append((.user(owner), isOpen))
+            let validation = file.validation.flatMap {
+                isUnchanged ? nil : ScriptOutline(.arguments(["sh", "-ec", $0]), .init())
+            }
+            self.needs += validation?.script.map { [(.syntax($0.text), false)] } ?? []
+            let validators = (validation?.uses ?? []).filter { !$0.command.isOptional && !$0.isElevated }
+            for (word, name) in Self.fileTools.map({ ($0, $0) }) + validators.compactMap(\.program)
+            where !words.contains(name) && !act.setsPath {
+                self.add(program: word, isOpen: isOpen && (word != name || words.contains("install")), earlier)
             }
             return
         }

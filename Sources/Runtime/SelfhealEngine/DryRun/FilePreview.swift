@@ -14,10 +14,14 @@ struct FilePreview {
     /// The most bytes of a file or a content that are compared.
     private static let sizeLimit = 256 << 10
 
-    enum Forecast {
+    enum Forecast: Equatable {
         case writes(isChanged: Bool)
         case fails
         case unknown
+
+        var isChanged: Bool? {
+            if case .writes(let isChanged) = self { isChanged } else { nil }
+        }
     }
 
     private enum Current {

@@ -30,6 +30,8 @@ struct StartConditions {
     private var mayGetRule = false
     /// The directory for the receipts of a user that the command becomes.
     private var receipts: String?
+    /// Whether an earlier change names that directory or one around it.
+    private var mayGetReceipts = false
     /// The arguments of sudo, up to the first whose value a dry run lacks.
     private var sudo: (options: [String], command: [String], isWhole: Bool)?
 
@@ -37,8 +39,9 @@ struct StartConditions {
     ///
     /// So is a program or a unit that one of the `earlier` changes names. The rules of sudo are read in any case.
     init(of act: Action, followsChange: Bool, earlier: Set<String>) {
-        if let become = act.setting.become, act.effectClass.isMutating, act.repeating != .never {
+        if let become = act.setting.become, act.needsReceipt {
             self.receipts = become.receipts ?? ".selfheal"
+            self.mayGetReceipts = earlier.names(pathAround: become.receipts ?? "/home/\(become.user)")
         }
         guard act.setting.toolSite == nil else {
             return
@@ -151,6 +154,7 @@ struct StartConditions {
                 .elevatedProgram where self.mayGetProgram:
                 "unless an earlier step installs it"
             case .password where self.mayGetRule, .denied where self.mayGetRule: "unless an earlier step allows it"
+            case .receipts where self.mayGetReceipts: "unless an earlier step creates it"
             default: nil
             }
         return Finding(text: self.text(of: obstacle), doubt: doubt)

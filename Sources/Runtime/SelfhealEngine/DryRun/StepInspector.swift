@@ -12,6 +12,9 @@ struct StepInspector {
 
     private let binding: RunBinding
     private var footprint = Footprint()
+    /// The footprint without the commands that only control a service, which leave a file's owner alone.
+    private var rights = Footprint()
+    private var newUsers = NewUsers()
     /// The words of the changes so far, by their target.
     private var words: [NodeName?: Set<String>] = [:]
     /// The commands of the undos that have no condition, once a step with an undo is reached.
@@ -25,6 +28,10 @@ struct StepInspector {
     mutating func assume(_ act: Action) {
         self.footprint.add(act)
         if act.effectClass.isMutating {
+            if !act.controlsService {
+                self.rights.add(act)
+            }
+            self.newUsers.assume(act)
             self.words[act.target, default: []].formUnion(StartConditions.names(in: act))
         }
     }
@@ -32,6 +39,8 @@ struct StepInspector {
     /// Records a step during which any file may appear, such as a manual step or a wait.
     mutating func assumeUnknownChange(at step: StepKey) {
         self.footprint.addUnknown(step)
+        self.rights.addUnknown(step)
+        self.newUsers.assumeUnknownChange()
     }
 
     /// Whether an earlier command names the directory of a `file` step, and so may create it, also from another host.
@@ -40,7 +49,7 @@ struct StepInspector {
         return !directory.isEmpty && self.footprint.before(act.step).explains(directory, missing: nil)
     }
 
-    func obstacle(
+    mutating func obstacle(
         toStartOf act: Action,
         followsChange: Bool,
         _ lookups: inout DryRunLookups?
@@ -49,8 +58,39 @@ struct StepInspector {
         guard let finding = await lookups?.obstacle(to: act, needing: needs) else {
             return nil
         }
-        return finding.isLogin && self.mayPrepare(userOf: act)
-            ? .init(text: finding.text, doubt: "unless an earlier step creates the user or allows it") : finding
+        guard finding.isLogin, self.mayPrepare(userOf: act) else {
+            return finding
+        }
+        self.newUsers.add(userOf: act)
+        return .init(text: finding.text, doubt: "unless an earlier step creates the user or allows it")
+    }
+
+    /// Judges the receipts of a user that an earlier step may create.
+    mutating func obstacle(toReceiptsOf act: Action) -> StartConditions.Finding? {
+        self.newUsers.obstacle(toReceiptsOf: act)
+    }
+
+    /// Checks that the user of a `file` step can replace the file; `isChanged` is `nil` if its content is unknown.
+    func obstacle(
+        toWriteOf act: Action,
+        isChanged: Bool?,
+        _ lookups: inout DryRunLookups?
+    ) async -> StartConditions.Finding? {
+        let needs = WriteConditions(
+            of: act,
+            as: self.user(of: act),
+            isChanged: isChanged,
+            isOpen: self.rights.isOpen(at: act.step, on: act.target),
+            words: self.words[act.target] ?? []
+        )
+        guard let needs else {
+            return nil
+        }
+        return await lookups?.obstacle(to: act, needing: needs)
+    }
+
+    private func user(of act: Action) -> String {
+        act.setting.become?.user ?? act.node(in: self.binding.inventory)?.ssh?.user ?? "of Selfheal"
     }
 
     /// Whether an earlier change on the host may create the user that a command becomes, or the right to do so.
@@ -68,6 +108,7 @@ struct StepInspector {
         inFilesOf act: Action,
         isProbe: Bool,
         followsStep: Bool = false,
+        isUnchanged: Bool = false,
         _ lookups: inout DryRunLookups?
     ) async -> StartConditions.Finding? {
         guard lookups != nil else {
@@ -75,10 +116,11 @@ struct StepInspector {
         }
         let needs = FileConditions(
             of: act,
-            as: act.setting.become?.user ?? act.node(in: self.binding.inventory)?.ssh?.user ?? "of Selfheal",
+            as: self.user(of: act),
             after: self.footprint.before(followsStep ? nil : act.step),
             words: self.words[act.target] ?? [],
-            isProbe: isProbe
+            isProbe: isProbe,
+            isUnchanged: isUnchanged
         )
         return await lookups?.obstacle(to: act, needing: needs)
     }
@@ -156,6 +198,12 @@ struct StepInspector {
             }
         }
         return undos
+    }
+}
+
+extension Action {
+    fileprivate var controlsService: Bool {
+        if case .arguments(let words) = self.command { ServiceDriver(command: words) != nil } else { false }
     }
 }
 
