@@ -152,7 +152,8 @@ struct SteeringTests {
     @Test func `a cancel with an undo reverses the completed steps`() async throws {
         let site = try Site()
         let (run, id) = try await site.startUntilB()
-        #expect(try await site.project.run("cancel", id, "--undo").status == 0)
+        let answer = try await site.project.run("cancel", id, "--undo")
+        #expect(answer.status == 0 && answer.output.contains("its undo can run too"), "\(answer)")
         #expect(try await run.end().output.contains("cancelled") && site.ledger == "a b una")
         let late = try await site.project.run("cancel", id, "--undo")
         #expect(late.status == 1 && late.complaint.contains("has ended"), "\(late)")

@@ -103,6 +103,23 @@ import Testing
         #expect(!forecast.willAsk && forecast.lines.map(\.kind) == [.sent, .sent])
     }
 
+    @Test func `the preview folds away the expressions of targets and values that only the retry will know`() throws {
+        let steps = """
+              - { id: a, run: { local: true, command: [a], effect: changes } }
+              - id: b
+                run:
+                  targets: "ensemble.filter(n, n.health == 'down')"
+                  command: [b, "${{ steps.a.results[0].stdout }}"]
+                  effect: changes
+            """
+        var run = try Transcript(runbook(steps))
+        try run.start()
+        try run.execute(.exited(status: 1))
+        let line = try #require(try RetryForecast(of: run.retry().binding, after: run.retryPlan()).lines.last)
+        let text = line.folded(line.detail)
+        #expect(text.hasPrefix(" on nodes that are chosen when it runs: b ") && !text.contains("${{"), "\(text)")
+    }
+
     @Test func `an answer in the preview applies only to the question that was shown`() throws {
         let failed = try Self.failed(Self.loop)
         let forecast = try RetryForecast(of: Self.retry(failed).binding, after: failed.retryPlan())

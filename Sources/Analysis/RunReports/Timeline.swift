@@ -58,6 +58,8 @@ package struct Timeline: Sendable {
     private let run: RunID
     private var toleratedFailure: String?
     private var isRolledBack = false
+    /// Whether the run has undone its changes, and left nothing behind.
+    private var isUndone = false
     package var shownOutput = ShownOutput.none
     /// Whether a question lists all that its approval covers, or only says where to find that.
     package var showsScope = true
@@ -222,7 +224,8 @@ package struct Timeline: Sendable {
 
     private var retryAdvice: String {
         self.isRolledBack
-            ? "to try again: selfheal retry \(self.run) --start-over" : "to continue: selfheal retry \(self.run)"
+            ? "to try again: selfheal retry \(self.run) --start-over"
+            : "\(self.isUndone ? "to try again" : "to continue"): selfheal retry \(self.run)"
     }
 
     private mutating func lines(for note: RunNote, at: Instant) -> [Line] {
@@ -275,6 +278,8 @@ package struct Timeline: Sendable {
         case .tookDown, .returned, .unpaused: return []
         case .summary(let summary):
             (self.toleratedFailure, self.isRolledBack) = (summary.toleratedFailure, summary.isRolledBack)
+            let statuses = Set(summary.results.map(\.status)).subtracting([.failed, .notTried])
+            self.isUndone = summary.leftovers.isEmpty && statuses == [.undone]
             return summary.lines.map { Line(at: at, weight: summary.isRemarkable ? .alarm : .detail, text: $0) }
         case .paused(let report):
             let head = report.occasion == .began ? "paused" : "still paused"

@@ -88,6 +88,7 @@ package enum ControlResult: Hashable, Sendable {
         case .undoing(let run, let steps):
             "run \(run) is being cancelled with an undo. For the result on each node: selfheal show \(run)"
                 + Self.list(steps, under: "These completed steps are to be undone, in this order:")
+                + "\nA step that is running now is stopped. If it has sent a command, its undo can run too."
         case .cancellingWithoutUndo(let run, let obstacle):
             "run \(run) is being cancelled without a rollback: \(obstacle). Its cleanups and 'finally' still run."
         case .pausedWithoutUndo(let run, let obstacle):

@@ -88,7 +88,10 @@ final class RemoteSession: Sendable {
         } catch {
             Terminal.printMessage(EngineError(describing: error).message)
             if self.machine.withLock({ $0 != nil }) {
-                Terminal.printMessage("run \(self.run) is in the store, and the next 'selfheal serve' resumes it")
+                Terminal.printMessage(
+                    "run \(self.run) is not cancelled: it is in the store, and the next 'selfheal serve' resumes it; "
+                        + "follow it with 'selfheal show \(self.run)'"
+                )
             }
             throw ExitCode.weFailed
         }

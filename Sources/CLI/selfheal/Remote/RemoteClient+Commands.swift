@@ -154,6 +154,19 @@ extension RemoteClient {
         }
     }
 
+    /// Reads a run that is being followed, and says what becomes of it if the daemon does not answer.
+    private func progress(of run: String, from line: Int) async throws -> RunDetail {
+        do {
+            return try await self.get(["runs", run], query: ["from": "\(line)"])
+        } catch let code as ExitCode where code == .weFailed {
+            Terminal.printMessage(
+                "run \(run) is not cancelled: the daemon continues it, also after a restart; "
+                    + "follow it with 'selfheal show \(run) --server \(self.address)'"
+            )
+            throw code
+        }
+    }
+
     /// Follows a run to its end; with `printsOutput`, the commands' output follows the timeline in place of its excerpts.
     func follow(
         _ started: RunEntry,
@@ -166,7 +179,7 @@ extension RemoteClient {
         var shown = 0
         var restartDeadline: ContinuousClock.Instant?
         while true {
-            let run: RunDetail = try await self.get(["runs", entry.run], query: ["from": "\(shown)"])
+            let run = try await self.progress(of: entry.run, from: shown)
             for line in isQuiet ? [] : run.timeline where !printsOutput || TimelineMark(startOf: line.text) != .output {
                 for part in showsExpressions ? line.line.withSource : [line.line] {
                     Terminal.printMessage(part.text(since: Instant(milliseconds: entry.createdAt)).printableLines)

@@ -29,6 +29,16 @@ package struct RetryForecast: Sendable {
         fileprivate var question: Question?
         /// The change that it is about, if it is about only one.
         package fileprivate(set) var change: Change?
+        fileprivate var state: PlanState?
+
+        /// Replaces the expressions in one of its texts that stand for targets and values which only the retry will know.
+        package func folded(_ text: String) -> String {
+            var text = text
+            if let target = self.change?.action.target, target.isPlaceholder {
+                text = text.replacing(" on \(target)", with: " on nodes that are chosen when it runs")
+            }
+            return self.state?.replacingPlaceholders(in: text, with: "<known later>") ?? text
+        }
     }
 
     package struct Change: Hashable, Sendable {
@@ -133,6 +143,7 @@ package struct RetryForecast: Sendable {
         let context = self.machine.knowledge
         // A question after a change that may not be sent may not be asked.
         var isCertain = true
+        let states = Dictionary(self.steps.map { ($0.key.path, $0.state) }) { first, _ in first }
         for var line in context.progress?.forecast?.lines ?? [] {
             let conditions = self.machine.conditions(of: line.step)
             let isDecided = conditions.isEmpty && !line.text.contains("${{")
@@ -144,6 +155,7 @@ package struct RetryForecast: Sendable {
             let proviso = conditions.map { ", \($0.text)" }.joined()
             line.text += proviso
             line.detail += proviso
+            line.state = states[line.step.path]
             self.lines.append(line)
         }
         guard self.machine.outcome?.isEarly != false, context.progress?.questions.refusal == nil else {

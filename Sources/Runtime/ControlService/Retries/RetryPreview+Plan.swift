@@ -77,12 +77,12 @@ extension RetryForecast {
 }
 
 extension RetryForecast.Line {
-    /// Replaces the summary of its command with the text that a dry run shows.
+    /// Replaces the summary of its command with the text that a dry run shows, and folds expressions away.
     func showingCommand(in text: String) -> String {
-        self.change.map {
+        let whole = self.change.map {
             text.replacing(": \($0.quotation)", with: ": \($0.action.inPreview.text)", maxReplacements: 1)
         }
-            ?? text
+        return self.folded(whole ?? text)
     }
 }
 

@@ -46,7 +46,7 @@ extension RunPreview {
         let asked = kinds.count { $0 == .question }
         self.total = "\(sent) to send, \(skipped) to skip, \(asked == 0 ? "no question" : asked.counted("question"))."
         self.objections = forecast.lines.filter { $0.kind == .refused }.prefix(Self.retryLineLimit).map {
-            "The retry would refuse \($0.text)".printable
+            "The retry would refuse \($0.folded($0.text))".printable
         }
         self.ending = "Probes, conditions and approvals run again, and the retry asks if they change this plan."
     }
