@@ -43,7 +43,7 @@ extension Engine {
             return
                 "start it after the hold, or use --skip-held to leave out the held nodes, or --force to change them anyway"
         }
-        return "wait until run \(run) has ended, and start it again; for its progress: selfheal show \(run)"
+        return "wait until run \(run) has ended, and start again; --force would interfere with that run"
     }
 
     /// Whether a paused run needs no operator: it has no node out of service, and no hold in its way has lapsed.
