@@ -300,7 +300,7 @@ import WatchSettings
     }
 
     @Test(arguments: [(PauseCause.freeze, 2, false), (.freeze, 1, true), (.hold, 2, true)])
-    func `a freeze pages at first only if the run has drained a whole role`(
+    func `a freeze pages at first only if the run has stopped a whole role`(
         cause: PauseCause,
         count: Int,
         pagesEarly: Bool
@@ -312,8 +312,8 @@ import WatchSettings
             steps:
               - for_each: { as: node, in: all }
                 steps:
-                  - { id: drain, run: { local: true, command: [drain], effect: changes, drains: node } }
-                  - { id: back, run: { local: true, command: [back], effect: changes, returns: node } }
+                  - { id: stop, run: { targets: node, command: [stop], effect: stops } }
+                  - { id: back, run: { targets: node, command: [back], effect: starts } }
             """
         )
         let nodes = (1...count).map { Node(name: NodeName("n\($0)"), host: "n\($0)", roles: ["node"]) }
@@ -329,7 +329,7 @@ import WatchSettings
             drill.routes.add(event, causing: effects, of: &drill.incident, daemon: .init(), to: &drill.changes)
             for case .act(let action) in effects {
                 events +=
-                    action.step.stepName == "drain"
+                    action.step.stepName == "stop"
                     ? [
                         .began(action.effect, at: now),
                         .ended(action.effect, CommandReport(.exited(status: 0)), at: now),
