@@ -148,7 +148,7 @@ import WatchSettings
         #expect(
             problem.closingSummary(in: nil) == """
                 webhook ci (n=1)
-                Its waiting run of 'work' is dropped, and will not start. To start it manually: selfheal run work --param n=1
+                Its waiting run of 'work' is dropped, and will not start. To start it manually: selfheal run work --param 'n=1'
                 """
         )
         #expect(watching.closeProblem() == nil && watching.machine.waitingAlerts == 0)
