@@ -11,7 +11,7 @@ import RunVocabulary
 /// *relapse* is the outage of a node that had come back. It is evidence against the change, so its end proves nothing.
 extension Obligations {
     /// The number of bystanders that one change probes, and that of the nodes which a pause watches.
-    private static let probeLimit = 10
+    private static let probeLimit = 5
 
     /// Returns the bystanders that must be seen serving before a change takes a node out of service.
     func bystanders(before change: Change, _ context: inout RunContext) -> [NodeName] {
