@@ -33,7 +33,8 @@ package struct RetryForecast: Sendable {
 
         /// Replaces the expressions in one of its texts that stand for targets and values which only the retry will know.
         package func folded(_ text: String) -> String {
-            var text = text
+            let element = "unknown (\(CommandReport.assumedReason))"
+            var text = text.replacing(" for \(element) on ", with: " on ").replacing(element, with: "each element")
             if let target = self.change?.action.target, target.isPlaceholder {
                 text = text.replacing(" on \(target)", with: " on nodes that are chosen when it runs")
             }
