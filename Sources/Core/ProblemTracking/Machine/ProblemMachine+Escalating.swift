@@ -18,7 +18,7 @@ extension ProblemMachine {
         }
         let outages = self.outages(namedBy: group)
         let asking = first.pages.unsent?.askingRun
-        notice.source = first.key.source.noticeSource
+        notice.source = first.noticeSource
         if first.key.source != .daemon {
             notice.cluster = self.settings.isSpanning ? nil : self.settings.cluster
             notice.title = Self.headline(of: outages) ?? "\(first.key.runbook.map { "\($0): " } ?? "")\(first.summary)"
@@ -133,17 +133,6 @@ extension ProblemMachine {
             self.escalating[problem.incident] = nil
             self.update.calmedIncidents.append(problem.incident)
             self.storing = .now
-        }
-    }
-}
-
-extension Problem.Source {
-    fileprivate var noticeSource: NoticeSource {
-        switch self {
-        case .node, .symptom, .trigger, .alert, .webhook: .outage
-        case .schedule: .job
-        case .run: .manual
-        case .daemon, .freeze: .daemon
         }
     }
 }

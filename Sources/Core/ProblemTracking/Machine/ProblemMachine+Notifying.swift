@@ -167,7 +167,6 @@ extension ProblemMachine {
             }
             var notice = self.notice(for: group, beginningWith: first)
             self.describe(&notice, about: group)
-            notice.source = problem.noticeSource
             let owner = problem.key.source == .daemon ? problem.key.subject : problem.key.runbook ?? ""
             let origin = problem.obstacle?.kind == .observed ? "" : owner
             let topic = "\(origin) \(problem.obstacle?.kind.rawValue ?? "")"
