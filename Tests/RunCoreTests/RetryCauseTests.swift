@@ -111,13 +111,19 @@ import Testing
                   targets: "ensemble.filter(n, n.health == 'down')"
                   command: [b, "${{ steps.a.results[0].stdout }}"]
                   effect: changes
+              - id: each
+                for_each: { as: n, in: "ensemble.filter(n, n.serving)" }
+                steps: [{ id: c, run: { targets: n, command: [c], effect: changes } }]
             """
         var run = try Transcript(runbook(steps))
         try run.start()
         try run.execute(.exited(status: 1))
-        let line = try #require(try RetryForecast(of: run.retry().binding, after: run.retryPlan()).lines.last)
-        let text = line.folded(line.detail)
-        #expect(text.hasPrefix(" on nodes that are chosen when it runs: b ") && !text.contains("${{"), "\(text)")
+        let texts = try RetryForecast(of: run.retry().binding, after: run.retryPlan()).lines.map {
+            $0.folded($0.detail)
+        }
+        try #require(texts.count == 3 && !texts.joined().contains("${{"), "\(texts)")
+        #expect(texts[1].hasPrefix(" on nodes that are chosen when it runs: b "))
+        #expect(texts[2].hasPrefix(" on nodes that are chosen when it runs: c"))
     }
 
     @Test func `an answer in the preview applies only to the question that was shown`() throws {
