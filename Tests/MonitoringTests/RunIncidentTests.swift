@@ -299,16 +299,20 @@ import WatchSettings
         #expect(changes.added.map(\.message.isQuiet) == [true, true])
     }
 
-    @Test(arguments: [(PauseCause.freeze, 2, false), (.freeze, 1, true), (.hold, 2, true)])
+    @Test(arguments: [
+        (PauseCause.freeze, 2, ["node"], false), (.freeze, 1, ["node"], true), (.hold, 2, ["node"], true),
+        (.freeze, 2, [], false), (.freeze, 1, [], true),
+    ])
     func `a freeze pages at first only if the run has stopped a whole role`(
         cause: PauseCause,
         count: Int,
+        roles: [String],
         pagesEarly: Bool
     ) throws {
         let plan = try PlanFixture.plan(
             """
             runbook: deploy
-            targets: { all: { role: node } }
+            targets: { all: { nodes: [n1\(count == 2 ? ", n2" : "")] } }
             steps:
               - for_each: { as: node, in: all }
                 steps:
@@ -316,7 +320,7 @@ import WatchSettings
                   - { id: back, run: { targets: node, command: [back], effect: starts } }
             """
         )
-        let nodes = (1...count).map { Node(name: NodeName("n\($0)"), host: "n\($0)", roles: ["node"]) }
+        let nodes = (1...count).map { Node(name: NodeName("n\($0)"), host: "n\($0)", roles: roles) }
         let inventory = Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: [])
         let binding = RunBinding(run: "run-1", plan: plan, parameters: [:], inventory: inventory, requestedBy: "lin")
         var drill = try Drill()

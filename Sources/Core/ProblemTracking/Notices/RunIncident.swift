@@ -26,10 +26,14 @@ package struct RunIncident: Sendable {
 
     /// Whether only operators' own freezes and requests have paused the run, which has left a node in each role.
     package func isHarmlessChoice(_ pause: PauseReport) -> Bool {
+        // Each cluster has its own roles, and its nodes without a role count as one.
+        func roles(of node: Node) -> [[String?]] {
+            node.roles.isEmpty ? [[node.cluster, nil]] : node.roles.map { [node.cluster, $0] }
+        }
         let (nodes, out) = (self.binding.inventory.nodes, Set(pause.stopped))
-        let kept = Set(nodes.filter { !out.contains($0.name) }.flatMap(\.roles))
+        let kept = Set(nodes.filter { !out.contains($0.name) }.flatMap(roles))
         return pause.pauses.allSatisfy { $0.cause == .freeze || $0.cause == .request }
-            && nodes.allSatisfy { kept.isSuperset(of: $0.roles) }
+            && kept.isSuperset(of: nodes.flatMap(roles))
     }
 
     /// Takes one of the `effects` of an event, and returns what it means for the incident.
