@@ -95,6 +95,14 @@ private typealias Steps = FleetSteps
         #expect(fleet.nodes(given: "drain") == (agrees ? ["web1", "web2", "web3"] : ["web1"]))
     }
 
+    @Test func `that node does not hold up a rollback`() throws {
+        let restart = Steps.step(Steps.restart, undo: Steps.restart)
+        let fleet = try ModelFleet(["{ for_each: { as: node, in: web, pause: 30s }, steps: [\(restart)] }"]).running {
+            ($0.processes["web3"], $0.incidents) = (Self.server(down: 5..<9_000), [(.minutes(2), .undo)])
+        }
+        #expect(fleet.nodes(given: "restart") == ["web1", "web1"] && !fleet.hasAsked)
+    }
+
     @Test func `it does not wait for a node that was down beforehand, or whose turn it is`() throws {
         for (node, start) in [("web3", 0), ("web2", 5)] as [(NodeName, Int64)] {
             let fleet = try ModelFleet([Self.roll()]).running { $0.processes[node] = Self.server(down: start..<60) }

@@ -88,9 +88,10 @@ struct Obligations: ObligationRules {
                 if let clearance = self.decideReturns(before: change, mayWait: true, in: &check, &context) {
                     return clearance
                 }
-                // The rollback of the others does not wait for a node that it has given up.
+                // The rollback of the others does not wait for a node that it has given up, or has not reached.
                 let missing = context.ledger.missing.filter {
-                    if case .downBeforehand = $0.work?.withholding { false } else { true }
+                    if case .downBeforehand = $0.work?.withholding { return false }
+                    return !(change.isCompletion && $0.isBystander)
                 }
                 if case let peers = self.peers(of: change, among: missing, in: context.ledger), !peers.isEmpty {
                     return self.expect(peers, in: &check, &context)
