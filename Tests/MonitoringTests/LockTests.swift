@@ -67,6 +67,23 @@ import WatchSettings
         #expect(watching.launches.map(\.plan.runbook) == ["first", "second"])
     }
 
+    @Test(arguments: [true, false])
+    func `after the lock, a condition starts only if the node that the holder changed is still down`(
+        isRepaired: Bool
+    ) throws {
+        var watching = MonitorFixture([try Self.locking("first"), try Self.locking("second")])
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(2))
+        watching.send(.runChanged(watching.run(1), "n1", at: watching.now))
+        // The run ends before the next regular probe.
+        watching.answer(["serving": .bool(isRepaired)], from: "n1")
+        watching.end(1, hasActed: true)
+        let expected = isRepaired ? ["first"] : ["first", "second"]
+        #expect(watching.launches.map(\.plan.runbook) == expected)
+        watching.wait(.minutes(2))
+        #expect(watching.launches.map(\.plan.runbook) == expected)
+    }
+
     @Test func `a run at its entry gate holds no locks`() throws {
         var watching = MonitorFixture([try Self.locking("slow", autonomy: "approve"), try Self.answering("quick")])
         watching.answer(Self.down, from: "n1")

@@ -38,6 +38,8 @@ struct ProbeScheduler: Hashable, Sendable {
     private var expedited: [Int]?
     /// The extra probes of single nodes, each at most once.
     private var extra: [Int] = []
+    /// The extra probes whose results have not arrived yet.
+    private var awaited: Set<Int> = []
 
     init(_ inventory: Inventory, _ settings: MonitorSettings) {
         var healthChecks: [HealthCheck] = []
@@ -104,7 +106,14 @@ struct ProbeScheduler: Hashable, Sendable {
 
     /// Schedules one immediate extra probe of a node by each of its monitors.
     mutating func probeNow(_ node: NodeName) {
-        self.extra += (self.entries[node]?.healthChecks ?? []).filter { !self.extra.contains($0) }
+        let numbers = self.entries[node]?.healthChecks ?? []
+        self.extra += numbers.filter { !self.extra.contains($0) }
+        self.awaited.formUnion(numbers)
+    }
+
+    /// The nodes with an extra probe whose result has not arrived yet.
+    var awaitedNodes: Set<NodeName> {
+        Set(self.awaited.map { self.healthChecks[$0].node })
     }
 
     /// The lane that is due first.
@@ -137,6 +146,7 @@ struct ProbeScheduler: Hashable, Sendable {
         for number in entry.healthChecks where self.isInFlight[number] && self.healthChecks[number].monitor == monitor {
             self.isInFlight[number] = false
             self.inProgress -= 1
+            self.awaited.remove(number)
         }
         return entry.place
     }

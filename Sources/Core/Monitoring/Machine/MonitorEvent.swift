@@ -37,7 +37,7 @@ package enum MonitorEvent: Hashable, Sendable {
     ///
     /// A `nil` outcome means that it was interrupted and needs an operator.
     indirect case runEnded(RunID, RunOutcome?, RunRemarks = RunRemarks(), hasLeftDoubt: Bool = false, at: Instant)
-    /// The run has sent a command that changes this node, which only the node's history records.
+    /// The run has sent a command that changes this node.
     case runChanged(RunID, NodeName, at: Instant)
     /// These are now all the holds.
     case holdsChanged([Hold], at: Instant)
@@ -318,6 +318,8 @@ package struct KnownRun: Hashable, Sendable {
     package var locks: [String] = []
     /// Those of its locks that it has yielded.
     var yielded: [String] = []
+    /// The nodes that it has changed; empty once it has ended.
+    var changedNodes: Set<NodeName> = []
     /// Whether the run still waits for approval to start.
     ///
     /// It holds no locks until then.

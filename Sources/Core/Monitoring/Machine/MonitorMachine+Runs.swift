@@ -173,9 +173,15 @@ extension MonitorMachine {
 
     mutating func runEnded(_ run: RunID, _ outcome: RunOutcome?) {
         let now = self.now
+        var changed: Set<NodeName> = []
         self.update(run) { triggered in
             triggered.ended = now
             triggered.outcome = outcome
+            changed = exchange(&triggered.changedNodes, with: [])
+        }
+        // Their latest results may be older than the run's repair.
+        for node in changed.sorted() where self.nodes.state(of: node).isOutage {
+            self.schedule.probeNow(node)
         }
         self.offerSlot()
         if let known = self.runs.last(where: { $0.run == run }), let reason = known.remarks.interruption {

@@ -59,7 +59,9 @@ extension MonitorMachine {
             },
             lockConflict: self.lockConflicts[runbook.name],
             lastChanges: self.lastChanges,
-            drains: self.planning.drains
+            drains: self.planning.drains,
+            // A passive machine sends no probes, so it must not wait for them.
+            awaitedNodes: self.isPassive ? [] : self.schedule.awaitedNodes
         )
     }
 

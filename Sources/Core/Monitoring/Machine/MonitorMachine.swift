@@ -365,7 +365,7 @@ package struct MonitorMachine: Hashable, Sendable {
             let attempts = self.problems.owners[run, default: []]
             self.problems.runEnded(run, outcome, remarks, hasLeftDoubt: hasLeftDoubt)
             self.restoreTrigger(ofBlocked: run, for: attempts)
-        case .runChanged: break
+        case .runChanged(let run, let node, _): self.update(run) { $0.changedNodes.insert(node) }
         case .inspected(let node, let facts, _):
             self.nodes.see(service: facts, of: node, at: self.now)
             self.observeNode(node)

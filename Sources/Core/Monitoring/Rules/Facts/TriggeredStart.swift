@@ -36,6 +36,8 @@ struct TriggeredStart {
     var lastChanges: [NodeName: LastChange] = [:]
     /// The nodes that ended runs have left drained.
     var drains: [Hold] = []
+    /// The failing nodes that a run has changed, and that have not been probed since its end.
+    var awaitedNodes: Set<NodeName> = []
     /// Whether a person is approving it.
     var isApproved = false
     /// Whether the run would leave the held nodes out.
@@ -146,10 +148,15 @@ struct TriggeredStart {
         }.min()
     }
 
+    /// The nodes that the start is about: those that it passes to its runbook, or else all in the runbook's scope.
+    var concernedNodes: Set<NodeName> {
+        let named = self.runbook.scope.intersection(self.cause.given.values.map { NodeName($0.text) })
+        return named.isEmpty ? self.runbook.scope : named
+    }
+
     /// A node that the start is about and that is down only by the hysteresis, if that holds for all that are down.
     var recoveringNode: NodeName? {
-        let named = self.runbook.scope.intersection(self.cause.given.values.map { NodeName($0.text) })
-        let down = (named.isEmpty ? self.runbook.scope : named).lazy.filter { self.nodes.state(of: $0) == .down }
+        let down = self.concernedNodes.lazy.filter { self.nodes.state(of: $0) == .down }
         return down.allSatisfy { self.nodes[$0].health.latest == .up } ? down.min() : nil
     }
 

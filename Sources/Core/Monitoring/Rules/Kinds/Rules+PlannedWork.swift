@@ -109,10 +109,14 @@ extension Rules {
     struct FreshHealth: Rule {
         let name = "fresh health"
         let text =
-            "A condition waits until its nodes have been probed again: after a hold or a window, and if those that "
-            + "are down have passed their latest probe. `repair_service` also waits for a process that is still starting."
+            "A condition waits until its nodes have been probed again: after a hold, a window or a run that changed "
+            + "them, and if those that are down have passed their latest probe. `repair_service` also waits for a process "
+            + "that is still starting."
 
         func answer(to start: TriggeredStart) -> Answer {
+            if start.cause.isCondition, let node = start.awaitedNodes.intersection(start.concernedNodes).min() {
+                return .wait("a run has changed \(node), which is being probed again", until: .soon, isForSubject: true)
+            }
             if start.cause.isCondition, let node = start.recoveringNode {
                 return .wait("\(node) has passed its latest probe", until: .soon, isForSubject: true)
             }
