@@ -135,6 +135,18 @@ import WatchSettings
         #expect(try Self.question(site) == nil)
     }
 
+    @Test func `a repair that cannot leave a held node out says why`() throws {
+        var site = try Self.site()
+        let now = site.fixture.now
+        let hold = Hold(nodes: ["b1"], by: "ada", reason: "fsck", since: now, until: now + .minutes(60))
+        site.fixture.send(.holdsChanged([hold], at: now))
+        site.show(down: ["b1", "b2", "b3"], as: .stopped)
+        site.fixture.wait(.minutes(3))
+        #expect(site.fixture.launches.isEmpty)
+        let reason = site.fixture.decision(on: "cascade_failure")?.reason ?? ""
+        #expect(reason.contains("b1 is held by ada") && reason.contains("without that node, because b2 "), "\(reason)")
+    }
+
     @Test func `the status and the page of a node that nothing repairs have its finding`() throws {
         var site = try Self.site()
         site.show(down: ["b1"], as: .stopping)

@@ -4,6 +4,7 @@
 import RunActions
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// The rules for what operators and runs have frozen, silenced or held.
 extension Rules {
@@ -64,8 +65,11 @@ extension Rules {
             .filter { !isJob || $0.hold.run == nil || !$0.hold.isActive(at: start.now) }
             let active = conflicts.filter { $0.hold.isActive(at: start.now) }
             if let first = active.first(where: { $0.hold.run == nil }) ?? active.first {
+                // Without the objection, it would start and leave the node out.
+                let objection = plan.isForMassFailure && start.settings.repairsUnattended ? start.objection : nil
+                let detail = objection.map { ". It cannot start without that node, because \($0)" } ?? ""
                 return .wait(
-                    "it may change a held node: \(first.text)",
+                    "it may change a held node: \(first.text)\(detail)",
                     until: first.hold.run == nil ? .unknown : .soon,
                     isForSubject: true
                 )
