@@ -13,9 +13,24 @@ struct SeenRecords: Sendable {
     var readAt: ContinuousClock.Instant?
     /// The brokers whose port is closed; the directories of the others have changed since.
     var closed: Set<Int32> = []
+    /// The partitions that the cluster has last assigned to those brokers, if it has named any.
+    private var assigned: [Int32: Set<String>] = [:]
 
+    /// Leaves out the partitions that were deleted or moved away after the sizes were read.
     func expected(on broker: Int32) -> Set<String> {
-        self.closed.contains(broker) ? self.partitions[broker] ?? [] : []
+        let seen = self.closed.contains(broker) ? self.partitions[broker] ?? [] : []
+        return self.assigned[broker].map(seen.intersection) ?? seen
+    }
+
+    /// Records the cluster's partitions, which are empty if they are not known.
+    mutating func take(assignments: [KafkaObservations.Partition]) {
+        var latest: [Int32: Set<String>] = [:]
+        for partition in assignments {
+            for broker in partition.replicas where self.closed.contains(broker) {
+                latest[broker, default: []].insert("\(partition.topic)-\(partition.index)")
+            }
+        }
+        self.assigned = self.assigned.filter { self.closed.contains($0.key) }.merging(latest) { $1 }
     }
 }
 

@@ -112,6 +112,7 @@ struct KafkaObserver: Sendable {
                 seen.servingAt[server.name] = now
             }
             seen.cutOff = Set(servers.filter(\.isCutOff).map(\.name))
+            seen.records.take(assignments: observations.hasQuorum == true ? observations.partitions ?? [] : [])
         }
         return observations
     }
