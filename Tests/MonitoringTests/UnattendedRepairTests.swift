@@ -135,6 +135,25 @@ import WatchSettings
         #expect(try Self.question(site) == nil)
     }
 
+    @Test(arguments: [true, false])
+    func `a crash that is still reported after another run's repair starts a run only if it lasts`(lasts: Bool) throws {
+        var site = try Self.site()
+        let (run, began) = (RunID("manual"), site.fixture.now)
+        site.fixture.send(
+            .asked(run, runbook: "other", by: "ada", isAnyway: false, locks: ["cluster"], parameters: [:], at: began)
+        )
+        site.show(down: ["c1"], as: .crashed)
+        site.fixture.answer(["serving": .bool(true), "answered": .bool(true)], from: "c1")
+        site.fixture.wait(.seconds(9))
+        site.fixture.send(.runChanged(run, "c1", at: site.fixture.now))
+        site.fixture.send(.runEnded(run, .succeeded, at: site.fixture.now))
+        site.fixture.wait(.seconds(4))
+        #expect(site.fixture.launches.isEmpty)
+        if !lasts { site.show() }
+        site.fixture.wait(.seconds(20))
+        #expect(site.fixture.launches.map(\.plan.runbook) == (lasts ? ["restart_service"] : []))
+    }
+
     @Test func `a repair that cannot leave a held node out says why`() throws {
         var site = try Self.site()
         let now = site.fixture.now

@@ -318,7 +318,7 @@ package struct KnownRun: Hashable, Sendable {
     package var locks: [String] = []
     /// Those of its locks that it has yielded.
     var yielded: [String] = []
-    /// The nodes that it has changed; empty once it has ended.
+    /// The nodes that it has changed.
     var changedNodes: Set<NodeName> = []
     /// Whether the run still waits for approval to start.
     ///

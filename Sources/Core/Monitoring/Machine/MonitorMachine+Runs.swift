@@ -177,7 +177,7 @@ extension MonitorMachine {
         self.update(run) { triggered in
             triggered.ended = now
             triggered.outcome = outcome
-            changed = exchange(&triggered.changedNodes, with: [])
+            changed = triggered.changedNodes
         }
         // Their latest results may be older than the run's repair.
         for node in changed.sorted() where self.nodes.state(of: node).isOutage {

@@ -118,7 +118,7 @@ extension Rules {
             + "that is still starting."
 
         func answer(to start: TriggeredStart) -> Answer {
-            if start.cause.isCondition, let node = start.awaitedNodes.intersection(start.concernedNodes).min() {
+            if let node = start.justChangedNode {
                 return .wait("a run has changed \(node), which is being probed again", until: .soon, isForSubject: true)
             }
             if start.cause.isCondition, let node = start.recoveringNode {
