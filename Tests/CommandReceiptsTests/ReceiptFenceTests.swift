@@ -128,6 +128,19 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
+    func `a command whose receipt is half removed is in doubt, and not reported as unsent`(
+        shell: HostShell
+    ) async throws {
+        let host = try await TargetHost(shell)
+        let wrapper = try await host.opened()
+        let command = try ReceiptOnceTests.ledger(host, "ran")
+        let removal = [("h_groups_changed && ", "rm \"$h_e/pid\" \"$h_e/status\"\nh_groups_changed && ")]
+        let report = try await host.send(Sabotage.apply(removal, to: wrapper.start(command)), wrapper)
+        #expect(report.answer == .doubt(.receiptVanished))
+        #expect(host.lines("ledger").count == 1)
+    }
+
+    @Test(arguments: HostShell.installed)
     func `abandoned claims are void, not in doubt`(shell: HostShell) async throws {
         let host = try await TargetHost(shell)
         let wrapper = try await host.opened()

@@ -89,11 +89,17 @@ extension ShellText {
                 esac
                 return
             }
+            # Only an empty `pid` proves that the command did not start. A missing one may have been removed since.
+            h_reserved=
+            printf '' >>"$h_e/pid" && h_reserved=1
             h_hold_groups
             h_watched
             h_groups_changed && h_say groups
             # The state cannot be "never" or "running" here: the command started and its supervisor has exited.
-            h_seal launch
+            if [ ! -s "$h_e/pid" ]; then
+                [ -e "$h_e/pid" ] || [ -z "$h_reserved" ] || { h_answer doubt receipt; return; }
+                h_seal launch
+            fi
             h_settle
             case $h_state in
             sealed) h_answer refused sealed "$h_why" ;;
