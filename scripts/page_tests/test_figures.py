@@ -76,7 +76,8 @@ def claims() -> Iterator[tuple[str, str]]:
     yield FAULTS, f"Of {count} faults"
     yield FAULTS, f"healed {results['alone']} alone and {results['with approval']} after an approval"
     yield FAULTS, f"left {results['paged']} to the operator, and only warned of {results['warned']}."
-    yield FAULTS, f"{faults.paged.total()} of the {count} paged someone, including {faults.paged['alone']} that"
+    yield FAULTS, f"{faults.paged.total()} of the {count} paged someone"
+    yield FAULTS, f"it had healed {faults.paged['alone'] or 'none'} of those alone"
     yield FAULTS, f"lost {row(tables(FAULTS)[1], 'Goal', 'No record is lost')['Seen']} acknowledged records"
     link = "docs/kafka-fault-tests.md#beside-a-script"
     own = [each["Selfheal"] for each in tables(link)[0]]
