@@ -90,6 +90,37 @@ import Testing
         #expect(fixture.launches.count == 1)
     }
 
+    /// Ends a manual run that has changed n1.
+    private static func change(in fixture: inout MonitorFixture, run: RunID) {
+        let now = fixture.now
+        fixture.send(.asked(run, runbook: "job", by: "ada", isAnyway: false, locks: [], parameters: [:], at: now))
+        fixture.send(.runChanged(run, "n1", at: now))
+        fixture.send(.runEnded(run, .succeeded, at: now))
+    }
+
+    @Test(arguments: [true, false])
+    func `after a run has changed a node, a condition waits for the slow monitor that it reads`(lasts: Bool) throws {
+        var fixture = try Self.fixture { $0.nodes[0] = $0.nodes[0].reporting(["lag"], every: .minutes(2)) }
+        fixture.report("lag", .string("billing"), from: "n1")
+        for _ in 0..<120 where fixture.machine.openProblems.isEmpty { fixture.wait(.seconds(1)) }
+        try #require(fixture.machine.openProblems.count == 1)
+        fixture.wait(.seconds(50))
+        fixture.report("lag", .string(lasts ? "billing" : ""), from: "n1")
+        Self.change(in: &fixture, run: "manual")
+        fixture.wait(.seconds(200))
+        #expect(fixture.launches.count == (lasts ? 1 : 0))
+    }
+
+    @Test func `a runbook that changes a node again and again does not keep its repair waiting`() throws {
+        var fixture = try Self.fixture()
+        fixture.report("lag", .string("billing"), from: "n1")
+        for number in 1...9 {
+            fixture.wait(.seconds(10))
+            Self.change(in: &fixture, run: RunID("manual-\(number)"))
+        }
+        #expect(fixture.launches.count == 1)
+    }
+
     @Test func `a pending symptom does not delay the page for a node that is down`() throws {
         var fixture = try Self.fixture(trigger: #"condition: "nodes.exists(n, has_symptom(n, 'lag'))", for: 6h"#)
         fixture.report("lag", .string("billing"), from: "n1")

@@ -148,34 +148,6 @@ struct TriggeredStart {
         }.min()
     }
 
-    /// The nodes that the start is about: those that it passes to its runbook, or else all in the runbook's scope.
-    private var concernedNodes: Set<NodeName> {
-        let named = self.runbook.scope.intersection(self.cause.given.values.map { NodeName($0.text) })
-        return named.isEmpty ? self.runbook.scope : named
-    }
-
-    /// A node of its condition that a run has changed, and whose results may still be from before that.
-    ///
-    /// Monitors share their results, so a symptom can outlast the repair of a node that is up again by one round.
-    var justChangedNode: NodeName? {
-        guard let firing = self.cause.firing else { return nil }
-        if let node = self.awaitedNodes.intersection(self.concernedNodes).min() { return node }
-        let round = self.settings.every + self.settings.timeout
-        return self.namedNodes.first { node in
-            self.nodes.state(of: node) == .up
-                && self.runs.indices.contains { index in
-                    self.runs[index].ended.map { firing.since <= $0 && self.now < $0 + round } == true
-                        && self.runs[index].changedNodes.contains(node)
-                }
-        }
-    }
-
-    /// A node that the start is about and that is down only by the hysteresis, if that holds for all that are down.
-    var recoveringNode: NodeName? {
-        let down = self.concernedNodes.lazy.filter { self.nodes.state(of: $0) == .down }
-        return down.allSatisfy { self.nodes[$0].health.latest == .up } ? down.min() : nil
-    }
-
     /// The command with which an operator starts the same run.
     var command: String {
         let parameters = self.cause.given.sorted { $0.key < $1.key }.flatMap { ["--param", "\($0)=\($1.text)"] }
