@@ -65,6 +65,14 @@ import Testing
         #expect(!LogExcerpt.showsPlainStop(log + "ERROR corrupt file\n" + stop + end))
     }
 
+    @Test func `the lines of a restarted process do not hide the error of the one before it`() {
+        let ended = "Started app.service.\nERROR bad port\napp.service: Failed with result 'exit-code'.\n"
+        let log = ended + "Stopped app.service.\nStarted app.service.\nINFO loading\n"
+        #expect(LogExcerpt.text(of: log) == "INFO loading")
+        #expect(LogExcerpt.text(of: LogExcerpt.beforeLastStart(log)) == "ERROR bad port")
+        #expect(LogExcerpt.beforeLastStart("ERROR bad port\nINFO loading") == "ERROR bad port\nINFO loading")
+    }
+
     @Test func `only a lack of memory explains a kill`() {
         #expect(LogExcerpt.causeOfKill(in: "java.io.IOException: Connection to 2 failed") == nil)
         #expect(LogExcerpt.causeOfKill(in: "java.lang.OutOfMemoryError\nINFO") == "java.lang.OutOfMemoryError")

@@ -37,6 +37,14 @@ import Testing
         #expect(facts["objection"]?.text == "b0 is not running, but was not seen to crash")
     }
 
+    @Test func `a broker that is starting again in a crash loop keeps the cause of its last exit`() {
+        var observations = TrueCluster([.crashed, .up, .up]).observations
+        let facts = ["state": "running", "cause": "", "last_exit": "Invalid value"].mapValues(Fact.string)
+        observations.servers[0].take(service: facts)
+        let finding = KafkaAssessment(observations).findings["b0"]
+        #expect(finding?.kind == .starting && finding?.evidence.hasSuffix("still closed: Invalid value") == true)
+    }
+
     @Test func `whatever is unknown is an objection`() {
         let changes: [(inout KafkaObservations) -> Void] = [
             { $0.servers[0].storage = .unconfigured }, { ($0.partitions, $0.topics) = (nil, nil) },

@@ -220,7 +220,8 @@ import WatchSettings
         #expect(watching.resolved == [watching.notices.first?.incident])
     }
 
-    @Test func `the service manager's restarts show a crash loop, and its log the cause`() throws {
+    @Test(arguments: [true, false])
+    func `the service manager's restarts show a crash loop, and its log the cause`(isRunning: Bool) throws {
         var inventory = Self.inventory(3) { node in
             node.ssh = SSHAccess(address: node.host, port: 22, user: "ops", hostKeys: [], identityFile: "id")
         }
@@ -228,7 +229,8 @@ import WatchSettings
         var watching = MonitorFixture([try MonitorFixture.plan(trigger: "for: 8m")], inventory: inventory, down: ["n1"])
         for restarts in [40, 41, 42, 43] {
             watching.services["n1"] = [
-                "running": .bool(false), "restarts": .int(Int64(restarts)), "cause": .string("bad port"),
+                "running": .bool(isRunning), "restarts": .int(Int64(restarts)),
+                isRunning ? "last_exit" : "cause": .string("bad port"),
             ]
             watching.wait(.seconds(20))
         }

@@ -84,7 +84,9 @@ class States(UnitCase):
         wait_until("the probe comes between two processes", lambda: str(self.probe()["state"]) == "crash_loop")
         self.host.run("touch", f"/run/{self.name}.fixed")
         wait_until("a process stays", lambda: "sleep" in self.program())
-        self.assertEqual(self.probe()["state"], "running")
+        running = self.probe()
+        self.assertEqual((running["state"], running["cause"]), ("running", ""))
+        self.assertIn("its log ends: ERROR no such setting", running["last_exit"])
         self.systemctl("stop")
         self.assertEqual(self.probe()["state"], "stopped")
 

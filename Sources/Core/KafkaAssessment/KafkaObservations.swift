@@ -41,6 +41,8 @@ package struct KafkaObservations: Hashable, Sendable {
         package var isRunning: Bool?
         /// The reason that its service is not running.
         package var cause = ""
+        /// The end of its previous process, if its service manager keeps restarting it.
+        private(set) var lastExit: String?
         /// Whether its current process was seen serving.
         package var hasServed = false
         package var storage = Storage.unconfigured
@@ -75,6 +77,7 @@ package struct KafkaObservations: Hashable, Sendable {
             self.service = facts["state"].flatMap { ServiceState(rawValue: $0.text) }
             self.isRunning = facts["running"].map { $0 == .bool(true) }
             self.cause = (facts["cause"] ?? facts["problem"])?.text ?? ""
+            self.lastExit = facts["last_exit"]?.text
         }
 
         /// Records the result of the `kafka_storage` probe.
@@ -126,7 +129,7 @@ package struct KafkaObservations: Hashable, Sendable {
             (self.replicas, self.inSync, self.offline) = (replicas, inSync, offline)
         }
 
-        var name: String { "\(self.topic)-\(self.index)" }
+        package var name: String { "\(self.topic)-\(self.index)" }
 
         /// The replicas that can lead without losing a record.
         package var complete: [Int32] { self.inSync + self.eligible }

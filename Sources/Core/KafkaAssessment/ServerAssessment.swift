@@ -34,7 +34,9 @@ struct ServerAssessment {
         let (name, server) = (self.name, self.server)
         let cause = server.cause.isEmpty ? "" : ": \(server.cause)"
         switch server.service {
-        case .running, .starting: return KafkaFinding(.starting, "\(name) is starting, and its port is still closed")
+        case .running, .starting:
+            let exit = server.lastExit.map { ": \($0)" } ?? ""
+            return KafkaFinding(.starting, "\(name) is starting, and its port is still closed\(exit)")
         case .stopping: return KafkaFinding(.stopping, "\(name) is stopping")
         case .crashLoop: return KafkaFinding(.crashLoop, "\(name) is in a crash loop\(cause)")
         case .crashed, .startLimit, .stopped, .missing, nil: break

@@ -33,6 +33,12 @@ enum LogExcerpt {
             .map { self.shortened(lines[$0]) }.joined(separator: " | ")
     }
 
+    /// Returns a log without the lines of the running process, if systemd has marked the end of the one before it.
+    static func beforeLastStart(_ log: String) -> String {
+        let lines = log.split(whereSeparator: \.isNewline)
+        return lines.lastIndex(where: self.isEnd).map { lines[...$0].joined(separator: "\n") } ?? log
+    }
+
     /// Returns the line that can explain a SIGKILL; the other errors of a killed process did not end it.
     static func causeOfKill(in log: String) -> String? {
         self.lines(of: log).last { $0.contains("OutOfMemoryError") }.map(self.shortened)

@@ -347,6 +347,7 @@ struct NodeState: Hashable, Sendable {
         self.stored.exits.addOfProcess(Exits.count(from: self.service, to: facts), at: moment)
         let earlier = self.service["cause"]
         self.service = facts
+        self.service["cause"] = facts["last_exit"] ?? facts["cause"]
         let uptime = if case .span(let span)? = facts["uptime"] { span } else { Milliseconds?.none }
         self.serviceReading = ServiceReading(
             state: facts["state"].flatMap { ServiceState(rawValue: $0.text) },

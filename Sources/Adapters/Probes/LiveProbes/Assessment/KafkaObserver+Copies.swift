@@ -27,7 +27,7 @@ struct SeenRecords: Sendable {
         var latest: [Int32: Set<String>] = [:]
         for partition in assignments {
             for broker in partition.replicas where self.closed.contains(broker) {
-                latest[broker, default: []].insert("\(partition.topic)-\(partition.index)")
+                latest[broker, default: []].insert(partition.name)
             }
         }
         self.assigned = self.assigned.filter { self.closed.contains($0.key) }.merging(latest) { $1 }

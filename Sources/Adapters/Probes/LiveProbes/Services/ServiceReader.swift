@@ -95,6 +95,18 @@ package struct ServiceReader: Sendable {
         }
     }
 
+    /// Returns a sentence about the previous process of a service that may be in a crash loop.
+    ///
+    /// A manager can restart it so fast that no probe comes between two processes.
+    func lastExit(before reading: ServiceReading) async -> String? {
+        guard reading.mayBeLooping, let restarts = reading.restarts, let log = try? await self.log() else {
+            return nil
+        }
+        let excerpt = LogExcerpt.text(of: LogExcerpt.beforeLastStart(log))
+        return "the previous process of the service '\(self.service.name)' exited (\(restarts) restarts)"
+            + (excerpt.isEmpty ? "" : "; its log ends: \(excerpt)")
+    }
+
     /// Returns the line of the log that best explains a failed start, or `nil` if there is none.
     package func causeInLog() async -> String? {
         (try? await self.log()).flatMap(LogExcerpt.cause)

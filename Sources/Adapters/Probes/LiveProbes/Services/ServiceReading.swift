@@ -82,6 +82,12 @@ package struct ServiceReading: Sendable {
         }
     }
 
+    /// Whether its manager has restarted it often, and has only just started the present process.
+    var mayBeLooping: Bool {
+        let isNew = self.state == .starting || self.uptime.map { $0 < Self.stableAge } == true
+        return isNew && self.restarts ?? 0 >= Self.loopExits
+    }
+
     /// Returns the time between two RFC 3339 timestamps, in whole seconds.
     static func time(from start: String?, to end: String?) -> Milliseconds? {
         guard let start = start.flatMap(CELTimestamp.init(parsing:)), let end = end.flatMap(CELTimestamp.init(parsing:))
