@@ -102,13 +102,13 @@ import Testing
     func `after a run has changed a node, a condition waits for the slow monitor that it reads`(lasts: Bool) throws {
         var fixture = try Self.fixture { $0.nodes[0] = $0.nodes[0].reporting(["lag"], every: .minutes(2)) }
         fixture.report("lag", .string("billing"), from: "n1")
-        for _ in 0..<120 where fixture.machine.openProblems.isEmpty { fixture.wait(.seconds(1)) }
-        try #require(fixture.machine.openProblems.count == 1)
+        for _ in 0..<120 where fixture.decision()?.kind != .holding { fixture.wait(.seconds(1)) }
         fixture.wait(.seconds(50))
+        try #require(fixture.decision()?.kind == .holding)
         fixture.report("lag", .string(lasts ? "billing" : ""), from: "n1")
         Self.change(in: &fixture, run: "manual")
         fixture.wait(.seconds(200))
-        #expect(fixture.launches.count == (lasts ? 1 : 0))
+        #expect(fixture.launches.count == (lasts ? 1 : 0), "\(fixture.decided.map(\.reason))")
     }
 
     @Test func `a runbook that changes a node again and again does not keep its repair waiting`() throws {

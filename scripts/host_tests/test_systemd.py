@@ -84,6 +84,8 @@ class States(UnitCase):
         wait_until("the probe comes between two processes", lambda: str(self.probe()["state"]) == "crash_loop")
         self.host.run("touch", f"/run/{self.name}.fixed")
         wait_until("a process stays", lambda: "sleep" in self.program())
+        self.host.set_sudoers("selfheal ALL=(root) NOPASSWD: /usr/bin/journalctl")
+        self.host.run("journalctl", "--sync")
         running = self.probe()
         self.assertEqual((running["state"], running["cause"]), ("running", ""))
         self.assertIn("its log ends: ERROR no such setting", running["last_exit"])
