@@ -35,7 +35,6 @@ extension LiveProbeRunner {
         let reader = ServiceReader(service, on: node, in: inventory, runner: self, deadline: start + timeout.duration)
         let reading = await reader.reading()
         var facts = Self.facts(of: reading, text: await reader.text(of: reading))
-        // Pages give this as the cause of a crash loop. Runbooks cannot read it.
         facts["last_exit"] = await reader.lastExit(before: reading).map { .string($0) }
         if call["rights"] == "true" {
             do {

@@ -48,6 +48,11 @@ extension ProbeDescriptor {
                 .string,
                 "The reason that it is not running, with the end of its log; otherwise empty."
             ),
+            ProbeField(
+                "last_exit",
+                .string,
+                "While a new process runs in a crash loop, the end of the previous one's log; otherwise unknown."
+            ),
             ProbeField("controllable", .bool, "With 'rights', whether Selfheal may start, stop and restart it."),
             ProbeField("sudoers", .string, "With 'rights', the line that sudoers lacks; otherwise empty."),
             .latency, .problem,
