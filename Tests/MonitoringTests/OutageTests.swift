@@ -239,6 +239,23 @@ import WatchSettings
         #expect(watching.notified.first?.contains("Cause on n1: bad port.") == true)
     }
 
+    @Test func `a crash loop has its cause also if the node serves between its exits`() throws {
+        var inventory = Self.inventory(3) { node in
+            node.ssh = SSHAccess(address: node.host, port: 22, user: "ops", hostKeys: [], identityFile: "id")
+        }
+        inventory.services = [Service(name: "node", driver: .systemd(unit: "app"))]
+        var watching = MonitorFixture([], inventory: inventory)
+        watching.services["n1"] = ["running": .bool(true), "restarts": .int(9), "last_exit": .string("bad port")]
+        for _ in 1...6 {
+            watching.answer(["serving": .bool(false), "answered": .bool(false)], from: "n1")
+            watching.wait(.seconds(10))
+            watching.answer(["serving": .bool(true)], from: "n1")
+            watching.wait(.seconds(30))
+        }
+        #expect(watching.notices.map(\.title) == ["n1 is in a crash loop"])
+        #expect(watching.notified.first?.contains("Cause on n1: bad port.") == true, "\(watching.notified)")
+    }
+
     @Test func `a trigger that fires after the deadline causes a warning, and then a page`() throws {
         var watching = MonitorFixture([try MonitorFixture.plan(trigger: "for: 30m")], down: ["n1"])
         watching.wait(.minutes(9))

@@ -181,15 +181,17 @@ extension MonitorMachine {
         return attempts
     }
 
-    /// Asks the service managers of the first nodes that are down for the cause, and for their restarts.
+    /// Asks the service managers of the first nodes that are down or in a crash loop for the cause, and for their restarts.
     private mutating func inspectServices(_ sightings: [Problem.Key: Sighting]) {
         let nodes = sightings.compactMap { key, sighting -> Node? in
-            guard key.source == .node, sighting.excuse == nil, self.nodes.state(of: NodeName(key.subject)) == .down,
+            let name = NodeName(key.subject)
+            guard key.source == .node, sighting.excuse == nil,
+                self.nodes.state(of: name) == .down || self.nodes[name].isLooping(self.settings, at: self.now),
                 let problem = self.problems.open[key], self.now <= problem.clockStart + self.problems.settings.deadline
             else {
                 return nil
             }
-            return self.inventory[NodeName(key.subject)].flatMap { $0.ssh == nil ? nil : $0 }
+            return self.inventory[name].flatMap { $0.ssh == nil ? nil : $0 }
         }
         // The built-in repair decides on these answers, so each of its nodes gets a turn. An unreachable one may be hung.
         let scope = self.runbooks.first(where: \.isServiceRepair)?.scope ?? []

@@ -87,6 +87,8 @@ struct NodeState: Hashable, Sendable {
     private(set) var leftDownBy: LapsedHold?
     /// The service's cause during the previous failure.
     private var earlierCause: String?
+    /// The service's latest cause in the present crash loop, which stays while the node serves between its exits.
+    private var loopCause: String?
     /// The latest answer of the `service` probe during this failure, and the time of the latest question.
     private var service: [String: Fact] = [:]
     private(set) var inspectedAt: Instant?
@@ -138,13 +140,19 @@ struct NodeState: Hashable, Sendable {
     var hold: PlannedWork? { self.stored.work.first { $0.kind == .hold } }
     var window: PlannedWork? { self.stored.work.first { $0.kind == .window } }
 
-    /// The reason that its service is not running, without the log lines of the process that failed before it last served.
+    /// The reason that its service is not running, or that it keeps exiting.
     var serviceCause: String? {
+        guard var parts = self.failureCause ?? self.loopCause.map(ServiceCause.init) else { return nil }
+        parts.shorten { $0.text.count <= Self.causeLength }
+        return parts.text.count > Self.causeLength ? parts.text.prefix(Self.causeLength) + "…" : parts.text
+    }
+
+    /// The cause of the present failure, without the log lines of the process that failed before it last served.
+    private var failureCause: ServiceCause? {
         guard case .string(let cause)? = self.service["cause"], !cause.isEmpty else { return nil }
         var parts = ServiceCause(cause)
         parts.removeLines(of: ServiceCause(self.earlierCause ?? ""))
-        parts.shorten { $0.text.count <= Self.causeLength }
-        return parts.text.count > Self.causeLength ? parts.text.prefix(Self.causeLength) + "…" : parts.text
+        return parts
     }
 
     var hasBlindMonitor: Bool {
@@ -255,6 +263,9 @@ struct NodeState: Hashable, Sendable {
         if let last = self.stored.changes.last, !self.stored.isFlapping, last + settings.flapWindow <= moment {
             self.stored.changes = []
         }
+        if self.loopCause != nil, !self.isLooping(settings, at: moment) {
+            self.loopCause = nil
+        }
         guard !self.stored.exits.isEmpty, let last = self.stored.exits.last else {
             return
         }
@@ -339,7 +350,12 @@ struct NodeState: Hashable, Sendable {
     }
 
     /// Records the answer of the `service` probe.
-    mutating func see(service facts: [String: Fact], at moment: Instant) {
+    mutating func see(service facts: [String: Fact], at moment: Instant, _ settings: MonitorSettings) {
+        if case .string(let cause)? = facts["last_exit"] ?? facts["cause"], !cause.isEmpty,
+            self.isLooping(settings, at: moment)
+        {
+            self.loopCause = cause
+        }
         self.ranSilentlyAt = self.state == .unreachable && facts["running"] == .bool(true) ? moment : nil
         guard self.stored.failingSince != nil, facts["running"] != nil else {
             return
@@ -354,7 +370,7 @@ struct NodeState: Hashable, Sendable {
             startedAt: uptime.map { Instant(milliseconds: moment.milliseconds - $0.count) }
         )
         // A process that is starting again has no cause.
-        if self.serviceCause == nil {
+        if self.failureCause == nil {
             self.service["cause"] = earlier
         }
     }

@@ -212,7 +212,7 @@ struct NodeStates: Hashable, Sendable {
     }
 
     mutating func see(service facts: [String: Fact], of node: NodeName, at moment: Instant) {
-        self.update(node) { record, _ in record.see(service: facts, at: moment) }
+        self.update(node) { record, settings in record.see(service: facts, at: moment, settings) }
     }
 
     /// Returns whether to ask the node's service manager now.
