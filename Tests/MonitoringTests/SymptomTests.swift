@@ -3,6 +3,7 @@
 
 import CELExpressions
 import Monitoring
+import ProblemTracking
 import RunActions
 import RunCore
 import RunPlan
@@ -50,7 +51,8 @@ import Testing
         fixture.end(1)
         fixture.report("lag", .unknown("timed out"), from: "n2")
         fixture.wait(.seconds(30))
-        #expect(fixture.machine.openProblems.count == 1)
+        // With the extra probe after the run, the monitor has failed twice, which is a problem of its own.
+        #expect(Set(fixture.machine.openProblems.map(\.key.source)) == [.trigger, .symptom])
         fixture.report("lag", .string(""), from: "n2")
         fixture.wait(.seconds(30))
         #expect(fixture.machine.openProblems.isEmpty && fixture.launches.count == 1)
@@ -87,37 +89,6 @@ import Testing
         var fixture = try Self.fixture { $0.nodes[0].monitor = nil }
         fixture.report("lag", .string("billing"), from: "n1")
         fixture.wait(.seconds(90))
-        #expect(fixture.launches.count == 1)
-    }
-
-    /// Ends a manual run that has changed n1.
-    private static func change(in fixture: inout MonitorFixture, run: RunID) {
-        let now = fixture.now
-        fixture.send(.asked(run, runbook: "job", by: "ada", isAnyway: false, locks: [], parameters: [:], at: now))
-        fixture.send(.runChanged(run, "n1", at: now))
-        fixture.send(.runEnded(run, .succeeded, at: now))
-    }
-
-    @Test(arguments: [true, false])
-    func `after a run has changed a node, a condition waits for the slow monitor that it reads`(lasts: Bool) throws {
-        var fixture = try Self.fixture { $0.nodes[0] = $0.nodes[0].reporting(["lag"], every: .minutes(2)) }
-        fixture.report("lag", .string("billing"), from: "n1")
-        for _ in 0..<120 where fixture.decision()?.kind != .holding { fixture.wait(.seconds(1)) }
-        fixture.wait(.seconds(50))
-        try #require(fixture.decision()?.kind == .holding)
-        fixture.report("lag", .string(lasts ? "billing" : ""), from: "n1")
-        Self.change(in: &fixture, run: "manual")
-        fixture.wait(.seconds(200))
-        #expect(fixture.launches.count == (lasts ? 1 : 0), "\(fixture.decided.map(\.reason))")
-    }
-
-    @Test func `a runbook that changes a node again and again does not keep its repair waiting`() throws {
-        var fixture = try Self.fixture()
-        fixture.report("lag", .string("billing"), from: "n1")
-        for number in 1...9 {
-            fixture.wait(.seconds(10))
-            Self.change(in: &fixture, run: RunID("manual-\(number)"))
-        }
         #expect(fixture.launches.count == 1)
     }
 

@@ -40,6 +40,8 @@ struct ProbeScheduler: Hashable, Sendable {
     private var extra: [Int] = []
     /// The extra probes whose results have not arrived yet.
     private var awaited: Set<Int> = []
+    /// The probes whose latest results may be from before a run.
+    private var outdated = OutdatedProbes()
 
     init(_ inventory: Inventory, _ settings: MonitorSettings) {
         var healthChecks: [HealthCheck] = []
@@ -116,6 +118,20 @@ struct ProbeScheduler: Hashable, Sendable {
         Set(self.awaited.map { self.healthChecks[$0].node })
     }
 
+    /// Counts a monitor's result as outdated until a probe that is sent at or after a time has been answered.
+    ///
+    /// With `isExtra`, that probe does not wait for its turn.
+    mutating func outdate(_ healthCheck: HealthCheck, until moment: Instant, isExtra: Bool) {
+        if let number = self.number(of: healthCheck.node, by: healthCheck.monitor) {
+            self.outdated.add(number, until: moment, isExtra: isExtra)
+        }
+    }
+
+    /// The probes whose latest results may be from before a run.
+    var outdatedChecks: Set<HealthCheck> {
+        Set(self.outdated.numbers.map { self.healthChecks[$0] })
+    }
+
     /// The lane that is due first.
     private var nextLane: Int? {
         var found: (index: Int, at: Instant)?
@@ -129,7 +145,10 @@ struct ProbeScheduler: Hashable, Sendable {
 
     var wakeAt: Instant? {
         // At the concurrency limit, wait for the next result instead of a timer.
-        self.inProgress >= self.width ? nil : self.nextLane.flatMap { self.lanes[$0].wakeAt }
+        guard self.inProgress < self.width, let turn = self.nextLane.flatMap({ self.lanes[$0].wakeAt }) else {
+            return nil
+        }
+        return min(turn, self.outdated.nextExtra { !self.isInFlight[$0] }?.at ?? turn)
     }
 
     private func number(of node: NodeName, by monitor: String) -> Int? {
@@ -147,6 +166,7 @@ struct ProbeScheduler: Hashable, Sendable {
             self.isInFlight[number] = false
             self.inProgress -= 1
             self.awaited.remove(number)
+            self.outdated.answered(number)
         }
         return entry.place
     }
@@ -165,13 +185,20 @@ struct ProbeScheduler: Hashable, Sendable {
         }
         while self.inProgress < self.width, let index = self.nextLane,
             let number = self.lanes[index].next(at: moment) ?? self.expedited?.popLast() ?? self.extra.popLast()
+                ?? self.dueRepeat(at: moment)
         {
             if !self.isInFlight[number] {
                 self.isInFlight[number] = true
                 self.inProgress += 1
+                self.outdated.sent(number, at: moment)
                 effects.append(.healthCheck(self.healthChecks[number].node, by: self.healthChecks[number].monitor))
             }
         }
+    }
+
+    /// Returns an outdated probe that is due ahead of its turn.
+    private func dueRepeat(at moment: Instant) -> Int? {
+        self.outdated.nextExtra { !self.isInFlight[$0] }.flatMap { $0.at <= moment ? $0.number : nil }
     }
 }
 

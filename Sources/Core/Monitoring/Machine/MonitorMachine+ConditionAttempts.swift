@@ -6,6 +6,7 @@ import ProblemTracking
 import RunCore
 import RunPlan
 import RunVocabulary
+import WatchSettings
 
 /// Tells the problem machine of the attempts of conditions, and of their ends.
 extension MonitorMachine {
@@ -191,6 +192,9 @@ extension MonitorMachine {
             )
         }
         let firing = runbook.holding.first { runbook.key(of: $0.subject) == problem.key }
+        if let firing, self.awaitsResults(of: last, for: firing, runbook) {
+            return self.problems.check(problem.key, at: self.now + self.settings.every)
+        }
         let state =
             firing.map { "its trigger has been true for \(self.now.elapsed(since: $0.since).rounded)" }
             ?? "its trigger has not been seen to clear"

@@ -173,15 +173,12 @@ extension MonitorMachine {
 
     mutating func runEnded(_ run: RunID, _ outcome: RunOutcome?) {
         let now = self.now
-        var changed: Set<NodeName> = []
         self.update(run) { triggered in
             triggered.ended = now
             triggered.outcome = outcome
-            changed = triggered.changedNodes
         }
-        // Their latest results may be older than the run's repair.
-        for node in changed.sorted() where self.nodes.state(of: node).isOutage {
-            self.schedule.probeNow(node)
+        if let known = self.runs.last(where: { $0.run == run }) {
+            self.outdateResults(after: known)
         }
         self.offerSlot()
         if let known = self.runs.last(where: { $0.run == run }), let reason = known.remarks.interruption {

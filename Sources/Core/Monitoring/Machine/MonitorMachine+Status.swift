@@ -61,7 +61,8 @@ extension MonitorMachine {
             lastChanges: self.lastChanges,
             drains: self.planning.drains,
             // A passive machine sends no probes, so it must not wait for them.
-            awaitedNodes: self.isPassive ? [] : self.schedule.awaitedNodes
+            awaitedNodes: self.isPassive ? [] : self.schedule.awaitedNodes,
+            outdatedChecks: self.schedule.outdatedChecks
         )
     }
 

@@ -507,6 +507,16 @@ package struct WatchedRunbook: Hashable, Sendable {
         }
     }
 
+    /// The conditions that are true, including those whose hold time has not passed.
+    var trueConditions: [Firing] {
+        self.states.compactMap { key, state in
+            switch state.finding {
+            case .holding(let since, _), .fired(let since): self.firing(key, state, since: since)
+            case .quiet, .unknown: nil
+            }
+        }
+    }
+
     private func firing(_ key: ConditionSet.Key, _ state: ConditionState, since: Instant) -> Firing {
         Firing(
             place: key,

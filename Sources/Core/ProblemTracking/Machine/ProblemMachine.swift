@@ -305,7 +305,8 @@ package struct ProblemMachine: Hashable, Sendable {
         }
     }
 
-    mutating func check(_ key: Problem.Key, at moment: Instant) {
+    /// Plans the check of whether a run has fixed a problem.
+    package mutating func check(_ key: Problem.Key, at moment: Instant) {
         self.open[key]?.work.checkAt = moment
         self.wake(at: moment)
     }

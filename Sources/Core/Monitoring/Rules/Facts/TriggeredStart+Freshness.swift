@@ -3,21 +3,21 @@
 
 import RunPlan
 import RunVocabulary
-import WatchSettings
 
 /// The nodes of a start whose latest results may no longer be true.
 extension TriggeredStart {
+    /// The number of runs that can delay a trigger after it has fired, so that a frequent job cannot do so forever.
+    private static let delayingRunLimit = 3
+
     /// A node of its condition that a run has changed, and whose results may still be from before that.
     var justChangedNode: NodeName? {
         guard let firing = self.cause.firing else { return nil }
         return self.awaitedNodes.intersection(self.concernedNodes).min()
             ?? self.namedNodes.first { name in
-                guard self.nodes.state(of: name) == .up,
-                    let end = self.lastPossibleRepair(of: name, since: firing.since)
-                else {
-                    return false
-                }
-                return self.now < end + self.refreshTime(of: name, for: firing)
+                self.nodes.state(of: name) == .up
+                    && self.outdatedChecks.contains {
+                        $0.node == name && self.inventory[name]?.isRead($0.monitor, by: firing.trigger) == true
+                    } && self.waitsForRuns(on: name, firing)
             }
     }
 
@@ -33,29 +33,12 @@ extension TriggeredStart {
         return named.isEmpty ? self.runbook.scope : named
     }
 
-    /// Returns the end of the latest run that has changed a node since a time.
-    ///
-    /// Only the first run of each runbook counts, because a frequent job would otherwise delay a repair forever.
-    private func lastPossibleRepair(of node: NodeName, since start: Instant) -> Instant? {
-        let ends = self.runs.indices.compactMap { index -> (String, Instant)? in
-            guard let end = self.runs[index].ended, start <= end, self.runs[index].changedNodes.contains(node) else {
-                return nil
-            }
-            return (self.runs[index].runbook, end)
+    /// Whether a condition waits for the runs that have changed a node since it became true.
+    private func waitsForRuns(on node: NodeName, _ firing: WatchedRunbook.Firing) -> Bool {
+        let ends = self.runs.indices.compactMap {
+            self.runs[$0].changedNodes.contains(node) ? self.runs[$0].ended : nil
         }
-        return Dictionary(ends, uniquingKeysWith: min).values.max()
-    }
-
-    /// Returns the time after which the monitors that a condition reads have all probed a node again.
-    ///
-    /// It allows for one probe that is answered with a shared result, which is used for half an interval.
-    private func refreshTime(of name: NodeName, for firing: WatchedRunbook.Firing) -> Milliseconds {
-        guard let node = self.inventory[name] else { return .zero }
-        let read = (node.symptomMonitors ?? []).filter { monitor in
-            (monitor.symptoms ?? []).contains { firing.trigger.reads(symptom: $0.name) }
-        }
-        return (read.isEmpty ? node.allMonitors : read).map { monitor in
-            Milliseconds(self.settings.interval(of: monitor).count * 3 / 2) + (monitor.timeout ?? self.settings.timeout)
-        }.max() ?? .zero
+        return ends.contains { firing.since <= $0 }
+            && ends.count { firing.since + firing.trigger.holdsFor <= $0 } <= Self.delayingRunLimit
     }
 }

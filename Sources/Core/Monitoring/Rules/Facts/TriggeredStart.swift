@@ -38,6 +38,8 @@ struct TriggeredStart {
     var drains: [Hold] = []
     /// The failing nodes that a run has changed, and that have not been probed since its end.
     var awaitedNodes: Set<NodeName> = []
+    /// The probes whose latest results may be from before a run.
+    var outdatedChecks: Set<HealthCheck> = []
     /// Whether a person is approving it.
     var isApproved = false
     /// Whether the run would leave the held nodes out.

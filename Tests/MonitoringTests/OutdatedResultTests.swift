@@ -1,0 +1,106 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunCore
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+import Testing
+
+/// Conditions whose latest results are older than a run that may have cured them.
+@Suite struct OutdatedResultTests {
+    /// Returns a monitor that has just seen a symptom on n1, which a runbook repairs after a minute.
+    private static func fixture(every interval: Milliseconds, isShared: Bool = false) throws -> MonitorFixture {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: heal
+            targets: { nodes: { role: node } }
+            parameters: { node: { type: string, default: n1 } }
+            triggers:
+              - { for_each: { as: n, in: nodes }, condition: "has_symptom(n, 'lag')", parameters: { node: n.name }, for: 1m }
+            autonomy: automatic
+            steps: [{ finish: { outcome: succeeded } }]
+            """
+        )
+        var inventory = MonitorFixture.inventory(nodes: 3)
+        inventory.nodes = inventory.nodes.map { node in
+            var node = node.reporting(["lag"], every: interval)
+            node.monitor = .tcp(port: isShared ? "app" : "admin")
+            return node
+        }
+        var fixture = MonitorFixture([plan], inventory: inventory)
+        fixture.report("lag", .string(""), from: "n1", "n2", "n3")
+        fixture.wait(.minutes(1))
+        fixture.report("lag", .string("billing"), from: "n1")
+        for _ in 0..<600 where fixture.decision()?.kind != .holding { fixture.wait(.seconds(1)) }
+        try #require(fixture.decision()?.kind == .holding)
+        return fixture
+    }
+
+    /// Ends a manual run that has changed n1.
+    private static func change(in fixture: inout MonitorFixture, run: RunID) {
+        let now = fixture.now
+        fixture.send(.asked(run, runbook: "job", by: "ada", isAnyway: false, locks: [], parameters: [:], at: now))
+        fixture.send(.runChanged(run, "n1", at: now))
+        fixture.send(.runEnded(run, .succeeded, at: now))
+    }
+
+    @Test(arguments: [true, false])
+    func `after a run has changed a node, a condition waits for an extra probe by its slow monitor`(lasts: Bool) throws
+    {
+        var fixture = try Self.fixture(every: .minutes(10))
+        fixture.wait(.seconds(55))
+        fixture.report("lag", .string(lasts ? "billing" : ""), from: "n1")
+        Self.change(in: &fixture, run: "manual")
+        fixture.wait(.seconds(9))
+        #expect(fixture.launches.isEmpty)
+        fixture.wait(.seconds(2))
+        #expect(fixture.launches.count == (lasts ? 1 : 0), "\(fixture.decided.map(\.reason))")
+        #expect(fixture.notified == [])
+    }
+
+    @Test func `a result that may be shared counts only after half of its interval`() throws {
+        var fixture = try Self.fixture(every: .minutes(2), isShared: true)
+        fixture.wait(.seconds(50))
+        Self.change(in: &fixture, run: "manual")
+        fixture.wait(.seconds(59))
+        #expect(fixture.launches.isEmpty)
+        fixture.wait(.seconds(2))
+        #expect(fixture.launches.count == 1)
+    }
+
+    @Test func `a cure by the second run of a runbook is seen too`() throws {
+        var fixture = try Self.fixture(every: .minutes(10))
+        Self.change(in: &fixture, run: "first")
+        fixture.wait(.seconds(55))
+        fixture.report("lag", .string(""), from: "n1")
+        Self.change(in: &fixture, run: "second")
+        fixture.wait(.minutes(5))
+        #expect(fixture.launches.isEmpty && fixture.notified == [])
+    }
+
+    @Test(arguments: [Milliseconds.seconds(10), .minutes(10)])
+    func `a runbook that changes a node again and again does not keep its repair waiting`(interval: Milliseconds) throws
+    {
+        var fixture = try Self.fixture(every: interval, isShared: true)
+        for number in 1...35 {
+            fixture.wait(.seconds(2))
+            Self.change(in: &fixture, run: RunID("manual-\(number)"))
+        }
+        #expect(fixture.launches.count == 1)
+    }
+
+    @Test(arguments: [true, false], [true, false])
+    func `a repair is judged by a new result of its slow monitor`(hasHelped: Bool, isShared: Bool) throws {
+        var fixture = try Self.fixture(every: .minutes(5), isShared: isShared)
+        fixture.wait(.seconds(61))
+        try #require(fixture.launches.count == 1)
+        fixture.report("lag", .string(hasHelped ? "" : "billing"), from: "n1")
+        fixture.end(1, hasActed: true)
+        fixture.wait(.seconds(isShared ? 165 : 35))
+        let pages = fixture.notified.filter { $0.contains("but its trigger has been true") }
+        #expect(pages.count == (hasHelped ? 0 : 1), "\(fixture.notified)")
+        #expect(fixture.machine.openProblems.isEmpty == hasHelped)
+    }
+}
