@@ -7,11 +7,15 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import Testing
+import WatchSettings
 
 /// Conditions whose latest results are older than a run that may have cured them.
 @Suite struct OutdatedResultTests {
     /// Returns a monitor that has just seen a symptom on n1, which a runbook repairs after a minute.
-    private static func fixture(every interval: Milliseconds, isShared: Bool = false) throws -> MonitorFixture {
+    private static func fixture(
+        every interval: Milliseconds,
+        settings: MonitorSettings = MonitorFixture.settings()
+    ) throws -> MonitorFixture {
         let plan = try PlanFixture.plan(
             """
             runbook: heal
@@ -24,12 +28,8 @@ import Testing
             """
         )
         var inventory = MonitorFixture.inventory(nodes: 3)
-        inventory.nodes = inventory.nodes.map { node in
-            var node = node.reporting(["lag"], every: interval)
-            node.monitor = .tcp(port: isShared ? "app" : "admin")
-            return node
-        }
-        var fixture = MonitorFixture([plan], inventory: inventory)
+        inventory.nodes = inventory.nodes.map { $0.reporting(["lag"], every: interval) }
+        var fixture = MonitorFixture([plan], inventory: inventory, settings: settings)
         fixture.report("lag", .string(""), from: "n1", "n2", "n3")
         fixture.wait(.minutes(1))
         fixture.report("lag", .string("billing"), from: "n1")
@@ -60,13 +60,25 @@ import Testing
         #expect(fixture.notified == [])
     }
 
-    @Test func `a result that may be shared counts only after half of its interval`() throws {
-        var fixture = try Self.fixture(every: .minutes(2), isShared: true)
-        fixture.wait(.seconds(50))
+    @Test(arguments: [true, false])
+    func `an unanswered extra probe is tried three times, and then the old result stays`(isBack: Bool) throws {
+        var fixture = try Self.fixture(every: .minutes(30))
+        fixture.wait(.seconds(55))
         Self.change(in: &fixture, run: "manual")
-        fixture.wait(.seconds(59))
+        fixture.symptoms["n1"] = nil
+        fixture.wait(.seconds(25))
         #expect(fixture.launches.isEmpty)
-        fixture.wait(.seconds(2))
+        if isBack { fixture.report("lag", .string(""), from: "n1") }
+        fixture.wait(.seconds(10))
+        #expect(fixture.launches.count == (isBack ? 0 : 1))
+        #expect(fixture.notified == [])
+    }
+
+    @Test func `a job in every minute delays a repair by one probe, also if all monitors are slow`() throws {
+        var fixture = try Self.fixture(every: .minutes(1), settings: MonitorFixture.settings { $0.every = .minutes(1) })
+        fixture.wait(.seconds(55))
+        Self.change(in: &fixture, run: "manual")
+        fixture.wait(.seconds(11))
         #expect(fixture.launches.count == 1)
     }
 
@@ -83,7 +95,7 @@ import Testing
     @Test(arguments: [Milliseconds.seconds(10), .minutes(10)])
     func `a runbook that changes a node again and again does not keep its repair waiting`(interval: Milliseconds) throws
     {
-        var fixture = try Self.fixture(every: interval, isShared: true)
+        var fixture = try Self.fixture(every: interval)
         for number in 1...35 {
             fixture.wait(.seconds(2))
             Self.change(in: &fixture, run: RunID("manual-\(number)"))
@@ -91,16 +103,27 @@ import Testing
         #expect(fixture.launches.count == 1)
     }
 
-    @Test(arguments: [true, false], [true, false])
-    func `a repair is judged by a new result of its slow monitor`(hasHelped: Bool, isShared: Bool) throws {
-        var fixture = try Self.fixture(every: .minutes(5), isShared: isShared)
+    @Test(arguments: [true, false])
+    func `a repair is judged by a new result of its slow monitor`(hasHelped: Bool) throws {
+        var fixture = try Self.fixture(every: .minutes(30))
         fixture.wait(.seconds(61))
         try #require(fixture.launches.count == 1)
         fixture.report("lag", .string(hasHelped ? "" : "billing"), from: "n1")
         fixture.end(1, hasActed: true)
-        fixture.wait(.seconds(isShared ? 165 : 35))
+        fixture.wait(.seconds(35))
         let pages = fixture.notified.filter { $0.contains("but its trigger has been true") }
         #expect(pages.count == (hasHelped ? 0 : 1), "\(fixture.notified)")
         #expect(fixture.machine.openProblems.isEmpty == hasHelped)
+    }
+
+    @Test func `a frequent job delays the page for a repair that has not helped by at most a minute`() throws {
+        var fixture = try Self.fixture(every: .minutes(30))
+        fixture.wait(.seconds(61))
+        fixture.end(1, hasActed: true)
+        for number in 1...15 {
+            fixture.wait(.seconds(5))
+            Self.change(in: &fixture, run: RunID("manual-\(number)"))
+        }
+        #expect(fixture.notified.count { $0.contains("but its trigger has been true") } == 1)
     }
 }

@@ -127,6 +127,14 @@ struct ProbeScheduler: Hashable, Sendable {
         }
     }
 
+    /// Plans another try of a probe that is in flight out of turn, and returns whether it is such a probe.
+    mutating func retryExtra(_ healthCheck: HealthCheck, at moment: Instant) -> Bool {
+        guard let number = self.number(of: healthCheck.node, by: healthCheck.monitor) else {
+            return false
+        }
+        return self.outdated.retryExtra(number, at: moment)
+    }
+
     /// The probes whose latest results may be from before a run.
     var outdatedChecks: Set<HealthCheck> {
         Set(self.outdated.numbers.map { self.healthChecks[$0] })
@@ -148,7 +156,7 @@ struct ProbeScheduler: Hashable, Sendable {
         guard self.inProgress < self.width, let turn = self.nextLane.flatMap({ self.lanes[$0].wakeAt }) else {
             return nil
         }
-        return min(turn, self.outdated.nextExtra { !self.isInFlight[$0] }?.at ?? turn)
+        return min(turn, self.nextOutdated?.at ?? turn)
     }
 
     private func number(of node: NodeName, by monitor: String) -> Int? {
@@ -185,20 +193,26 @@ struct ProbeScheduler: Hashable, Sendable {
         }
         while self.inProgress < self.width, let index = self.nextLane,
             let number = self.lanes[index].next(at: moment) ?? self.expedited?.popLast() ?? self.extra.popLast()
-                ?? self.dueRepeat(at: moment)
         {
             if !self.isInFlight[number] {
-                self.isInFlight[number] = true
-                self.inProgress += 1
-                self.outdated.sent(number, at: moment)
-                effects.append(.healthCheck(self.healthChecks[number].node, by: self.healthChecks[number].monitor))
+                self.send(number, isExtra: false, to: &effects, at: moment)
             }
+        }
+        while self.inProgress < self.width, let next = self.nextOutdated, next.at <= moment {
+            self.send(next.number, isExtra: true, to: &effects, at: moment)
         }
     }
 
-    /// Returns an outdated probe that is due ahead of its turn.
-    private func dueRepeat(at moment: Instant) -> Int? {
-        self.outdated.nextExtra { !self.isInFlight[$0] }.flatMap { $0.at <= moment ? $0.number : nil }
+    private mutating func send(_ number: Int, isExtra: Bool, to effects: inout [MonitorEffect], at moment: Instant) {
+        self.isInFlight[number] = true
+        self.inProgress += 1
+        self.outdated.sent(number, isExtra: isExtra, at: moment)
+        effects.append(.healthCheck(self.healthChecks[number].node, by: self.healthChecks[number].monitor))
+    }
+
+    /// The earliest outdated probe that does not wait for its turn.
+    private var nextOutdated: (number: Int, at: Instant)? {
+        self.outdated.nextExtra { !self.isInFlight[$0] }
     }
 }
 

@@ -2,10 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ProblemTracking
+import RunActions
 import RunCore
 import RunPlan
-import RunVocabulary
-import WatchSettings
+package import RunVocabulary
+package import WatchSettings
 
 /// Probes nodes again after a run, because the results that keep a condition true may be older than its repair.
 extension MonitorMachine {
@@ -30,22 +31,33 @@ extension MonitorMachine {
         }
     }
 
-    /// Gives the run's changes one default interval to take effect; a slower monitor is then probed out of turn.
+    /// Waits until no shared result can be from before the run; a slower monitor is then probed out of turn.
     private mutating func outdate(_ monitors: [NodeMonitor], of node: Node) {
         for monitor in monitors {
             let interval = self.settings.interval(of: monitor)
-            let sharing = monitor.mayGetSharedResult(on: node) ? Milliseconds(interval.count / 2) : .zero
             self.schedule.outdate(
                 HealthCheck(node: node.name, monitor: monitor.name),
-                until: self.now + max(sharing, self.settings.every),
-                isExtra: interval > self.settings.every
+                until: self.now + min(interval, MonitorSettings.sharingLimit),
+                isExtra: interval > MonitorSettings.sharingLimit
             )
         }
     }
 
-    /// Whether it is too early to say that a successful run has not ended its condition; `page_after` is the limit.
+    /// Returns whether a report is that of an unanswered probe out of turn, which is repeated and not recorded.
+    ///
+    /// The run may have restarted the service, and a slow monitor would keep that failure until its next turn.
+    mutating func discards(_ report: ProbeReport, of node: NodeName, by monitor: String) -> Bool {
+        report.facts["answered"] != .bool(true) && report.facts["problem"]?.text.isEmpty == false
+            && self.schedule.retryExtra(HealthCheck(node: node, monitor: monitor), at: self.now + Self.retryPause)
+    }
+
+    private static let retryPause = Milliseconds.seconds(10)
+    /// The longest wait for new results before a run is judged, because other runs may keep outdating them.
+    private static let resultWaitLimit = Milliseconds.minutes(1)
+
+    /// Whether it is too early to say that a successful run has not ended its condition.
     func awaitsResults(of run: Work.EndedRun, for firing: WatchedRunbook.Firing, _ runbook: WatchedRunbook) -> Bool {
-        guard run.outcome == .succeeded, self.now < run.at + self.settings.deadline else {
+        guard run.outcome == .succeeded, self.now < run.at + Self.resultWaitLimit else {
             return false
         }
         let nodes = runbook.nodes(behind: firing)
@@ -78,13 +90,7 @@ extension Node {
     }
 }
 
-extension NodeMonitor {
-    /// Whether its probe may be answered with another monitor's result, which is used for half an interval.
-    fileprivate func mayGetSharedResult(on node: Node) -> Bool {
-        switch self.probe {
-        case .kafka: true
-        case .generic(let call) where !call.descriptor.runsProgram && !call.descriptor.runsOverSSH: true
-        case .http, .tcp, .zookeeper, .ssh, .generic: node.scheduledMonitors.count { $0.probe == self.probe } > 1
-        }
-    }
+extension MonitorSettings {
+    /// The longest time for which monitors share a result; a probe that is sent later than this after a run is new.
+    package static let sharingLimit = Milliseconds.seconds(10)
 }

@@ -13,8 +13,10 @@ extension MonitorMachine {
         let heldCount = self.nodes.all(.held).count
         for report in reports {
             guard let node = report.target else { continue }
+            let isDiscarded = self.discards(report, of: node, by: monitor)
             // A node that was removed in the meantime has no place.
             let place = self.schedule.answered(node, by: monitor)
+            guard !isDiscarded else { continue }
             if report.facts[ProbeFailureKind.factName] != nil, report.facts["serving"] == nil,
                 ProbeFailureKind(in: report.facts) == .overloaded
             {
