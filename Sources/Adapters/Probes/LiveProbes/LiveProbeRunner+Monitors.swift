@@ -10,15 +10,11 @@ extension LiveProbeRunner {
     /// Adds to a probe's facts the health or the symptoms that a monitor derives from them.
     package typealias MonitorRule = (NodeMonitor, [String: Fact]) -> [String: Fact]
 
-    /// After a run, the daemon trusts a result once `MonitorSettings.sharingLimit` has passed, so this must not be longer.
-    private static let sharingLimit = Duration.seconds(10)
-
     /// Returns a runner that may answer a scheduled monitor with a recent result.
     package func sharingResults(of monitor: NodeMonitor) -> Self {
         var runner = self
-        // With half the interval, each monitor still gets a new result every time.
-        let half = (monitor.every ?? self.observationTimeout).duration / 2
-        runner.sharing = .monitor(lifetime: min(half, Self.sharingLimit))
+        let lifetime = NodeMonitor.sharingTime(every: monitor.every ?? self.observationTimeout)
+        runner.sharing = .monitor(lifetime: lifetime.duration)
         return runner
     }
 

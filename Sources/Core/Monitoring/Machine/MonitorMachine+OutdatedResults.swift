@@ -5,8 +5,8 @@ import ProblemTracking
 import RunActions
 import RunCore
 import RunPlan
-package import RunVocabulary
-package import WatchSettings
+import RunVocabulary
+import WatchSettings
 
 /// Probes nodes again after a run, because the results that keep a condition true may be older than its repair.
 extension MonitorMachine {
@@ -37,8 +37,8 @@ extension MonitorMachine {
             let interval = self.settings.interval(of: monitor)
             self.schedule.outdate(
                 HealthCheck(node: node.name, monitor: monitor.name),
-                until: self.now + min(interval, MonitorSettings.sharingLimit),
-                isExtra: interval > MonitorSettings.sharingLimit
+                until: self.now + min(interval, NodeMonitor.sharingLimit),
+                isExtra: interval > NodeMonitor.sharingLimit
             )
         }
     }
@@ -88,9 +88,4 @@ extension Node {
     func isRead(_ monitor: String, by trigger: PlanTrigger) -> Bool {
         self.monitors(readBy: trigger).contains { $0.name == monitor }
     }
-}
-
-extension MonitorSettings {
-    /// The longest time for which monitors share a result; a probe that is sent later than this after a run is new.
-    package static let sharingLimit = Milliseconds.seconds(10)
 }

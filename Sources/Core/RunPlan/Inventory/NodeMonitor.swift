@@ -50,6 +50,14 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
         self.name.isEmpty ? self.probe.method : self.name
     }
 
+    /// The longest time for which monitors share a result; a probe that is sent this long after a run is new.
+    package static let sharingLimit = Milliseconds.seconds(10)
+
+    /// Returns how long a monitor may be given another's result; it still gets a new one in every interval.
+    package static func sharingTime(every interval: Milliseconds) -> Milliseconds {
+        min(Milliseconds(interval.count / 2), Self.sharingLimit)
+    }
+
     private enum CodingKeys: String, CodingKey {
         case name = "name"
         case probe = "probe"

@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
 import RunActions
 import RunCore
 import RunPlan
@@ -48,8 +47,7 @@ struct SharingProber: ProbeRunner {
         )
         order.become = monitor.probe.become
         order.outputLimit = monitor.maxOutput
-        // With half the interval, each monitor still gets a new result every time.
-        let lifetime = min(self.settings.interval(of: monitor).duration / 2, MonitorSettings.sharingLimit.duration)
+        let lifetime = NodeMonitor.sharingTime(every: self.settings.interval(of: monitor)).duration
         let facts = await self.answers.answer(to: order, youngerThan: lifetime) { [order] in
             await self.base.probe(order, in: inventory).first?.facts ?? [:]
         }
