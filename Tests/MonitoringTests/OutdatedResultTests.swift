@@ -33,7 +33,7 @@ import WatchSettings
         fixture.report("lag", .string(""), from: "n1", "n2", "n3")
         fixture.wait(.minutes(1))
         fixture.report("lag", .string("billing"), from: "n1")
-        for _ in 0..<600 where fixture.decision()?.kind != .holding { fixture.wait(.seconds(1)) }
+        for _ in 0..<(interval.count / 1000) where fixture.decision()?.kind != .holding { fixture.wait(.seconds(1)) }
         try #require(fixture.decision()?.kind == .holding)
         return fixture
     }
