@@ -40,8 +40,8 @@ struct ProbeScheduler: Hashable, Sendable {
     private var extra: [Int] = []
     /// The extra probes whose results have not arrived yet.
     private var awaited: Set<Int> = []
-    /// The probes whose latest results may be from before a run.
     private var outdated = OutdatedProbes()
+    private var followUps = FollowUpProbes()
 
     init(_ inventory: Inventory, _ settings: MonitorSettings) {
         var healthChecks: [HealthCheck] = []
@@ -97,6 +97,13 @@ struct ProbeScheduler: Hashable, Sendable {
         }
     }
 
+    /// Starts the turns of the slow monitors again, for a reader that lacks their results.
+    mutating func restartSlowMonitors(at moment: Instant) {
+        for index in self.lanes.indices where self.lanes[index].every > self.spread {
+            self.lanes[index].begin(at: moment, over: self.spread)
+        }
+    }
+
     /// Schedules one immediate extra probe of each node without a known health.
     ///
     /// The regular schedule is unchanged.
@@ -118,24 +125,25 @@ struct ProbeScheduler: Hashable, Sendable {
         Set(self.awaited.map { self.healthChecks[$0].node })
     }
 
-    /// Counts a monitor's result as outdated until a probe that is sent at or after a time has been answered.
+    /// Counts a monitor's result as outdated until one arrives that cannot be a shared result from before `moment`.
     ///
-    /// With `isExtra`, that probe does not wait for its turn.
-    mutating func outdate(_ healthCheck: HealthCheck, until moment: Instant, isExtra: Bool) {
-        if let number = self.number(of: healthCheck.node, by: healthCheck.monitor) {
-            self.outdated.add(number, until: moment, isExtra: isExtra)
-        }
-    }
-
-    /// Plans another try of a probe that is in flight out of turn, and returns whether it is such a probe.
-    mutating func retryExtra(_ healthCheck: HealthCheck, at moment: Instant) -> Bool {
+    /// A slow monitor does not wait for its turn.
+    mutating func outdate(_ healthCheck: HealthCheck, interval: Milliseconds, at moment: Instant) {
         guard let number = self.number(of: healthCheck.node, by: healthCheck.monitor) else {
-            return false
+            return
         }
-        return self.outdated.retryExtra(number, at: moment)
+        self.outdated.add(number, until: moment + min(interval, NodeMonitor.sharingLimit))
+        if interval > FollowUpProbes.firstPause {
+            self.followUps.begin(number, interval: interval, at: moment)
+        }
     }
 
-    /// The probes whose latest results may be from before a run.
+    /// Whether the probe that is in flight was sent out of turn after a change to its node.
+    func isFollowUp(of node: NodeName, by monitor: String) -> Bool {
+        self.number(of: node, by: monitor).map(self.followUps.isInFlight) ?? false
+    }
+
+    /// The probes whose latest results may be from before a change to their nodes.
     var outdatedChecks: Set<HealthCheck> {
         Set(self.outdated.numbers.map { self.healthChecks[$0] })
     }
@@ -156,7 +164,7 @@ struct ProbeScheduler: Hashable, Sendable {
         guard self.inProgress < self.width, let turn = self.nextLane.flatMap({ self.lanes[$0].wakeAt }) else {
             return nil
         }
-        return min(turn, self.nextOutdated?.at ?? turn)
+        return min(turn, self.followUps.wakeAt ?? turn)
     }
 
     private func number(of node: NodeName, by monitor: String) -> Int? {
@@ -166,7 +174,7 @@ struct ProbeScheduler: Hashable, Sendable {
     /// Records that a probe has finished.
     ///
     /// - Returns: The node's index in ``nodes``, or `nil` if its health is not monitored.
-    mutating func answered(_ node: NodeName, by monitor: String) -> Int? {
+    mutating func answered(_ node: NodeName, by monitor: String, isRecorded: Bool, at moment: Instant) -> Int? {
         guard let entry = self.entries[node] else {
             return nil
         }
@@ -174,7 +182,8 @@ struct ProbeScheduler: Hashable, Sendable {
             self.isInFlight[number] = false
             self.inProgress -= 1
             self.awaited.remove(number)
-            self.outdated.answered(number)
+            self.outdated.answered(number, isRecorded: isRecorded)
+            self.followUps.answered(number, isAwaited: self.outdated.contains(number), at: moment)
         }
         return entry.place
     }
@@ -195,24 +204,19 @@ struct ProbeScheduler: Hashable, Sendable {
             let number = self.lanes[index].next(at: moment) ?? self.expedited?.popLast() ?? self.extra.popLast()
         {
             if !self.isInFlight[number] {
-                self.send(number, isExtra: false, to: &effects, at: moment)
+                self.send(number, to: &effects, at: moment)
             }
         }
-        while self.inProgress < self.width, let next = self.nextOutdated, next.at <= moment {
-            self.send(next.number, isExtra: true, to: &effects, at: moment)
+        while self.inProgress < self.width, let number = self.followUps.takeDue(at: moment, busy: self.isInFlight) {
+            self.send(number, to: &effects, at: moment)
         }
     }
 
-    private mutating func send(_ number: Int, isExtra: Bool, to effects: inout [MonitorEffect], at moment: Instant) {
+    private mutating func send(_ number: Int, to effects: inout [MonitorEffect], at moment: Instant) {
         self.isInFlight[number] = true
         self.inProgress += 1
-        self.outdated.sent(number, isExtra: isExtra, at: moment)
+        self.outdated.sent(number, at: moment)
         effects.append(.healthCheck(self.healthChecks[number].node, by: self.healthChecks[number].monitor))
-    }
-
-    /// The earliest outdated probe that does not wait for its turn.
-    private var nextOutdated: (number: Int, at: Instant)? {
-        self.outdated.nextExtra { !self.isInFlight[$0] }
     }
 }
 

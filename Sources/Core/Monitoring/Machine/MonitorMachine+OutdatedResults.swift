@@ -8,50 +8,68 @@ import RunPlan
 import RunVocabulary
 import WatchSettings
 
-/// Probes nodes again after a run, because the results that keep a condition true may be older than its repair.
+/// Probes nodes again after a run or a hold, because the results that keep a condition true may be older than a repair.
 extension MonitorMachine {
     /// Outdates what true conditions have read from the nodes that a run has changed, or that it was started for.
     mutating func outdateResults(after run: KnownRun) {
         for node in run.changedNodes.sorted() where self.nodes.state(of: node).isOutage {
             self.schedule.probeNow(node)
         }
-        // A passive machine sends no probes, so it must not wait for them.
-        guard !self.isPassive, run.isForCondition || !run.changedNodes.isEmpty else {
+        guard run.isForCondition || !run.changedNodes.isEmpty else {
             return
         }
         for runbook in self.runbooks {
             for firing in runbook.trueConditions {
                 let isOwn = run.isForCondition && run.runbook == runbook.name && run.subject == firing.subject
                 let nodes = runbook.nodes(behind: firing)
-                for case let node? in (isOwn ? nodes : nodes.intersection(run.changedNodes)).map({ self.inventory[$0] })
-                {
-                    self.outdate(node.monitors(readBy: firing.trigger), of: node)
-                }
+                self.outdate(isOwn ? nodes : nodes.intersection(run.changedNodes), readBy: firing.trigger)
             }
         }
     }
 
-    /// Waits until no shared result can be from before the run; a slower monitor is then probed out of turn.
-    private mutating func outdate(_ monitors: [NodeMonitor], of node: Node) {
-        for monitor in monitors {
-            let interval = self.settings.interval(of: monitor)
-            self.schedule.outdate(
-                HealthCheck(node: node.name, monitor: monitor.name),
-                until: self.now + min(interval, NodeMonitor.sharingLimit),
-                isExtra: interval > NodeMonitor.sharingLimit
-            )
+    /// Outdates what a runbook's true conditions have read from nodes that were held until now.
+    ///
+    /// Monitors with the default interval have recent results, because a hold does not stop the probes.
+    mutating func outdateResults(of released: Set<NodeName>, for runbook: WatchedRunbook) {
+        for firing in runbook.trueConditions {
+            let nodes = runbook.nodes(behind: firing).intersection(released)
+            self.outdate(nodes, readBy: firing.trigger, slowerThan: self.settings.every)
         }
     }
 
-    /// Returns whether a report is that of an unanswered probe out of turn, which is repeated and not recorded.
-    ///
-    /// The run may have restarted the service, and a slow monitor would keep that failure until its next turn.
-    mutating func discards(_ report: ProbeReport, of node: NodeName, by monitor: String) -> Bool {
-        report.facts["answered"] != .bool(true) && report.facts["problem"]?.text.isEmpty == false
-            && self.schedule.retryExtra(HealthCheck(node: node, monitor: monitor), at: self.now + Self.retryPause)
+    private mutating func outdate(_ nodes: Set<NodeName>, readBy trigger: PlanTrigger, slowerThan: Milliseconds = .zero)
+    {
+        // A passive machine sends no probes, so it must not wait for them.
+        guard !self.isPassive else {
+            return
+        }
+        for node in nodes.sorted() {
+            for monitor in self.inventory[node]?.monitors(readBy: trigger) ?? [] {
+                let interval = self.settings.interval(of: monitor)
+                guard interval > slowerThan else { continue }
+                self.schedule.outdate(HealthCheck(node: node, monitor: monitor.name), interval: interval, at: self.now)
+            }
+        }
     }
 
-    private static let retryPause = Milliseconds.seconds(10)
+    /// Returns whether a report is that of a probe out of turn that could not read its node, which is not recorded.
+    ///
+    /// The service may be restarting, and an unknown result would end a condition that is still true.
+    func discards(_ report: ProbeReport, of node: NodeName, by monitor: String) -> Bool {
+        guard self.schedule.isFollowUp(of: node, by: monitor) else {
+            return false
+        }
+        guard let symptoms = self.book.symptomMonitor(monitor, of: node)?.symptoms else {
+            return report.facts["serving"] == nil || report.facts["answered"] == .bool(false)
+        }
+        return !symptoms.contains {
+            switch report.facts[$0.factName] {
+            case .bool, .string: true
+            default: false
+            }
+        }
+    }
+
     /// The longest wait for new results before a run is judged, because other runs may keep outdating them.
     private static let resultWaitLimit = Milliseconds.minutes(1)
 

@@ -87,7 +87,12 @@ extension MonitorMachine {
             }
             // The repair of a mass failure may need a node that was stopped on purpose, and then asks for it.
             let stopped = self.runbooks[index].plan.isForMassFailure ? [] : retired.intersection(scope)
-            self.runbooks[index].excuse(stopped.union(nodes.map(\.node)), at: self.now)
+            let excused = stopped.union(nodes.map(\.node))
+            let released = self.runbooks[index].excused.subtracting(excused)
+            self.runbooks[index].excuse(excused, at: self.now)
+            if !released.isEmpty {
+                self.outdateResults(of: released, for: self.runbooks[index])
+            }
         }
     }
 

@@ -15,7 +15,7 @@ extension MonitorMachine {
             guard let node = report.target else { continue }
             let isDiscarded = self.discards(report, of: node, by: monitor)
             // A node that was removed in the meantime has no place.
-            let place = self.schedule.answered(node, by: monitor)
+            let place = self.schedule.answered(node, by: monitor, isRecorded: !isDiscarded, at: self.now)
             guard !isDiscarded else { continue }
             if report.facts[ProbeFailureKind.factName] != nil, report.facts["serving"] == nil,
                 ProbeFailureKind(in: report.facts) == .overloaded

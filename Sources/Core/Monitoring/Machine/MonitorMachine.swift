@@ -180,6 +180,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.nodes.adjust(to: inventory, settings)
         let (old, end) = (self.runbooks, self.now + settings.staleAfter)
         self.inheritedAt = isSameView ? self.inheritedAt : self.now
+        var hasNewConditions = false
         self.runbooks = Self.inOrder(
             runbooks.map { runbook in
                 var same = old.first { $0.plan == runbook.plan && $0.parameters == runbook.parameters }
@@ -188,6 +189,7 @@ package struct MonitorMachine: Hashable, Sendable {
                     return same
                 }
                 // Its nodes must be probed again, but the failure episode continues.
+                hasNewConditions = hasNewConditions || !runbook.plan.triggers.isEmpty
                 var successor = runbook
                 let memory = old.first { $0.name == runbook.name }?.memory ?? [:]
                 successor.inherit(memory, until: same?.scope == runbook.scope ? end : nil)
@@ -195,6 +197,9 @@ package struct MonitorMachine: Hashable, Sendable {
                 return successor
             }
         )
+        if hasNewConditions {
+            self.schedule.restartSlowMonitors(at: self.now)
+        }
         self.timetable = self.timetable.adjusted(to: self.runbooks, zones: zones, at: self.now)
         self.zones = zones
         self.rounds.adjust(from: nodes, to: self.schedule.nodes)

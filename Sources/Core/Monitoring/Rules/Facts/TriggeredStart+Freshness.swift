@@ -9,12 +9,12 @@ extension TriggeredStart {
     /// The number of runs that can delay a trigger after it has fired, so that a frequent job cannot do so forever.
     private static let delayingRunLimit = 3
 
-    /// A node of its condition that a run has changed, and whose results may still be from before that.
+    /// A node of its condition whose results may still be from before a run that changed it, or the end of a hold.
     var justChangedNode: NodeName? {
         guard let firing = self.cause.firing else { return nil }
         return self.awaitedNodes.intersection(self.concernedNodes).min()
             ?? self.namedNodes.first { name in
-                self.nodes.state(of: name) == .up
+                self.wasServing(name, firing)
                     && self.outdatedChecks.contains {
                         $0.node == name && self.inventory[name]?.isRead($0.monitor, by: firing.trigger) == true
                     } && self.waitsForRuns(on: name, firing)
@@ -33,12 +33,17 @@ extension TriggeredStart {
         return named.isEmpty ? self.runbook.scope : named
     }
 
-    /// Whether a condition waits for the runs that have changed a node since it became true.
+    /// Whether a node is up, or has failed only since a symptom made the condition true, as it does in a restart.
+    private func wasServing(_ node: NodeName, _ firing: WatchedRunbook.Firing) -> Bool {
+        self.nodes.state(of: node) == .up
+            || firing.trigger.readsSymptoms && self.nodes[node].stored.failingSince.map { firing.since < $0 } == true
+    }
+
+    /// Whether few enough runs have changed a node since the trigger fired.
     private func waitsForRuns(on node: NodeName, _ firing: WatchedRunbook.Firing) -> Bool {
-        let ends = self.runs.indices.compactMap {
-            self.runs[$0].changedNodes.contains(node) ? self.runs[$0].ended : nil
-        }
-        return ends.contains { firing.since <= $0 }
-            && ends.count { firing.since + firing.trigger.holdsFor <= $0 } <= Self.delayingRunLimit
+        let fired = firing.since + firing.trigger.holdsFor
+        return self.runs.indices.count {
+            self.runs[$0].changedNodes.contains(node) && self.runs[$0].ended.map { fired <= $0 } == true
+        } <= Self.delayingRunLimit
     }
 }

@@ -38,7 +38,7 @@ struct TriggeredStart {
     var drains: [Hold] = []
     /// The failing nodes that a run has changed, and that have not been probed since its end.
     var awaitedNodes: Set<NodeName> = []
-    /// The probes whose latest results may be from before a run.
+    /// The probes whose latest results may be from before a run or the end of a hold.
     var outdatedChecks: Set<HealthCheck> = []
     /// Whether a person is approving it.
     var isApproved = false

@@ -119,7 +119,7 @@ extension Rules {
 
         func answer(to start: TriggeredStart) -> Answer {
             if let node = start.justChangedNode {
-                return .wait("a run has changed \(node), which is being probed again", until: .soon, isForSubject: true)
+                return .wait("\(node) is being probed again after a run or a hold", until: .soon, isForSubject: true)
             }
             if start.cause.isCondition, let node = start.recoveringNode {
                 return .wait("\(node) has passed its latest probe", until: .soon, isForSubject: true)
