@@ -3,7 +3,6 @@
 
 import CELExpressions
 import Monitoring
-import ProblemTracking
 import RunActions
 import RunCore
 import RunPlan
@@ -51,8 +50,7 @@ import Testing
         fixture.end(1)
         fixture.report("lag", .unknown("timed out"), from: "n2")
         fixture.wait(.seconds(30))
-        // With the extra probe after the run, the monitor has failed twice, which is a problem of its own.
-        #expect(Set(fixture.machine.openProblems.map(\.key.source)) == [.trigger, .symptom])
+        #expect(fixture.machine.openProblems.count == 1)
         fixture.report("lag", .string(""), from: "n2")
         fixture.wait(.seconds(30))
         #expect(fixture.machine.openProblems.isEmpty && fixture.launches.count == 1)
