@@ -175,6 +175,20 @@ import WatchSettings
         #expect(times == [10, 20, 40, 80, 160, 320].map(Milliseconds.seconds))
     }
 
+    @Test func `a repair whose node has passed its latest probe does not page`() throws {
+        var fixture = MonitorFixture([try Self.plan(when: "n.health == 'down'")], down: ["n1"])
+        for _ in 0..<100 where fixture.launches.isEmpty { fixture.wait(.seconds(1)) }
+        try #require(fixture.launches.count == 1)
+        fixture.end(1, hasActed: true)
+        fixture.wait(.seconds(25))
+        fixture.answer(["serving": .bool(true)], from: "n1")
+        fixture.wait(.seconds(10))
+        try #require(fixture.machine.health(of: "n1") == .down)
+        fixture.wait(.minutes(2))
+        #expect(fixture.machine.openProblems.isEmpty)
+        #expect(!fixture.notified.contains { $0.contains("but its trigger has") }, "\(fixture.notified)")
+    }
+
     @Test(arguments: [true, false])
     func `a slow monitor is asked again when a hold ends`(lasts: Bool) throws {
         var fixture = try Self.fixture(every: .minutes(30))

@@ -79,6 +79,9 @@ extension MonitorMachine {
             return false
         }
         let nodes = runbook.nodes(behind: firing)
+        guard self.nodes.recoveringNode(among: nodes) == nil else {
+            return true
+        }
         return self.schedule.outdatedChecks.contains {
             nodes.contains($0.node) && self.inventory[$0.node]?.isRead($0.monitor, by: firing.trigger) == true
         }

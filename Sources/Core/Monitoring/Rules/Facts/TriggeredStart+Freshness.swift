@@ -21,11 +21,7 @@ extension TriggeredStart {
             }
     }
 
-    /// A node that the start is about and that is down only by the hysteresis, if that holds for all that are down.
-    var recoveringNode: NodeName? {
-        let down = self.concernedNodes.lazy.filter { self.nodes.state(of: $0) == .down }
-        return down.allSatisfy { self.nodes[$0].health.latest == .up } ? down.min() : nil
-    }
+    var recoveringNode: NodeName? { self.nodes.recoveringNode(among: self.concernedNodes) }
 
     /// The nodes that the start is about: those that it passes to its runbook, or else all in the runbook's scope.
     private var concernedNodes: Set<NodeName> {
@@ -45,5 +41,13 @@ extension TriggeredStart {
         return self.runs.indices.count {
             self.runs[$0].changedNodes.contains(node) && self.runs[$0].ended.map { fired <= $0 } == true
         } <= Self.delayingRunLimit
+    }
+}
+
+extension NodeStates {
+    /// Returns a node that is down only by the hysteresis, if that holds for all of these that are down.
+    func recoveringNode(among nodes: Set<NodeName>) -> NodeName? {
+        let down = nodes.lazy.filter { self.state(of: $0) == .down }
+        return down.allSatisfy { self[$0].health.latest == .up } ? down.min() : nil
     }
 }
