@@ -201,6 +201,24 @@ import WatchSettings
         #expect(fixture.launches.count == (lasts ? 1 : 0))
     }
 
+    @Test func `an extra probe does not take a symptom of the restart for a new fault`() throws {
+        var inventory = MonitorFixture.inventory(nodes: 3)
+        inventory.nodes = inventory.nodes.map { $0.reporting(["lag", "errors"], every: .minutes(30)) }
+        let plan = try Self.plan(when: "has_symptom(n, 'lag') || has_symptom(n, 'errors')")
+        var fixture = MonitorFixture([plan], inventory: inventory)
+        fixture.report("errors", .bool(false), from: "n1", "n2", "n3")
+        fixture.report("lag", .string(""), from: "n2", "n3")
+        fixture.report("lag", .string("billing"), from: "n1")
+        for _ in 0..<2_000 where fixture.launches.isEmpty { fixture.wait(.seconds(1)) }
+        try #require(fixture.launches.count == 1)
+        fixture.end(1, hasActed: true)
+        fixture.report("lag", .string(""), from: "n1")
+        fixture.report("errors", .bool(true), from: "n1")
+        fixture.wait(.seconds(45))
+        #expect(fixture.machine.openProblems.isEmpty)
+        #expect(!fixture.notified.contains { $0.contains("but its trigger has") }, "\(fixture.notified)")
+    }
+
     @Test func `a repair keeps waiting for a new result while the node restarts`() throws {
         var fixture = try Self.fixture(every: .minutes(30))
         fixture.wait(.seconds(50))

@@ -19,6 +19,8 @@ struct MonitorResults: Hashable, Sendable {
     private var monitors: [NodeName: [NodeMonitor]] = [:]
     private var words: [NodeName: [String: Word]] = [:]
     private var symptomMonitors: [NodeName: [NodeMonitor]] = [:]
+    /// The symptoms of each node that were present when they were last known.
+    private var present: [NodeName: Set<String>] = [:]
     private var settings: MonitorSettings
 
     init(_ inventory: Inventory, _ settings: MonitorSettings) {
@@ -38,6 +40,7 @@ struct MonitorResults: Hashable, Sendable {
             let same = monitors.filter { self.monitors[node]?.contains($0) ?? false }
             book.words[node] = self.words[node]?.filter { word in same.contains { $0.name == word.key } }
         }
+        book.present = self.present.filter { book.symptomMonitors[$0.key] != nil }
         self = book
     }
 
@@ -57,6 +60,25 @@ struct MonitorResults: Hashable, Sendable {
             "the monitor '\(monitor.name)' of \(node) has no result: \(facts["problem"]?.text ?? "no answer")"
         )
         return Dictionary((monitor.symptoms ?? []).map { ($0.factName, facts[$0.factName] ?? unknown) }) { $1 }
+    }
+
+    mutating func take(symptoms facts: [String: Fact], of node: NodeName, by monitor: NodeMonitor) {
+        for symptom in monitor.symptoms ?? [] {
+            switch symptom.isPresent(in: facts) {
+            case true?: self.present[node, default: []].insert(symptom.name)
+            case false?: self.present[node]?.remove(symptom.name)
+            case nil: break
+            }
+        }
+    }
+
+    /// Returns the symptoms that a result confirms or clears, or none if it leaves one unknown that was present.
+    func confirmedOrCleared(_ symptoms: [Symptom], in facts: [String: Fact], of node: NodeName) -> [Symptom] {
+        let present = self.present[node] ?? []
+        guard !symptoms.contains(where: { present.contains($0.name) && $0.isPresent(in: facts) == nil }) else {
+            return []
+        }
+        return symptoms.filter { present.contains($0.name) || $0.isPresent(in: facts) == false }
     }
 
     /// Records one monitor's facts and returns the merged facts of all monitors.
@@ -83,6 +105,16 @@ struct MonitorResults: Hashable, Sendable {
                 return (monitor, word.facts)
             }
         )
+    }
+}
+
+extension Symptom {
+    fileprivate func isPresent(in facts: [String: Fact]) -> Bool? {
+        switch facts[self.factName] {
+        case .bool(let isTrue): isTrue
+        case .string(let text): !text.isEmpty
+        default: nil
+        }
     }
 }
 

@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ProblemTracking
-import RunActions
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -52,22 +51,19 @@ extension MonitorMachine {
         }
     }
 
-    /// Returns whether a report is that of a probe out of turn that could not read its node, which is not recorded.
+    /// Returns whether to record a probe out of turn, and leaves in its monitor only the symptoms to record.
     ///
-    /// The service may be restarting, and an unknown result would end a condition that is still true.
-    func discards(_ report: ProbeReport, of node: NodeName, by monitor: String) -> Bool {
-        guard self.schedule.isFollowUp(of: node, by: monitor) else {
-            return false
+    /// Such a probe only confirms or clears what is known. The service may be restarting, so a new fault could start a
+    /// needless repair, and an unknown result would end a condition that is still true.
+    func accepts(followUp facts: [String: Fact], of node: NodeName, by symptomMonitor: inout NodeMonitor?) -> Bool {
+        guard let symptoms = symptomMonitor?.symptoms else {
+            return facts["serving"] == .bool(true)
+                || facts["serving"] == .bool(false) && facts["answered"] != .bool(false)
+                    && self.nodes.state(of: node).isOutage
         }
-        guard let symptoms = self.book.symptomMonitor(monitor, of: node)?.symptoms else {
-            return report.facts["serving"] == nil || report.facts["answered"] == .bool(false)
-        }
-        return !symptoms.contains {
-            switch report.facts[$0.factName] {
-            case .bool, .string: true
-            default: false
-            }
-        }
+        let kept = self.book.confirmedOrCleared(symptoms, in: facts, of: node)
+        symptomMonitor?.symptoms = kept
+        return !kept.isEmpty
     }
 
     /// The longest wait for new results before a run is judged, because other runs may keep outdating them.

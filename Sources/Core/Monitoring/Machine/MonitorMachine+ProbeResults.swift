@@ -13,16 +13,19 @@ extension MonitorMachine {
         let heldCount = self.nodes.all(.held).count
         for report in reports {
             guard let node = report.target else { continue }
-            let isDiscarded = self.discards(report, of: node, by: monitor)
+            var symptomMonitor = self.book.symptomMonitor(monitor, of: node)
+            let isRecorded =
+                !self.schedule.isFollowUp(of: node, by: monitor)
+                || self.accepts(followUp: report.facts, of: node, by: &symptomMonitor)
             // A node that was removed in the meantime has no place.
-            let place = self.schedule.answered(node, by: monitor, isRecorded: !isDiscarded, at: self.now)
-            guard !isDiscarded else { continue }
+            let place = self.schedule.answered(node, by: monitor, isRecorded: isRecorded, at: self.now)
+            guard isRecorded else { continue }
             if report.facts[ProbeFailureKind.factName] != nil, report.facts["serving"] == nil,
                 ProbeFailureKind(in: report.facts) == .overloaded
             {
                 if let place { self.rounds.answered(place, at: self.now) }
                 self.observeOverload(ProbeFailure(report.facts))
-            } else if let symptomMonitor = self.book.symptomMonitor(monitor, of: node) {
+            } else if let symptomMonitor {
                 self.takeSymptoms(report.facts, of: node, by: symptomMonitor)
             } else if let place {
                 self.rounds.answered(place, at: self.now)
@@ -95,6 +98,7 @@ extension MonitorMachine {
                 nodes[$0].stored.hasOutage
             }
         }
+        self.book.take(symptoms: facts, of: node, by: monitor)
         let symptoms = MonitorResults.symptoms(in: facts, about: node, by: monitor)
         for index in self.runbooks.indices {
             self.runbooks[index].observe(symptoms: symptoms, of: node)
