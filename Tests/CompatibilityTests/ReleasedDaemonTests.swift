@@ -111,20 +111,4 @@ import Testing
             try await fixture.selfheal("audit", "verify", file, "--key", key)
         }
     }
-
-    @Test func `the API keeps every released route and field`() async throws {
-        let fixture = try await ReleasedStore("frozen", of: .second)
-        let daemon = try fixture.start(["serve", "\(fixture.fixtures)/runbooks/alerted.yaml"])
-        defer { daemon.signal(SIGKILL) }
-        try await daemon.writes("listening on")
-        let url = "http://\(fixture.listen)/api/v1/openapi.json"
-        let words = ["-fsS", "--noproxy", "*", "--retry", "100", "--retry-delay", "1", "--retry-all-errors", url]
-        let current = try JSON(parsing: try await Running(words, program: "/usr/bin/curl").end().output)
-        for release in [ReleasedStore.Release.second, .third, .fourth, .fifth] {
-            let old = try JSON(parsing: String(contentsOfFile: "\(release.fixtures)/openapi.json", encoding: .utf8))
-            for part in ["paths", "components"] {
-                #expect(try #require(old[part]).differences(in: current[part], at: part, allowsNewElements: true) == [])
-            }
-        }
-    }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import RunVocabulary
 import ServerFixtures
 import TestSupport
 import Testing
@@ -19,6 +20,22 @@ import Testing
         let current = Set(listing.output.split(separator: "\n") + scenarioKeys)
         let missing = manifest.split(separator: "\n").filter { !current.contains($0) }
         #expect(missing == [], "These were released. Keep them working, and add the new name as an alias.")
+    }
+
+    @Test func `the API keeps every released route and field`() async throws {
+        let fixture = try await ReleasedStore("frozen", of: .second)
+        let daemon = try fixture.start(["serve", "\(fixture.fixtures)/runbooks/alerted.yaml"])
+        defer { daemon.signal(SIGKILL) }
+        try await daemon.writes("listening on")
+        let url = "http://\(fixture.listen)/api/v1/openapi.json"
+        let words = ["-fsS", "--noproxy", "*", "--retry", "100", "--retry-delay", "1", "--retry-all-errors", url]
+        let current = try JSON(parsing: try await Running(words, program: "/usr/bin/curl").end().output)
+        for release in [ReleasedStore.Release.second, .third, .fourth, .fifth] {
+            let old = try JSON(parsing: String(contentsOfFile: "\(release.fixtures)/openapi.json", encoding: .utf8))
+            for part in ["paths", "components"] {
+                #expect(try #require(old[part]).differences(in: current[part], at: part, allowsNewElements: true) == [])
+            }
+        }
     }
 
     @Test(arguments: [ReleasedStore.Release.third, .fourth, .fifth])
