@@ -22,6 +22,7 @@ final class ReleasedStore: Sendable {
         case third = "5a0b4fb5"
         case fourth = "9406f5c0"
         case fifth = "7795d37f"
+        case sixth = "646b9a0a"
 
         var fixtures: String { "\(Selfheal.repository)/Tests/CompatibilityTests/Fixtures/\(self.rawValue)" }
     }

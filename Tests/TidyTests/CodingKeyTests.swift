@@ -135,7 +135,7 @@ import Testing
     /// Each line lists the keys of one released type.
     ///
     /// The fixture stores do not contain every key.
-    @Test(arguments: ["16be4cd", "0e9e6711", "5a0b4fb5", "9406f5c0", "7795d37f"])
+    @Test(arguments: ["16be4cd", "0e9e6711", "5a0b4fb5", "9406f5c0", "7795d37f", "646b9a0a"])
     func `every released key keeps its spelling`(release: String) throws {
         let current = try Self.files().flatMap(Self.declarations).filter(\.hasRawStrings).map { Set($0.rawValues) }
         let released = try Repository.file("Tests/CompatibilityTests/Fixtures/\(release)/coding-keys.txt")
