@@ -36,6 +36,7 @@ import Testing
             audit: [AuditRow(at: 1, hash: "hash", body: nil)],
             outbox: changes
         )
+        try await store.addDecisions([[], Array("[2]".utf8)], to: "r1")
     }
 
     @Test(arguments: [(Backend.sqlite, Backend.pgbouncer), (.postgres, .sqlite)])
@@ -54,7 +55,8 @@ import Testing
         var notice = OutboxRow.sample
         notice.id = "next"
         try await copy.append([.sample("r1", 451)], outbox: OutboxChanges(added: [notice]))
-        #expect(try await copy.records(of: "r1") == (1...451).map { .sample("r1", $0) })
+        #expect(try await copy.records(of: "r1", limit: 2).map(\.decisions) == [[], Array("[2]".utf8)])
+        #expect(try await copy.records(of: "r1", from: 3) == (3...451).map { .sample("r1", $0) })
         #expect(try await copy.pendingRows().map(\.number) == [1, 2])
         #expect(copy.term > store.term)
     }

@@ -164,9 +164,9 @@ import Testing
         try RawSQLite.execute("PRAGMA user_version = 99", at: place.database)
         for mode in [SQLiteStore.Mode.engine, .readOnly] {
             let error = #expect(throws: StoreError.self) { try place.open(mode) }
-            #expect(error?.code == .schemaTooNew(found: 99, known: 5))
+            #expect(error?.code == .schemaTooNew(found: 99, known: 6))
         }
-        try RawSQLite.execute("PRAGMA user_version = 5", at: place.database)
+        try RawSQLite.execute("PRAGMA user_version = 6", at: place.database)
         #expect(try place.open().term == 2)
     }
 

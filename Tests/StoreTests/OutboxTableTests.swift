@@ -156,5 +156,6 @@ import Testing
         await engine.close()
     }
 
-    static let dropTables = "DROP TABLE outbox; DROP TABLE outbox_thread; DROP TABLE outbox_channel"
+    static let dropTables =
+        "DROP TABLE decision; DROP TABLE outbox; DROP TABLE outbox_thread; DROP TABLE outbox_channel"
 }

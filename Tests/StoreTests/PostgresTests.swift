@@ -40,7 +40,7 @@ import Testing
         }
         await #expect(throws: StoreError.self) { try await place.execute("DELETE FROM audit") }
         try await place.execute("UPDATE store SET version = 99")
-        #expect(await AppendTests.code { _ = try await place.open() } == .schemaTooNew(found: 99, known: 1))
+        #expect(await AppendTests.code { _ = try await place.open() } == .schemaTooNew(found: 99, known: 2))
     }
 
     @Test func `a closed and a silent host are skipped, with TLS, and a lost connection is replaced`() async throws {

@@ -105,6 +105,16 @@ final class StorePlace: Sendable {
         try await database.transaction(renamed.split(separator: ";").map { (String($0), []) })
     }
 
+    /// Gives a closed store the schema of Selfheal 0.5.0.
+    func removeDecisions() async throws {
+        guard let database = self.database else {
+            return try await self.execute("DROP TABLE decision; PRAGMA user_version = 5")
+        }
+        try await database.transaction([
+            ("DROP TABLE selfheal_decision", []), ("UPDATE selfheal_store SET version = 1", []),
+        ])
+    }
+
     /// Returns the size of the SQLite file, or that of the audit table after what PostgreSQL's autovacuum does.
     func auditBytesAfterVacuum() async throws -> Int {
         guard let database = self.database else {

@@ -31,7 +31,7 @@ import Testing
         try await store.createRun(.sample("r2", state: "succeeded", outcome: "succeeded"))
         let outlook = await StoreStatus.of(directory: temporary.directory)
         #expect(outlook.engine == getpid())
-        #expect(outlook.state == .there(schema: 5, runs: 2, unfinished: 1))
+        #expect(outlook.state == .there(schema: 6, runs: 2, unfinished: 1))
         await store.close()
         #expect(await StoreStatus.of(directory: temporary.directory).engine == nil)
     }

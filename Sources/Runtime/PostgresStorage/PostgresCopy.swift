@@ -36,6 +36,7 @@ private struct LongTransaction {
 package struct PostgresCopySource: CopySource {
     package let term: UInt64
     package let destination: String?
+    private let schema: Int
     private let database: PostgresDatabase
     private let transaction: LongTransaction
 
@@ -47,13 +48,16 @@ package struct PostgresCopySource: CopySource {
             throw StoreError(.noStore, "there is no store in \(database.name)")
         }
         let rows = try await self.transaction.query("SELECT * FROM selfheal_store")
-        (_, self.term, self.destination) = try PostgresSchema.check(rows, of: database)
+        (self.schema, self.term, self.destination) = try PostgresSchema.check(rows, of: database)
     }
 
     package var name: String { self.database.name }
 
     package func rows(of table: StoreTable, after key: [String?]) async throws(StoreError) -> [[String?]] {
-        try await self.transaction.query(table.selectBatch(prefix: "selfheal_", isFirst: key.isEmpty), key)
+        guard table.name != "decision" || self.schema >= PostgresSchema.firstWithDecisions else {
+            return []
+        }
+        return try await self.transaction.query(table.selectBatch(prefix: "selfheal_", isFirst: key.isEmpty), key)
             .map { row in table.columns.map { row[$0] } }
     }
 

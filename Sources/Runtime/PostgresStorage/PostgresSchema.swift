@@ -18,15 +18,16 @@ package enum PostgresSchema {
     private static let contactTimeout = Duration.seconds(15)
 
     /// The migrations in order; the first creates version 1.
-    private static let steps = [tables + WriteFunctions.sql]
+    private static let steps = [tables, decisions]
 
     package static var version: Int { self.steps.count }
+    static let firstWithDecisions = 2
 
     /// Creates or migrates the schema; several instances may call this at once.
     package static func prepare(_ database: PostgresDatabase) async throws(StoreError) {
         let found = try await self.inspect(database)
         guard found.version < self.version else {
-            return try await PostgresTimeline.prepare(database)
+            return
         }
         let encoding = try await database.query("SHOW server_encoding").first?.text("server_encoding") ?? ""
         guard encoding == "UTF8" else {
@@ -47,17 +48,17 @@ package enum PostgresSchema {
             """,
             "INSERT INTO selfheal_store DEFAULT VALUES ON CONFLICT DO NOTHING",
         ]
-        let steps = self.steps.enumerated().map { version, sql in
-            """
-            DO $step$ BEGIN IF (SELECT version FROM selfheal_store) = \(version) THEN
-                EXECUTE $sql$\(sql)$sql$;
-                UPDATE selfheal_store SET version = \(version + 1);
-            END IF; END $step$
-            """
+        let steps = self.steps.enumerated().map { version, tables in
+            let sql = tables + (version + 1 == self.version ? WriteFunctions.sql : "")
+            return """
+                DO $step$ BEGIN IF (SELECT version FROM selfheal_store) = \(version) THEN
+                    EXECUTE $sql$\(sql)$sql$;
+                    UPDATE selfheal_store SET version = \(version + 1);
+                END IF; END $step$
+                """
         }
         try await database.transaction((start + steps).map { ($0, []) })
         _ = try await self.inspect(database)
-        try await PostgresTimeline.prepare(database)
     }
 
     /// Returns the schema version, which is 0 without a store, and the term; refuses a newer or migrated store.
@@ -216,6 +217,17 @@ package enum PostgresSchema {
 
         CREATE TABLE selfheal_outbox_thread (incident text, channel text, state text, PRIMARY KEY (incident, channel));
         CREATE TABLE selfheal_outbox_channel (name text PRIMARY KEY, body text NOT NULL);
+
+        """
+
+    private static let decisions = """
+        CREATE TABLE selfheal_decision (
+            run bigint,
+            sequence bigint,
+            checksum bigint NOT NULL,
+            body text NOT NULL,
+            PRIMARY KEY (run, sequence)
+        );
 
         """
 }

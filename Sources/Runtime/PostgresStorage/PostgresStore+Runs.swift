@@ -11,6 +11,7 @@ extension PostgresStore {
     /// One statement returns the run's row, the checksum before the first record, and the records.
     package func readRecords(of run: String, from first: Int64, limit: Int) async throws(StoreError) -> [JournalRecord]
     {
+        let decisions = try await self.decisionTable()
         let rows = try await self.read(
             """
             WITH head AS (
@@ -19,12 +20,18 @@ extension PostgresStore {
                     WHERE run = r.number AND sequence = least($2::bigint - 1, r.sequence)) AS previous
                 FROM selfheal_run r WHERE id = $1 AND \(Self.isVisible)
             ), page AS (
-                SELECT sequence AS position, at, kind, body, checksum AS stored,
-                    sum(octet_length(body)) OVER (ORDER BY sequence ROWS UNBOUNDED PRECEDING) AS bytes
-                FROM selfheal_record WHERE run = (SELECT number FROM head) AND sequence >= $2 ORDER BY sequence LIMIT $3
+                SELECT sequence AS position, at, kind, r.body, r.checksum AS stored,
+                    d.body AS decisions, d.checksum AS of_decisions,
+                    sum(octet_length(r.body) + coalesce(octet_length(d.body), 0))
+                        OVER (ORDER BY sequence ROWS UNBOUNDED PRECEDING) AS bytes
+                FROM selfheal_record r LEFT JOIN \(decisions) d USING (run, sequence)
+                WHERE run = (SELECT number FROM head) AND sequence >= $2 ORDER BY sequence LIMIT $3
             )
             SELECT * FROM head
-            FULL JOIN (SELECT * FROM page WHERE bytes - octet_length(body) < \(JournalLimits.bytesPerRead)) p ON false
+            FULL JOIN (
+                SELECT * FROM page
+                WHERE bytes - octet_length(body) - coalesce(octet_length(decisions), 0) < \(JournalLimits.bytesPerRead)
+            ) p ON false
             """,
             [run, "\(first)", "\(limit)"]
         )
@@ -42,12 +49,13 @@ extension PostgresStore {
                     sequence: sequence,
                     at: row.number("at") ?? 0,
                     kind: row.text("kind"),
-                    body: Array(row.text("body").utf8)
+                    body: Array(row.text("body").utf8),
+                    decisions: row["decisions"].map { Array($0.utf8) }
                 )
-                try chain.check(record, checksum: row.number("stored") ?? 0)
+                try chain.check(record, checksum: row.number("stored") ?? 0, ofDecisions: row.number("of_decisions"))
                 return record
             }
-            if records.count < limit, records.reduce(0, { $0 + $1.body.count }) < JournalLimits.bytesPerRead {
+            if records.count < limit, records.reduce(0, { $0 + $1.byteCount }) < JournalLimits.bytesPerRead {
                 try chain.requireEnd()
             }
             return records
@@ -56,8 +64,16 @@ extension PostgresStore {
         }
     }
 
+    package func readChecksums(of run: String, count: Int) async throws(StoreError) -> [Int64] {
+        let sql = """
+            SELECT checksum FROM selfheal_record
+            WHERE run = (SELECT number FROM selfheal_run WHERE id = $1) AND sequence <= $2 ORDER BY sequence
+            """
+        return try await self.read(sql, [run, "\(count)"]).compactMap { $0.number("checksum") }
+    }
+
     package func readRuns(_ filter: RunFilter) async throws(StoreError) -> [RunSummary] {
-        let (condition, parameters) = Self.condition(filter)
+        let (condition, parameters) = try await self.condition(filter)
         return try await self.read("SELECT * FROM selfheal_run WHERE \(condition)", parameters).map(Self.summary)
     }
 
@@ -101,9 +117,9 @@ extension PostgresStore {
         return rows.first.map { ($0.number("number") ?? 0, $0.text("id")) }
     }
 
-    private static func condition(_ filter: RunFilter) -> (sql: String, parameters: [String?]) {
+    private func condition(_ filter: RunFilter) async throws(StoreError) -> (sql: String, parameters: [String?]) {
         func newest(_ count: Int) -> String {
-            "\(self.isVisible) ORDER BY number DESC LIMIT \(max(0, min(count, JournalLimits.runsPerListing)))"
+            "\(Self.isVisible) ORDER BY number DESC LIMIT \(max(0, min(count, JournalLimits.runsPerListing)))"
         }
         switch filter {
         case .unfinished: return ("outcome IS NULL ORDER BY number", [])
@@ -112,6 +128,14 @@ extension PostgresStore {
         case .identifierPrefix(let prefix):
             // The greatest Unicode scalar sorts after every continuation of the prefix.
             return ("id >= $1 AND id < $2 AND \(newest(.max))", [prefix, prefix + "\u{10FFFF}"])
+        case .withoutDecisions(let before, let limit):
+            let sql = """
+                number < coalesce((SELECT number FROM selfheal_run WHERE id = $1 AND \(Self.isVisible)), \(Int64.max))
+                AND sequence > 0 AND NOT EXISTS (
+                    SELECT FROM \(try await self.decisionTable()) d WHERE d.run = selfheal_run.number AND d.sequence = 1)
+                AND \(newest(limit))
+                """
+            return (sql, [before])
         case .page(let before, let runbooks, let state, let created, let text, let limit):
             let inState =
                 switch state {

@@ -20,6 +20,9 @@ package final class PostgresStore: QueuedStore {
     package let settings: SettingCache?
     package let absentStates: EmptyStateCache?
 
+    /// The version of the schema at the time of opening, which for a reader may be an older one.
+    package let schema: Int
+
     private let database: PostgresDatabase
     private let writer: (queue: WriteQueue, jobs: AsyncStream<Job>.Continuation, task: Task<Void, Never>)?
     private let onClose: @Sendable () async -> Void
@@ -39,18 +42,27 @@ package final class PostgresStore: QueuedStore {
         guard found.version > 0 else {
             throw StoreError(.noStore, "there is no store in \(database.name); an engine creates it when it starts")
         }
-        return PostgresStore(database, term: term ?? found.term, isWriter: term != nil, beforeCommit, onClose)
+        return PostgresStore(
+            database,
+            term: term ?? found.term,
+            schema: found.version,
+            isWriter: term != nil,
+            beforeCommit,
+            onClose
+        )
     }
 
     private init(
         _ database: PostgresDatabase,
         term: UInt64,
+        schema: Int,
         isWriter: Bool,
         _ beforeCommit: (@Sendable () throws -> Void)?,
         _ onClose: @escaping @Sendable () async -> Void
     ) {
         self.database = database
         self.term = term
+        self.schema = schema
         self.onClose = onClose
         self.settings = isWriter ? SettingCache() : nil
         self.absentStates = isWriter ? EmptyStateCache() : nil
@@ -117,6 +129,15 @@ package final class PostgresStore: QueuedStore {
         if !self.isClosed.exchange(true, ordering: .relaxed) {
             await self.onClose()
         }
+    }
+
+    /// Returns the table of decisions, or an empty one until an older schema has been migrated.
+    func decisionTable() async throws(StoreError) -> String {
+        let first = PostgresSchema.firstWithDecisions
+        guard self.schema < first, try await PostgresSchema.inspect(self.database).version < first else {
+            return "selfheal_decision"
+        }
+        return "(SELECT run, sequence, checksum, body FROM selfheal_record WHERE false)"
     }
 
     /// Runs one statement, and so sees one snapshot.

@@ -12,16 +12,17 @@ package enum PostgresTimeline {
     /// The SQL expression for the number.
     package static let current = "selfheal_timeline()"
 
-    static let fromWAL = "('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::bigint"
+    private static let fromWAL = "('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::bigint"
 
-    private static let value = """
-        BEGIN
+    static let function = """
+        CREATE OR REPLACE FUNCTION \(current) RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN
             RETURN \(fromWAL);
         EXCEPTION WHEN object_not_in_prerequisite_state OR insufficient_privilege OR feature_not_supported
             OR undefined_function
         THEN
             RETURN -(extract(epoch FROM pg_postmaster_start_time()) * 1000)::bigint;
-        END
+        END $$;
+
         """
 
     /// Returns the server's reason if it refuses the WAL functions; this needs no store.
@@ -35,20 +36,5 @@ package enum PostgresTimeline {
             }
             return "SQLSTATE \(state)"
         }
-    }
-
-    /// Adds the function to a store that lacks it.
-    ///
-    /// This is no migration, because older instances would refuse a new schema, and work as before with the function.
-    static func prepare(_ database: PostgresDatabase) async throws(StoreError) {
-        guard try await database.query("SELECT 1 WHERE to_regproc('selfheal_timeline') IS NOT NULL").isEmpty else {
-            return
-        }
-        let statements = [
-            "SELECT pg_advisory_xact_lock(\(PostgresSchema.lockKey))",
-            "CREATE OR REPLACE FUNCTION \(self.current) RETURNS bigint LANGUAGE plpgsql AS $$ \(self.value) $$",
-            WriteFunctions.group(timeline: self.current),
-        ]
-        try await database.transaction(statements.map { ($0, []) })
     }
 }

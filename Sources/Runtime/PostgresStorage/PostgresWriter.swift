@@ -101,7 +101,11 @@ struct PostgresWriter {
         case nil: break
         case "duplicate": return .duplicateRun(write.run ?? "")
         case "answered": return .alertAnswered
-        default: return .unknownRun(write.run ?? "")
+        default:
+            if case .addDecisions(_, let run) = write.core {
+                return .unknownRun(run)
+            }
+            return .unknownRun(write.run ?? "")
         }
         let reply = try JSON(parsing: result.text("reply"))
         switch write.core {

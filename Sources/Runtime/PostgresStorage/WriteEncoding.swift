@@ -49,6 +49,8 @@ struct WriteEncoding {
                 return gap
             }
             self.begin("append", self.append(records, update, to: run))
+        case .addDecisions(let rows, let run):
+            self.begin("add_decisions", ["id": .stored(run), "decisions": .array(rows.map(Self.decision))])
         case .setSetting(let key, let value): self.set([StoreSetting(key: key, value: value)])
         case .acceptAlerts(let rows, _): self.begin("accept_alerts", ["alerts": .array(rows.map(Self.alert))])
         case .answerAlerts(let numbers, let answer):
@@ -103,8 +105,12 @@ struct WriteEncoding {
     private mutating func append(_ records: [JournalRecord], _ update: RunUpdate?, to run: String) -> JSON {
         let start = self.tail ?? ChainTail(sequence: 0, checksum: 0)
         var end = start
+        var decisions: [DecisionRow] = []
         let rows = records.map { record -> JSON in
             end = ChainTail(sequence: record.sequence, checksum: RecordChecksum.next(after: end.checksum, record))
+            if let body = record.decisions {
+                decisions.append(DecisionRow(sequence: record.sequence, body: body, recordChecksum: end.checksum))
+            }
             return [
                 .int(record.sequence), .int(record.at), .int(Int64(bitPattern: end.checksum)), .stored(record.kind),
                 .string(String(decoding: record.body, as: UTF8.self)),
@@ -117,7 +123,12 @@ struct WriteEncoding {
             "checksum": .int(Int64(bitPattern: end.checksum)),
             "updated_at": .stored(update?.updatedAt ?? records.last?.at), "state": .stored(update?.state),
             "outcome": .stored(update?.outcome), "records": .array(rows),
+            "decisions": .array(decisions.map(Self.decision)),
         ]
+    }
+
+    private static func decision(_ row: DecisionRow) -> JSON {
+        [.int(row.sequence), .int(row.checksum), .string(String(decoding: row.body, as: UTF8.self))]
     }
 
     /// The server cannot call an end's predicate, so it gets the start times for which that is true.

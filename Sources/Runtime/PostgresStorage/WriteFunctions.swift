@@ -1,16 +1,34 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The functions that apply a group of writes on the server, as part of schema 1.
+/// The functions that apply a group of writes on the server.
 ///
 /// A group is one call of `selfheal_write`. The server takes no lock until the whole group has arrived, decides the
 /// refusals without another round trip, and keeps its query plans even behind a pooler. ``WriteEncoding`` builds the
 /// argument.
+///
+/// Every migration installs the current functions, so a change of them needs a new schema version.
 enum WriteFunctions {
-    static let sql = runs + alerts + outbox + group(timeline: PostgresTimeline.fromWAL)
+    static let sql = PostgresTimeline.function + runs + alerts + outbox + group
 
     private static let runs = """
-        CREATE FUNCTION selfheal_append(w jsonb) RETURNS text LANGUAGE plpgsql AS $$
+        CREATE OR REPLACE FUNCTION selfheal_insert_decisions(n bigint, decisions jsonb) RETURNS void
+        LANGUAGE plpgsql AS $$ BEGIN
+            INSERT INTO selfheal_decision (run, sequence, checksum, body)
+            SELECT n, (d->0)::bigint, (d->1)::bigint, d->>2 FROM jsonb_array_elements(decisions) d
+            ON CONFLICT DO NOTHING;
+        END $$;
+
+        CREATE OR REPLACE FUNCTION selfheal_add_decisions(w jsonb) RETURNS text LANGUAGE plpgsql AS $$
+        DECLARE n bigint;
+        BEGIN
+            SELECT number INTO n FROM selfheal_run WHERE id = w->>'id' AND state <> 'forgotten';
+            IF NOT FOUND THEN RETURN 'unknown'; END IF;
+            PERFORM selfheal_insert_decisions(n, w->'decisions');
+            RETURN NULL;
+        END $$;
+
+        CREATE OR REPLACE FUNCTION selfheal_append(w jsonb) RETURNS text LANGUAGE plpgsql AS $$
         DECLARE n bigint;
         BEGIN
             UPDATE selfheal_run SET sequence = (w->'sequence')::bigint, checksum = (w->'checksum')::bigint,
@@ -24,10 +42,11 @@ enum WriteFunctions {
             INSERT INTO selfheal_record (run, sequence, at, checksum, kind, body)
             SELECT n, (r->0)::bigint, (r->1)::bigint, (r->2)::bigint, r->>3, r->>4
             FROM jsonb_array_elements(w->'records') r;
+            PERFORM selfheal_insert_decisions(n, w->'decisions');
             RETURN NULL;
         END $$;
 
-        CREATE FUNCTION selfheal_create_run(w jsonb) RETURNS text LANGUAGE plpgsql AS $$
+        CREATE OR REPLACE FUNCTION selfheal_create_run(w jsonb) RETURNS text LANGUAGE plpgsql AS $$
         DECLARE n bigint; shared bigint;
         BEGIN
             IF EXISTS (SELECT FROM selfheal_run WHERE id = w->>'id') THEN RETURN 'duplicate'; END IF;
@@ -53,18 +72,21 @@ enum WriteFunctions {
             RETURN NULL;
         END $$;
 
-        CREATE FUNCTION selfheal_prune_run(w jsonb) RETURNS boolean LANGUAGE plpgsql AS $$
+        CREATE OR REPLACE FUNCTION selfheal_prune_run(w jsonb) RETURNS boolean LANGUAGE plpgsql AS $$
         DECLARE old selfheal_run; deleted bigint; shared bigint; prefix text;
         BEGIN
             UPDATE selfheal_run SET state = 'forgotten'
             WHERE number = (w->'number')::bigint AND outcome IS NOT NULL RETURNING * INTO old;
             IF NOT FOUND THEN RETURN false; END IF;
+            DELETE FROM selfheal_decision WHERE run = old.number
+                AND sequence < (SELECT min(sequence) FROM selfheal_record WHERE run = old.number) + (w->'limit')::int;
             DELETE FROM selfheal_record WHERE run = old.number AND sequence = ANY (ARRAY(
                 SELECT sequence FROM selfheal_record WHERE run = old.number ORDER BY sequence LIMIT (w->'limit')::int));
             GET DIAGNOSTICS deleted = ROW_COUNT;
             IF deleted = (w->'limit')::int THEN RETURN false; END IF;
             INSERT INTO selfheal_setting VALUES ('forgotten ' || old.id, old.updated_at::text)
             ON CONFLICT (key) DO UPDATE SET value = excluded.value;
+            DELETE FROM selfheal_decision WHERE run = old.number;
             prefix := 'receipts of ' || old.id || ' at ';
             DELETE FROM selfheal_setting WHERE key >= prefix AND key < prefix || chr(1114111);
             DELETE FROM selfheal_run_text WHERE run = old.number RETURNING inventory INTO shared;
@@ -78,7 +100,7 @@ enum WriteFunctions {
 
     /// A named delivery gets an extra row for its name, which starts out answered and is pruned like any other.
     private static let alerts = """
-        CREATE FUNCTION selfheal_insert_alert(a jsonb, p_subject text, p_body text, p_answer text) RETURNS bigint
+        CREATE OR REPLACE FUNCTION selfheal_insert_alert(a jsonb, p_subject text, p_body text, p_answer text) RETURNS bigint
         LANGUAGE plpgsql AS $$
         DECLARE n bigint;
         BEGIN
@@ -89,12 +111,12 @@ enum WriteFunctions {
             RETURN n;
         END $$;
 
-        CREATE FUNCTION selfheal_is_new_delivery(a jsonb) RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
+        CREATE OR REPLACE FUNCTION selfheal_is_new_delivery(a jsonb) RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
             IF a->>'delivery' IS NULL THEN RETURN true; END IF;
             RETURN selfheal_insert_alert(a, 'delivery ' || (a->>'delivery'), '{}', 'delivered') IS NOT NULL;
         END $$;
 
-        CREATE FUNCTION selfheal_accept_alert(a jsonb) RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN
+        CREATE OR REPLACE FUNCTION selfheal_accept_alert(a jsonb) RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN
             IF NOT selfheal_is_new_delivery(a) THEN RETURN NULL; END IF;
             IF (a->'is_repeated')::boolean THEN
                 DELETE FROM selfheal_alert
@@ -105,7 +127,7 @@ enum WriteFunctions {
             RETURN selfheal_insert_alert(a, a->>'subject', a->>'body', NULL);
         END $$;
 
-        CREATE FUNCTION selfheal_resolve_alert(e jsonb, p_answer text) RETURNS boolean LANGUAGE plpgsql AS $$
+        CREATE OR REPLACE FUNCTION selfheal_resolve_alert(e jsonb, p_answer text) RETURNS boolean LANGUAGE plpgsql AS $$
         DECLARE a jsonb;
         BEGIN
             IF NOT selfheal_is_new_delivery(e->'delivery') THEN RETURN false; END IF;
@@ -127,7 +149,7 @@ enum WriteFunctions {
 
     /// An escalation key covers the keys that continue it after a space; `!` is the character after the space.
     private static let outbox = """
-        CREATE FUNCTION selfheal_change_outbox(c jsonb) RETURNS void LANGUAGE plpgsql AS $$
+        CREATE OR REPLACE FUNCTION selfheal_change_outbox(c jsonb) RETURNS void LANGUAGE plpgsql AS $$
         DECLARE r jsonb;
         BEGIN
             FOR r IN SELECT jsonb_array_elements(c) LOOP
@@ -161,8 +183,7 @@ enum WriteFunctions {
     /// Plans are kept for long, so they must not depend on the size that a table had at first.
     ///
     /// The result has a row for each write that was refused or has an answer.
-    static func group(timeline: String) -> String {
-        """
+    private static let group = """
         CREATE OR REPLACE FUNCTION selfheal_write(p_term bigint, writes jsonb) RETURNS TABLE (item int, refusal text, reply jsonb)
         LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $$
         DECLARE w jsonb; stored bigint;
@@ -172,7 +193,7 @@ enum WriteFunctions {
                 RAISE 'another engine has taken it over: its term is %, and this engine has term %', stored, p_term
                 USING ERRCODE = '\(PostgresSchema.fencedState)';
             END IF;
-            IF (SELECT timeline FROM selfheal_lease WHERE "only") <> \(timeline) THEN
+            IF (SELECT timeline FROM selfheal_lease WHERE "only") <> \(PostgresTimeline.current) THEN
                 RAISE 'the database was promoted after this engine took its lease'
                 USING ERRCODE = '\(PostgresSchema.fencedState)';
             END IF;
@@ -182,6 +203,7 @@ enum WriteFunctions {
                 WHEN 'append' THEN refusal := selfheal_append(w);
                 WHEN '' THEN NULL;
                 WHEN 'create_run' THEN refusal := selfheal_create_run(w);
+                WHEN 'add_decisions' THEN refusal := selfheal_add_decisions(w);
                 WHEN 'accept_alerts' THEN
                     reply := (SELECT jsonb_agg(selfheal_accept_alert(a)) FROM jsonb_array_elements(w->'alerts') a);
                 WHEN 'answer_alerts' THEN
@@ -228,5 +250,4 @@ enum WriteFunctions {
         END $$;
 
         """
-    }
 }

@@ -3,7 +3,7 @@
 
 /// One stored event of a run.
 ///
-/// The store does not interpret `body`. It only guarantees that records are returned in their original order and with
+/// The store does not interpret `body` or `decisions`. It only guarantees that records are returned in their original order and with
 /// their original bytes.
 package struct JournalRecord: Hashable, Sendable {
     /// The run's identifier, as text.
@@ -16,19 +16,29 @@ package struct JournalRecord: Hashable, Sendable {
     package var kind: String
     /// JSON text in UTF-8.
     package var body: [UInt8]
+    /// The decisions that the event caused, as UTF-8 text that may be empty, or `nil` if none are stored.
+    package var decisions: [UInt8]?
 
-    package init(run: String, sequence: Int64, at: Int64, kind: String, body: [UInt8]) {
+    package init(run: String, sequence: Int64, at: Int64, kind: String, body: [UInt8], decisions: [UInt8]? = nil) {
         self.run = run
         self.sequence = sequence
         self.at = at
         self.kind = kind
         self.body = body
+        self.decisions = decisions
+    }
+
+    /// The size that counts towards the ``JournalLimits``.
+    package var byteCount: Int {
+        self.body.count + (self.decisions?.count ?? 0)
     }
 }
 
 /// The journal's size limits.
 package enum JournalLimits {
     /// Bytes in one record's body, which has room for two streams of 16 MiB in which every byte needs a JSON escape.
+    ///
+    /// The same limit applies to a record's decisions, and to all decisions that one call adds to a run.
     package static let bodyBytes = 200 << 20
     /// Bytes in a run's identifier.
     package static let identifierBytes = 128
@@ -36,7 +46,7 @@ package enum JournalLimits {
     package static let kindBytes = 64
     /// Records that one call may append; larger batches are refused.
     package static let recordsPerAppend = 1_000
-    /// Bytes in the bodies of one call with several records; larger batches are refused.
+    /// Bytes in the bodies and decisions of one call with several records; larger batches are refused.
     package static let bytesPerAppend = 16 << 20
     /// Records in one transaction.
     ///
@@ -54,7 +64,7 @@ package enum JournalLimits {
     ///
     /// A reader continues from where it stopped.
     package static let recordsPerRead = 10_000
-    /// Bytes in bodies after which a read stops early.
+    /// Bytes in bodies and decisions after which a read stops early.
     package static let bytesPerRead = 64 << 20
     package static let runsPerListing = 10_000
     /// Bytes in a plan, and in a runbook's source text.

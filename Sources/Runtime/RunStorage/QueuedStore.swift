@@ -19,6 +19,8 @@ package protocol QueuedStore: Store {
     func expectAnswers(to alerts: [Int64])
 
     func readRecords(of run: String, from first: Int64, limit: Int) async throws(StoreError) -> [JournalRecord]
+    /// Returns the checksums of a run's first records in order, or none if the run is unknown.
+    func readChecksums(of run: String, count: Int) async throws(StoreError) -> [Int64]
     func readRuns(_ filter: RunFilter) async throws(StoreError) -> [RunSummary]
     func readSetting(_ key: String) async throws(StoreError) -> String?
     /// Returns a partly pruned run if there is one, or else the oldest run that the policy selects.
@@ -87,6 +89,20 @@ extension QueuedStore {
             audit.isEmpty ? .append(batch, runUpdate) : .audited(.append(batch, runUpdate), audit),
             with: outbox
         )
+    }
+
+    package func addDecisions(_ decisions: [[UInt8]], to run: String) async throws(StoreError) {
+        try WriteValidator.check(decisions: decisions, of: "run \(run)")
+        // Records never change, so their checksums can be read outside the transaction.
+        let checksums = try await self.readChecksums(of: run, count: decisions.count)
+        guard checksums.count == decisions.count else {
+            let count = try await self.run(run).summary.recordCount
+            throw .invalid("run \(run): decisions for \(decisions.count) records, but it has only \(count)")
+        }
+        let rows = decisions.indices.map {
+            DecisionRow(sequence: Int64($0 + 1), body: decisions[$0], recordChecksum: UInt64(bitPattern: checksums[$0]))
+        }
+        try await self.perform(.addDecisions(rows, run: run))
     }
 
     /// Persists a value across restarts, such as the freeze.

@@ -23,7 +23,8 @@ package struct RecordChain {
         }
     }
 
-    package mutating func check(_ record: JournalRecord, checksum stored: Int64) throws(StoreError) {
+    package mutating func check(_ record: JournalRecord, checksum stored: Int64, ofDecisions: Int64?) throws(StoreError)
+    {
         let due = self.sequence + 1
         guard record.sequence == due else {
             throw StoreError.corrupt(run: self.head.run, sequence: due, "the record is missing")
@@ -35,6 +36,10 @@ package struct RecordChain {
                 sequence: due,
                 "its checksum does not match; this record or an earlier one was modified"
             )
+        }
+        let expected = record.decisions.map { RecordChecksum.ofDecisions($0, after: checksum) }
+        guard expected == ofDecisions.map(UInt64.init(bitPattern:)) else {
+            throw .corrupt(run: self.head.run, sequence: due, "the checksum of its decisions does not match")
         }
         self.sequence = due
         self.checksum = checksum

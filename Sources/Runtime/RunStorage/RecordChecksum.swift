@@ -76,4 +76,11 @@ extension RecordChecksum {
         checksum.add(record.body)
         return checksum.value
     }
+
+    /// The checksum of the decisions of a record whose checksum is `record`; the chain does not include it.
+    package static func ofDecisions(_ decisions: [UInt8], after record: UInt64) -> UInt64 {
+        var checksum = RecordChecksum(continuing: record)
+        checksum.add(decisions)
+        return checksum.value
+    }
 }

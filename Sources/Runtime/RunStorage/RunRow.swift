@@ -138,6 +138,10 @@ package enum RunFilter: Hashable, Sendable {
     case latest(Int)
     /// Runs whose identifier has this prefix, newest first; at most ``JournalLimits/runsPerListing``.
     case identifierPrefix(String)
+    /// Runs that have records but no decisions for the first one, newest first.
+    ///
+    /// Only runs that were created before the run `before` are listed, unless that run has been pruned.
+    case withoutDecisions(before: String?, limit: Int)
     /// Runs that were created before a run, newest first; `state` is a state or an outcome.
     ///
     /// `created` is a period in Unix milliseconds. `text` is a part of one of its ``searchedColumns(for:)``.

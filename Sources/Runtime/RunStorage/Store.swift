@@ -40,6 +40,10 @@ package protocol Store: OutboxStore {
         audit: [AuditRow],
         outbox: OutboxChanges
     ) async throws(StoreError)
+    /// Adds the decisions of a run's records from the first on, in one transaction that changes nothing else.
+    ///
+    /// Decisions that are already stored are kept, so the call can be repeated.
+    func addDecisions(_ decisions: [[UInt8]], to run: String) async throws(StoreError)
     /// Reads and verifies at most `limit` records of a run; only an empty result means that there are no more.
     func records(of run: String, from first: Int64, limit: Int) async throws(StoreError) -> [JournalRecord]
     func runs(_ filter: RunFilter) async throws(StoreError) -> [RunSummary]

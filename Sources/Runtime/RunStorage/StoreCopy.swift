@@ -28,6 +28,7 @@ package struct StoreTable: Sendable {
         Self("shared_text", key: "number", "digest body", rowsPerBatch: 8),
         Self("run_text", key: "run", "plan source inventory", rowsPerBatch: 8),
         Self("record", key: "run sequence", "at kind body checksum"),
+        Self("decision", key: "run sequence", "body checksum"),
         Self("alert", key: "number", "runbook subject began at body run answer"),
         Self("audit", key: "number", "at hash body"),
         Self("outbox", key: "number", "id cluster channel incident escalation due_at state ended_at body"),

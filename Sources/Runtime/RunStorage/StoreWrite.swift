@@ -8,6 +8,7 @@ package enum StoreWrite: Sendable {
     /// Creates a run, together with the answer to its alert, if any, and its settings.
     case createRun(RunRow, first: [JournalRecord], answering: Int64? = nil, settings: [StoreSetting] = [])
     case append([JournalRecord], RunUpdate?)
+    case addDecisions([DecisionRow], run: String)
     case setSetting(key: String, value: String)
     case acceptAlerts([AlertRow], @Sendable ([Int64?]) -> Void)
     case answerAlerts([Int64], String)
@@ -38,7 +39,8 @@ package enum StoreWrite: Sendable {
     var mayJoin: Bool {
         switch self {
         case .createRun, .append, .setSetting, .answerAlerts: true
-        case .acceptAlerts, .resolveAlerts, .pruneAlerts, .pruneRun, .pruneTombstones, .pruneAudit, .pruneOutbox:
+        case .acceptAlerts, .resolveAlerts, .pruneAlerts, .pruneRun, .pruneTombstones, .pruneAudit, .pruneOutbox,
+            .addDecisions:
             false
         case .audited(let work, _), .notifying(let work, _): work?.mayJoin ?? true
         }
@@ -50,6 +52,8 @@ package enum StoreWrite: Sendable {
         case .createRun(let row, let first, _, let settings):
             Weight(first) + Weight(records: 1 + settings.count, bytes: row.plan.count + row.source.utf8.count)
         case .append(let records, _): Weight(records)
+        case .addDecisions(let rows, _):
+            Weight(records: max(1, rows.count), bytes: rows.reduce(0) { $0 + $1.body.count })
         case .setSetting(_, let value): Weight(records: 1, bytes: value.utf8.count)
         case .acceptAlerts(let rows, _):
             Weight(records: rows.count, bytes: rows.reduce(0) { $0 + $1.body.utf8.count })
@@ -88,6 +92,6 @@ extension StoreWrite {
 
 extension StoreWrite.Weight {
     init(_ records: [JournalRecord]) {
-        self.init(records: max(1, records.count), bytes: records.reduce(0) { $0 + $1.body.count })
+        self.init(records: max(1, records.count), bytes: records.reduce(0) { $0 + $1.byteCount })
     }
 }

@@ -27,6 +27,19 @@ enum WriteValidator {
                 )
             }
             try self.checkText("\(name): its body", record.body)
+            if let decisions = record.decisions {
+                try self.check(decisions: [decisions], of: name)
+            }
+        }
+    }
+
+    static func check(decisions: [[UInt8]], of name: String) throws(StoreError) {
+        let bytes = decisions.reduce(0) { $0 + $1.count }
+        guard bytes <= JournalLimits.bodyBytes else {
+            throw .invalid("\(name): its decisions have \(bytes) bytes; \(JournalLimits.bodyBytes) is the limit")
+        }
+        for body in decisions {
+            try self.checkText("\(name): a decision", body)
         }
     }
 

@@ -32,6 +32,12 @@ struct JournalWriter {
                 try self.set(setting.key, to: setting.value, in: database)
             }
         case .append(let records, let update): return try self.append(records, update, in: database)
+        case .addDecisions(let rows, let run):
+            let find = try database.cachedStatement(sql: "SELECT number FROM run WHERE id = ? AND state <> ?")
+            guard let number = try Int64.fetchOne(find, arguments: [run, Pruning.mark]) else {
+                return .unknownRun(run)
+            }
+            try Self.insert(rows, ofRun: number, in: database)
         case .setSetting(let key, let value): try self.set(key, to: value, in: database)
         case .acceptAlerts(let rows, let taken): taken(try AlertInbox.take(rows, in: database))
         case .answerAlerts(let numbers, let answer): try AlertInbox.answer(numbers, answer, in: database)
@@ -132,6 +138,7 @@ struct JournalWriter {
             return gap
         }
         var checksum = tail.checksum
+        var decisions: [DecisionRow] = []
         let insert = try PreparedWrite(Self.insertRecord, in: database)
         for record in records {
             checksum = RecordChecksum.next(after: checksum, record)
@@ -142,10 +149,25 @@ struct JournalWriter {
             try insert.bind(record.body, at: 5)
             try insert.bind(Int64(bitPattern: checksum), at: 6)
             try insert.execute()
+            if let body = record.decisions {
+                decisions.append(DecisionRow(sequence: record.sequence, body: body, recordChecksum: checksum))
+            }
         }
+        try Self.insert(decisions, ofRun: tail.number, in: database)
         let next = Tail(number: tail.number, sequence: tail.sequence + Int64(records.count), checksum: checksum)
         try self.move(run, from: tail, to: next, update, at: records.last?.at, in: database)
         return nil
+    }
+
+    private static func insert(_ decisions: [DecisionRow], ofRun number: Int64, in database: Database) throws {
+        let insert = try PreparedWrite(self.insertDecision, in: database)
+        for row in decisions {
+            try insert.bind(number, at: 1)
+            try insert.bind(row.sequence, at: 2)
+            try insert.bind(row.checksum, at: 3)
+            try insert.bind(row.body, at: 4)
+            try insert.execute()
+        }
     }
 
     /// Advances the run's head past its new records, and checks that no other writer has moved it.
@@ -215,6 +237,8 @@ struct JournalWriter {
         "INSERT INTO setting (key, value) VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET value = excluded.value"
     private static let insertRecord =
         "INSERT INTO record (run, sequence, at, kind, body, checksum) VALUES (?, ?, ?, ?, ?, ?)"
+    private static let insertDecision =
+        "INSERT INTO decision (run, sequence, checksum, body) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING"
     private static let moveHead = """
         UPDATE run SET sequence = ?1, checksum = ?2, updated_at = ifnull(?5, updated_at)
         WHERE number = ?3 AND sequence = ?4

@@ -46,6 +46,13 @@ enum PruningWriter {
             return false
         }
         try database.execute(
+            sql: """
+                DELETE FROM decision
+                WHERE run = ?1 AND sequence < (SELECT min(sequence) FROM record WHERE run = ?1) + ?2
+                """,
+            arguments: [number, Pruning.recordsPerSlice]
+        )
+        try database.execute(
             sql:
                 "DELETE FROM record WHERE number IN (SELECT number FROM record WHERE run = ? ORDER BY sequence LIMIT ?)",
             arguments: [number, Pruning.recordsPerSlice]
@@ -60,6 +67,8 @@ enum PruningWriter {
                 """,
             arguments: [Pruning.mark, number]
         )
+        // The slices miss decisions only if records were lost.
+        try database.execute(sql: "DELETE FROM decision WHERE run = ?", arguments: [number])
         let id = try String.fetchOne(database, sql: "SELECT id FROM run WHERE number = ?", arguments: [number])
         let prefix = StoreSetting.prefix(ofRun: id ?? "")
         try database.execute(

@@ -19,7 +19,8 @@ extension SQLiteStore {
             let rows = try Row.fetchCursor(
                 database,
                 sql: """
-                    SELECT sequence, at, kind, body, checksum FROM record
+                    SELECT sequence, at, kind, r.body, r.checksum, d.body, d.checksum
+                    FROM record r LEFT JOIN \(try self.decisionTable(database)) d USING (run, sequence)
                     WHERE run = ? AND sequence >= ? ORDER BY sequence LIMIT ?
                     """,
                 arguments: [number, first, limit]
@@ -28,9 +29,10 @@ extension SQLiteStore {
             var bytes = 0
             while bytes < JournalLimits.bytesPerRead, let row = try rows.next() {
                 let body: String = row[3]
-                let record = JournalRecord(run: run, sequence: row[0], at: row[1], kind: row[2], body: Array(body.utf8))
-                try chain.check(record, checksum: row[4])
-                bytes += record.body.count
+                var record = JournalRecord(run: run, sequence: row[0], at: row[1], kind: row[2], body: Array(body.utf8))
+                record.decisions = (row[5] as String?).map { Array($0.utf8) }
+                try chain.check(record, checksum: row[4], ofDecisions: row[6])
+                bytes += record.byteCount
                 records.append(record)
             }
             if records.count < limit, bytes < JournalLimits.bytesPerRead {
@@ -40,9 +42,23 @@ extension SQLiteStore {
         }
     }
 
+    package func readChecksums(of run: String, count: Int) async throws(StoreError) -> [Int64] {
+        let sql = """
+            SELECT checksum FROM record WHERE run = (SELECT number FROM run WHERE id = ?) AND sequence <= ?
+            ORDER BY sequence
+            """
+        return try await self.read { try Int64.fetchAll($0.cachedStatement(sql: sql), arguments: [run, count]) }
+    }
+
+    /// Returns the table of decisions, or an empty one for a reader of an older schema.
+    private func decisionTable(_ database: Database) throws -> String {
+        try self.mode == .engine || StoreSchema.inspect(database, path: self.path) >= StoreSchema.firstWithDecisions
+            ? "decision" : "(SELECT 0 AS run, 0 AS sequence, NULL AS body, NULL AS checksum LIMIT 0)"
+    }
+
     package func readRuns(_ filter: RunFilter) async throws(StoreError) -> [RunSummary] {
         try await self.read { database in
-            let (condition, arguments) = Self.condition(filter)
+            let (condition, arguments) = try self.condition(filter, in: database)
             return try Row.fetchAll(database, sql: Self.selectRun + condition, arguments: arguments).map(Self.summary)
         }
     }
@@ -139,7 +155,10 @@ extension SQLiteStore {
         return (sql + " ORDER BY number DESC LIMIT ?", arguments + [max(0, min(limit, JournalLimits.runsPerListing))])
     }
 
-    private static func condition(_ filter: RunFilter) -> (sql: String, arguments: StatementArguments) {
+    private func condition(
+        _ filter: RunFilter,
+        in database: Database
+    ) throws -> (sql: String, arguments: StatementArguments) {
         switch filter {
         case .unfinished:
             (" WHERE outcome IS NULL ORDER BY number", [])
@@ -149,6 +168,16 @@ extension SQLiteStore {
             (
                 " WHERE state <> 'forgotten' ORDER BY number DESC LIMIT ?",
                 [max(0, min(count, JournalLimits.runsPerListing))]
+            )
+        case .withoutDecisions(let before, let limit):
+            (
+                """
+                 WHERE number < ifnull((SELECT number FROM run WHERE id = ?1 AND state <> 'forgotten'), \(Int64.max))
+                    AND sequence > 0 AND state <> 'forgotten' AND NOT EXISTS (
+                        SELECT 1 FROM \(try self.decisionTable(database)) d WHERE d.run = run.number AND d.sequence = 1)
+                ORDER BY number DESC LIMIT ?2
+                """,
+                [before, max(0, min(limit, JournalLimits.runsPerListing))]
             )
         case .page(let before, let runbooks, let state, let created, let text, let limit):
             Self.pageCondition(

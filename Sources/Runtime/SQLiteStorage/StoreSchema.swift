@@ -133,6 +133,16 @@ enum StoreSchema {
             body TEXT NOT NULL
         ) STRICT, WITHOUT ROWID;
         """,
+        // Without a rowid the table needs no index, so that a row usually adds only one page to its transaction.
+        """
+        CREATE TABLE decision (
+            run INTEGER NOT NULL REFERENCES run (number),
+            sequence INTEGER NOT NULL,
+            checksum INTEGER NOT NULL,
+            body TEXT NOT NULL,
+            PRIMARY KEY (run, sequence)
+        ) STRICT, WITHOUT ROWID;
+        """,
     ]
 
     static var version: Int { steps.count }
@@ -140,6 +150,7 @@ enum StoreSchema {
     static let oldestReadable = 3
     static let firstWithAudit = 4
     static let firstWithOutbox = 5
+    static let firstWithDecisions = 6
 
     /// The indexes for filtered pages of runs.
     ///

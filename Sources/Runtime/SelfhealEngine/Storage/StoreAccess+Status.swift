@@ -48,7 +48,7 @@ extension StoreAccess {
             found.walRefusal = try? await PostgresTimeline.refusal(by: database)
             let store = try await PostgresStore.open(database, term: nil)
             found.status.state = .there(
-                schema: PostgresSchema.version,
+                schema: store.schema,
                 runs: try await store.runs(.latest(JournalLimits.runsPerListing)).count,
                 unfinished: try await store.runs(.unfinished).count,
                 inDoubt: try await store.runs(.inState(doubtful)).count
