@@ -16,14 +16,8 @@ import Testing
         var machine: RunMachine
         var events: [RunEvent] = []
 
-        init(
-            _ message: String,
-            set value: String = "1",
-            output: String = "",
-            problem: String? = nil,
-            isFirstRelease: Bool = false
-        ) throws {
-            var binding = try PlanFixture.binding(
+        init(_ message: String, set value: String = "1", output: String = "", problem: String? = nil) throws {
+            let binding = try PlanFixture.binding(
                 """
                 runbook: digest
                 steps:
@@ -39,10 +33,6 @@ import Testing
                     if_refused: ask
                 """
             )
-            if isFirstRelease {
-                binding.digestVersion = nil
-                binding.ruleVersion = nil
-            }
             self.machine = RunMachine(binding: binding)
             for case .act(let action) in try self.send(.started(at: ApprovalDigestTests.now)) {
                 let ending = problem.map { CommandReport.Ending.notSent(reason: $0) } ?? .exited(status: 0)
@@ -92,9 +82,7 @@ import Testing
     }
 
     @Test func `the formula of version 2 does not change`() async throws {
-        let (stored, events) = try await ReleasedStore("gates").journal()
-        var binding = stored
-        binding.digestVersion = .structured
+        let (binding, events) = try await ReleasedStore("gates").journal()
         var machine = RunMachine(binding: binding)
         for event in events.prefix(while: { $0.record.kind != "gate.voted" }) {
             _ = try machine.handle(event)
@@ -105,22 +93,20 @@ import Testing
         )
     }
 
-    @Test(arguments: [false, true])
-    func `a late vote for an earlier gate is no mismatch`(isFirstRelease: Bool) throws {
-        var run = try Run("Go?", isFirstRelease: isFirstRelease)
+    @Test func `a late vote for an earlier gate is no mismatch`() throws {
+        var run = try Run("Go?")
         let earlier = try run.gate.digest
         try run.vote(.denied, digest: earlier)
         try run.vote(.granted, digest: earlier)
         #expect(run.machine.outcome == nil && run.mismatch == nil)
     }
 
-    @Test(arguments: [false, true])
-    func `a vote that matches no gate is a mismatch unless the first release rejected it`(isFirstRelease: Bool) throws {
-        var run = try Run("Go?", isFirstRelease: isFirstRelease)
+    @Test func `a vote that matches no gate is a mismatch`() throws {
+        var run = try Run("Go?")
         try run.vote(.granted, digest: "sha256:other")
         let record = run.events.count
         #expect(run.mismatch?.record == record)
         try run.vote(.granted, digest: run.gate.digest)
-        #expect(run.mismatch?.record == (isFirstRelease ? nil : record))
+        #expect(run.mismatch?.record == record)
     }
 }

@@ -174,22 +174,11 @@ import Testing
         try await store.selfheal("replay", store.run)
     }
 
-    @Test func `a continued run keeps its rule version, and a new run gets the newest`() async throws {
-        let fixture = try await ReleasedStore("paused", of: .fourth)
-        try await fixture.selfheal("resume", fixture.run)
-        #expect(try await fixture.journal().binding.ruleVersion == .third)
-        let outcome = try await fixture.selfheal("run", "\(fixture.fixtures)/runbooks/alerted.yaml")
-        let run = RunID(String(outcome.output.prefix { $0 != " " }))
-        let binding = try await fixture.withStore { try await $0.binding(of: run) }
-        #expect(binding.ruleVersion == .newest)
-    }
-
     @Test func `a roll that was killed with a drained node can be rolled back under its own rules`() async throws {
         let fixture = try await ReleasedStore("mid_roll", of: .fifth)
         try await fixture.selfheal("cancel", fixture.run, "--undo")
         try await fixture.selfheal("resume", fixture.run, status: 1)
         #expect(fixture.ledger == "restore kafka1\nundrain kafka1\n")
-        #expect(try await fixture.journal().binding.ruleVersion == .fourth)
     }
 
     @Test func `settings keep the keys that the release used`() async throws {

@@ -54,14 +54,13 @@ import Testing
         #expect(run.acts.isEmpty)
     }
 
-    @Test(arguments: ["repair", "manual", "job", "fourth", "changed", "route"])
+    @Test(arguments: ["repair", "manual", "job", "changed", "route"])
     func `a repair that has changed nothing gives way to a new request`(kind: String) throws {
         let first = "  - { id: first, run: { local: true, command: [y], effect: changes } }"
         let text = Self.text(Self.down, between: kind == "changed" ? first : "")
         let lines = text.split(separator: "\n").filter { !$0.contains("strange") || kind == "route" }
         var binding = try Transcript(lines.joined(separator: "\n") + "\n").binding
         (binding.incident, binding.isJob) = (kind == "manual" ? nil : "i1", kind == "job")
-        binding.ruleVersion = kind == "fourth" ? .fourth : .newest
         var run = Transcript(binding: binding)
         try run.start()
         try run.observed(serving("zk1", "zk3", down: ["zk2"]))

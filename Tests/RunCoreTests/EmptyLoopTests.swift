@@ -45,11 +45,4 @@ import Testing
         var run = try Transcript("runbook: a\ntargets: { web: { role: web } }\nsteps: [\(step)]")
         #expect(try run.start() == ["finish succeeded: no node matched 'web'"])
     }
-
-    @Test func `a run of an earlier version keeps its report`() throws {
-        var binding = try Transcript(Self.text(over: "front")).binding
-        binding.ruleVersion = .second
-        var run = Transcript(binding: binding)
-        #expect(try run.start() == ["tell oncall: The runbook succeeded."])
-    }
 }

@@ -70,17 +70,14 @@ import Testing
         #expect(last == "the run ends as succeeded\(isReported ? ", but" : ":") a failure on zk1 was tolerated")
     }
 
-    @Test(arguments: [(RunBinding.RuleVersion.newest, "'Rotate the keys'"), (.third, "rotate")])
-    func `a step that was not undone is named by its title`(rules: RunBinding.RuleVersion, name: String) throws {
+    @Test func `a step that was not undone is named by its title`() throws {
         let step = "{ title: Rotate the keys, \(Self.rotate), undo: { run: { command: [back], effect: changes } } }"
         for handler in ["", "on_failure: undo"] {
-            var binding = try Transcript(runbook("  [\(step)]") + handler).binding
-            binding.ruleVersion = rules
-            var run = Transcript(binding: binding)
+            var run = try Transcript(runbook("  [\(step)]") + handler)
             try run.start()
             try run.drain(failing: "rotate on zk2", "back on zk1")
             let text = handler.isEmpty ? run.machine.leftovers.text : run.machine.reason
-            #expect(text.hasSuffix("not undone: \(name)"), "\(text)")
+            #expect(text.hasSuffix("not undone: 'Rotate the keys'"), "\(text)")
         }
     }
 

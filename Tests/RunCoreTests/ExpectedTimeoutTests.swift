@@ -10,7 +10,7 @@ import Testing
 /// Tests the waits whose timeout the runbook expects.
 @Suite struct ExpectedTimeoutTests {
     /// Returns a run whose wait for zk1 has timed out.
-    private static func run(_ routes: String, rules: RunBinding.RuleVersion = .newest) throws -> Transcript {
+    private static func run(_ routes: String) throws -> Transcript {
         let steps = """
               - id: each
                 for_each: { as: node, in: "ensemble.slice(0, 1)" }
@@ -21,9 +21,7 @@ import Testing
                     \(routes.replacing(", ", with: "\n        "))
                   - { id: seen, ensure: "steps.up.outcome == 'timed_out'" }
             """
-        var binding = try Transcript(runbook(steps)).binding
-        binding.ruleVersion = rules
-        var run = Transcript(binding: binding)
+        var run = try Transcript(runbook(steps))
         try run.start()
         for _ in 1...2 {
             try run.probed(serving(down: ["zk1"]))
@@ -47,9 +45,8 @@ import Testing
         #expect(!lines.contains { $0.weight == .alarm }, "\(lines.map(\.text))")
     }
 
-    @Test(arguments: [("if_failed: continue", RunBinding.RuleVersion.newest), ("if_timed_out: continue", .fourth)])
-    func `any other timeout is a tolerated failure`(routes: String, rules: RunBinding.RuleVersion) throws {
-        let run = try Self.run(routes, rules: rules)
+    @Test func `any other timeout is a tolerated failure`() throws {
+        let run = try Self.run("if_failed: continue")
         #expect(run.machine.summary?.toleratedFailure == "a failure on zk1 was tolerated")
         #expect(!Self.timeline(of: run).contains { $0.text.contains("as expected") })
     }

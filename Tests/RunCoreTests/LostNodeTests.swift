@@ -109,12 +109,4 @@ private typealias Steps = FleetSteps
             #expect(fleet.commands.first { $0.node == "web2" }.map { $0.at.milliseconds < 45_000 } == true)
         }
     }
-
-    @Test(arguments: ["web1", "web3"] as [NodeName])
-    func `a run of the fourth release notices neither`(node: NodeName) throws {
-        let fleet = try ModelFleet([Self.roll()], rules: .fourth).running {
-            $0.processes[node] = Self.server(down: 25..<47)
-        }
-        #expect(!fleet.hasAsked && fleet.machine.outcome == .succeeded)
-    }
 }

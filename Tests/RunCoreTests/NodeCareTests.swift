@@ -185,11 +185,4 @@ private typealias Steps = FleetSteps
         #expect(try records.release(["web2"], at: fleet.now).map(\.isDrain) == [nil] && records.drains.count == 1)
         #expect(try records.release(["web2"], at: fleet.now).map(\.isDrain) == [true] && records.drains.isEmpty)
     }
-
-    @Test func `a run of the fourth release leaves no lasting drain`() throws {
-        #expect(
-            Self.drains(of: try ModelFleet([Self.patch], rules: .fourth).running { $0.failing = ["upgrade web2"] })
-                == []
-        )
-    }
 }

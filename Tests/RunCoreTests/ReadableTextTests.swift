@@ -102,40 +102,13 @@ import Testing
         #expect(lines.contains("the run ends as escalated") && !lines.contains { $0.contains("escalate ") }, "\(lines)")
     }
 
-    @Test func `a run of a released version keeps the text of its reasons`() throws {
-        var binding = try Transcript(runbook("  - { id: rest, when: 'ensemble.all(n, n.serving)', pause: 1s }")).binding
-        binding.ruleVersion = nil
-        var run = Transcript(binding: binding)
-        try run.start()
-        try run.observed(serving("zk1", down: ["zk2", "zk3"]))
-        let reason = "'ensemble.all(n, n.serving)' does not hold: 'n.serving' is false for zk2, zk3"
-        #expect(run.left == ["rest skipped: \(reason)"])
-    }
-
     @Test(arguments: [
-        ("has_quorum(ensemble)", "a quorum of ensemble is serving"),
-        ("size(ensemble.filter(n, n.serving)) < quorum(ensemble)", "no quorum of ensemble is serving"),
-        ("!(size(none) == 0 || brokers.all(b, b.serving))", "none is not empty and not all of brokers are serving"),
-        ("size(ensemble.filter(n, n.health == 'down')) >= 2", "at least 2 of ensemble are down"),
+        "has_quorum(ensemble)", "size(ensemble.filter(n, n.serving)) < quorum(ensemble)",
+        "!(size(none) == 0 || brokers.all(b, b.serving))", "size(ensemble.filter(n, n.health == 'down')) >= 2",
     ])
-    func `an untitled condition is quoted, except in the digests of released retries`(
-        condition: String,
-        words: String
-    ) throws {
-        var binding = try Transcript(runbook("  - { if: \"\(condition)\", then: [{ id: rest, pause: 1s }] }")).binding
-        let state = binding.plan.states[0].state
-        #expect(state.words(in: binding) == "If \(condition)")
-        binding.ruleVersion = .fourth
-        #expect(state.words(in: binding) == "If \(words)")
-    }
-
-    @Test func `a run of the fourth rules keeps its sentences`() throws {
-        var binding = try Transcript(runbook("  - { id: guard, ensure: \"ensemble[0].mode == 'leader'\" }")).binding
-        binding.ruleVersion = .fourth
-        var run = Transcript(binding: binding)
-        try run.start()
-        try run.observed(Self.facts)
-        #expect(run.left.first == "guard failed: zk1: mode is follower, expected leader")
+    func `an untitled condition is quoted`(condition: String) throws {
+        let binding = try Transcript(runbook("  - { if: \"\(condition)\", then: [{ id: rest, pause: 1s }] }")).binding
+        #expect(binding.plan.states[0].state.words == "If \(condition)")
     }
 
     @Test func `a graph has phases and answers, and no shared escalation`() throws {

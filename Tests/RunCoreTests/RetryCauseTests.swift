@@ -137,12 +137,6 @@ import Testing
         #expect(later.question.contains("r10"))
     }
 
-    @Test func `a retry of the third rules still asks about each node`() throws {
-        var retry = try Self.retry(Self.failed(Self.loop)) { $0.ruleVersion = .third }
-        try retry.unpause(.skip)
-        #expect(retry.question.hasSuffix("run r9 has changed zk2 since"))
-    }
-
     @Test(arguments: ["restarts", "changes"])
     func `a drained node is probed if the run may have left it down, also by a second retry`(effect: String) throws {
         let drain = "{ id: drain, run: { local: true, command: [drain], effect: changes, drains: 'ensemble[2]' } }"

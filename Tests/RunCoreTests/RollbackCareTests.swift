@@ -31,11 +31,9 @@ import Testing
     }
 
     /// Returns a run that has finished both brokers, and whose last step has failed.
-    private static func failed(_ steps: [String], rules: RunBinding.RuleVersion = .newest) throws -> Transcript {
+    private static func failed(_ steps: [String]) throws -> Transcript {
         let text = runbook(self.loop(steps) + "  - run: { local: true, command: [smoke], effect: reads }")
-        var binding = try Transcript(text + "on_failure: undo").binding
-        binding.ruleVersion = rules
-        var run = Transcript(binding: binding)
+        var run = try Transcript(text + "on_failure: undo")
         try run.start()
         for _ in 0..<2 * steps.count {
             try run.execute()
@@ -63,11 +61,6 @@ import Testing
         #expect(
             run.machine.summary?.nodeLines == ["left half done: b1, b2 (changed by 'stop', 'install', 'start')"]
         )
-    }
-
-    @Test func `a run of the previous version neither asks nor reorders`() throws {
-        var run = try Self.failed(Self.deployment.dropLast() + [Self.step("undrain")], rules: .third)
-        #expect(try Self.verbs(run.drain()).hasPrefix("restart restore undrain"))
     }
 
     @Test func `a deployment is rolled back node by node, across a hold, and a retry repeats all of it`() throws {

@@ -27,16 +27,14 @@ import Testing
     private static let reversed = ["unstop", "undrain", "unsave", "unlock", "unmute"]
 
     /// Returns a run that is about to send `install`.
-    private static func run(_ nesting: String, rules: RunBinding.RuleVersion = .newest) throws -> Transcript {
+    private static func run(_ nesting: String) throws -> Transcript {
         let endings = ["plain": "", "undoing": "on_failure: undo", "escalating": "if_failed: escalate"]
-        var binding = try Transcript(
+        var run = try Transcript(
             runbook("  [\(step("mute", "cleanup")), \(step("lock", "undo")), { \(nesting) }]") + "on_failure: undo",
             calling: Dictionary(
                 uniqueKeysWithValues: endings.map { ("\($0).yaml", "runbook: \($0)\nsteps: \(self.body)\n\($1)") }
             )
-        ).binding
-        binding.ruleVersion = rules
-        var run = Transcript(binding: binding)
+        )
         try run.start()
         while run.openLines != ["act install"] {
             try run.execute()
@@ -162,11 +160,6 @@ import Testing
         try run.observed(starts ? serving("zk1") : serving(down: ["zk1"]))
         #expect(try run.drain() == (starts ? ["undrain on zk1"] : []))
         #expect(run.finish?.outcome == (starts ? .failed : .escalated))
-    }
-
-    @Test func `a run of the previous version keeps its order`() throws {
-        var run = try Self.run(Self.loop, rules: .second)
-        #expect(try run.drain(failing: "install") == ["install", "undrain", "unmute", "unstop", "unsave", "unlock"])
     }
 
     @Test(arguments: [true, false]) func `a run without an undo is paused if a node would stay down`(

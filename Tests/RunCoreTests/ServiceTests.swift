@@ -119,26 +119,20 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a run of an earlier version keeps the login user, who has its receipts`(isEarlier: Bool) throws {
+    func `a service without a driver is controlled as the login user`(isPlain: Bool) throws {
         let run = try self.run("service: web, do: start") { binding in
             binding.inventory.nodes[0].ssh?.become = Become(user: "root")
             binding.inventory.nodes[0].ssh?.sudoPassword = .variable("PASSWORD")
-            if isEarlier { binding.inventory.services[0].driver = nil }
+            if isPlain { binding.inventory.services[0].driver = nil }
         }
-        #expect(run.acts.map(\.setting.become?.user) == [isEarlier ? nil : "root"])
+        #expect(run.acts.map(\.setting.become?.user) == [isPlain ? nil : "root"])
     }
 
-    @Test(arguments: [
-        (RunBinding.RuleVersion.newest, "Access denied"), (.third, "Access denied"), (.second, "See the logs."),
-    ])
-    func `a failure quotes its cause, and an earlier run its last line`(
-        version: RunBinding.RuleVersion,
-        quote: String
-    ) throws {
-        var run = try self.run("service: web, do: start") { $0.ruleVersion = version }
+    @Test func `a failure quotes its cause`() throws {
+        var run = try self.run("service: web, do: start")
         try run.begin()
         let report = CommandReport(.exited(status: 4), standardError: "Access denied\nSee the logs.\n")
         try run.send(.ended(run.acts[0].effect, report, at: run.now))
-        #expect(run.finish?.reason.contains("exit status 4: \(quote)") == true)
+        #expect(run.finish?.reason.contains("exit status 4: Access denied") == true)
     }
 }

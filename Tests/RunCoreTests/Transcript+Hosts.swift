@@ -34,18 +34,11 @@ extension Transcript {
         return Transcript(binding: binding)
     }
 
-    static func underThirdRules(_ steps: String, _ change: (inout RunBinding) -> Void = { _ in }) throws -> Self {
-        try self.onFleet(steps) {
-            $0.ruleVersion = .third
-            change(&$0)
-        }
-    }
-
-    /// Completes the next command as the engine reports it under the third rules, with the nodes that were serving before.
+    /// Completes the next takedown as the engine reports it.
     @discardableResult
-    mutating func complete(status: Int = 0, serving nodes: NodeName...) throws -> [String] {
-        var report = CommandReport(.exited(status: status))
-        report.servingBefore = nodes
+    mutating func complete() throws -> [String] {
+        var report = CommandReport(.exited(status: 0))
+        report.servingBefore = []
         return try self.send(.ended(try self.begin().effect, report, at: self.now))
     }
 

@@ -5,13 +5,9 @@ import RunCore
 import RunPlan
 import Testing
 
-/// Approval digests of the first release may cover `run.reason`, so its runs keep their wording.
+/// Tests the words for steps and for unknown values.
 @Suite struct WordingTests {
-    @Test(arguments: [(false, "could not be determined"), (true, "cannot be told")])
-    func `the wording of a reason depends on the release that started the run`(
-        isFirstRelease: Bool,
-        phrase: String
-    ) throws {
+    @Test func `an unknown condition is not quoted`() throws {
         let runbook = """
             runbook: wording
             targets: { ensemble: { role: zookeeper } }
@@ -22,16 +18,10 @@ import Testing
                 when: steps.look.results[0].serving
                 pause: 1s
             """
-        var binding = try Transcript(runbook).binding
-        if isFirstRelease {
-            binding.digestVersion = nil
-            binding.ruleVersion = nil
-        }
-        var run = Transcript(binding: binding)
+        var run = try Transcript(runbook)
         try run.start()
         let effects = try run.probed([:])
-        let subject = isFirstRelease ? "'steps.look.results[0].serving'" : "the condition"
-        #expect(effects.first?.contains("\(subject) \(phrase): ") == true, "\(effects)")
+        #expect(effects.first?.contains("the condition could not be determined: ") == true, "\(effects)")
     }
 
     @Test(arguments: [

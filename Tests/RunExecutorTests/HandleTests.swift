@@ -37,23 +37,18 @@ import Testing
         #expect(life.hosts.ledger.map(\.summary) == ["act"])
     }
 
-    @Test func `a resolved trigger is journaled compatibly, and a run of a released version continues`() async throws {
-        var binding = try PlanFixture.binding(Sample.gate, nodes: 1)
-        binding.ruleVersion = .second
+    @Test func `a resolved trigger is journaled compatibly, and ends a run at its gate`() async throws {
+        let binding = try PlanFixture.binding(Sample.gate, nodes: 1)
         let life = EngineIncarnation(binding, clock: ManualClock())
         async let outcome = life.run()
-        let gate = try await self.openGate(life)
+        _ = try await self.openGate(life)
         #expect(await life.submit { .triggerCleared(what: "alert Down", at: $0) })
         let event = try #require(life.journal.events.last)
         #expect(event == .triggerCleared(what: "alert Down", at: event.moment))
         #expect(event.record.kind == "run.trigger_cleared")
         #expect(event.record.body == Array(#"{"what":"alert Down"}"#.utf8))
         #expect(try RunEvent(event.record) == event)
-        for person in ["ada", "lin"] as [PersonName] {
-            let vote = self.vote(person, for: gate)
-            #expect(await life.submit { .voted("allow", vote, at: $0) })
-        }
-        #expect(try await outcome == .succeeded)
+        #expect(try await outcome == .cancelled)
     }
 
     @Test func `an unanswered gate closes at its deadline`() async throws {

@@ -90,7 +90,7 @@ package struct Action: Hashable, Sendable {
     package var acceptedRisks: Set<DataRisk.ID> = []
     /// Whether an operator lets the run take out the last node of a role beside those that are left drained.
     package var acceptsEarlierDrains = false
-    /// `nil` unless it starts or restarts something, and in runs that an earlier version has started.
+    /// `nil` unless it starts or restarts something.
     package var consent: Consent?
     /// Whether its step has a `verify`.
     package var hasVerify = false
@@ -100,8 +100,6 @@ package struct Action: Hashable, Sendable {
     package var traffic = Traffic()
     /// The changes that follow from its step and from each step around it, as long as that step has sent none.
     package var certainChanges: [Set<CertainChange>] = []
-    /// Set only in runs that version 0.3.0 started.
-    package var premises: Premises?
 
     package init(
         effect: EffectID,

@@ -48,8 +48,6 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether a guard rail kept the command from being sent.
     package var isRefusedByGuardRail = false
     /// The nodes that it takes down and the run must see back, because they served until an earlier run left them down.
-    ///
-    /// In runs of version 0.3.0 it also has those that served just before the command.
     package var servingBefore: [NodeName]?
     /// A flaw of a successful service command, such as a stop that ended in a kill; it does not name the node.
     package var remark: String?

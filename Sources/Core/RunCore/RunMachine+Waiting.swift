@@ -6,12 +6,10 @@ package import RunVocabulary
 extension RunMachine {
     /// The nodes that the run waits for, and that an operator may accept as they are.
     package var acceptableNodes: [NodeName] {
-        guard self.outcome == nil, self.pause == nil,
-            let rules = self.knowledge.obligations?.value.rules as? Obligations
-        else {
+        guard self.outcome == nil, self.pause == nil, let obligations = self.knowledge.obligations?.value else {
             return []
         }
-        return rules.awaitedNodes(self.knowledge)
+        return obligations.awaitedNodes(self.knowledge)
     }
 
     /// Whether the run only watches, sleeps or waits for an operator, so that it can yield a lock.

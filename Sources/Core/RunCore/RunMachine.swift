@@ -29,19 +29,17 @@ package struct RunMachine: Hashable, Sendable {
     /// Creates a machine.
     ///
     /// Pass `digest` if it is known or irrelevant. Otherwise it is computed when the first gate opens.
-    /// A run that a released version started quotes expressions, whatever the `wording`.
     /// Without ``Obligations`` it shows what the runbook would do unguarded.
-    package init(binding: RunBinding, digest: String? = nil, wording: Wording = .values, hasObligations: Bool = true) {
-        self.context = RunContext(binding: binding, digest: digest, wording: wording)
-        self.context.obligations = hasObligations ? AnyObligationRules(of: binding).map { CopyOnWriteBox($0) } : nil
+    package init(binding: RunBinding, digest: String? = nil, hasObligations: Bool = true) {
+        self.context = RunContext(binding: binding, digest: digest)
+        self.context.obligations = hasObligations ? CopyOnWriteBox(Obligations()) : nil
     }
 
     /// Creates the machine of a proof, which shows what the runbook's own steps guarantee and so has no ``Obligations``.
     ///
     /// A terse machine does not explain its conditions and its ending, which saves a quarter of a search's time.
     package init(proving binding: RunBinding, isTerse: Bool = false) {
-        self.context = RunContext(binding: binding, digest: "verified", wording: isTerse ? .expressions : .values)
-        self.context.isTerse = isTerse
+        self.context = RunContext(binding: binding, digest: "verified", isTerse: isTerse)
         self.context.logsChanges = binding.plan.undoesAnywhere
     }
 
@@ -79,7 +77,7 @@ package struct RunMachine: Hashable, Sendable {
         guard case .running(let runbook) = self.stage else {
             return nil
         }
-        var moments = [runbook.wakeAt, self.context.obligations?.value.rules.wakeAt(self.context)].compactMap { $0 }
+        var moments = [runbook.wakeAt, self.context.obligations?.value.wakeAt(self.context)].compactMap { $0 }
         if let pause = self.context.pause {
             // No deadline passes during a pause.
             return moments.reduce(pause.value.wakeAt) { min($0, $1) }
@@ -114,7 +112,7 @@ package struct RunMachine: Hashable, Sendable {
         switch (self.stage, event) {
         // These precede the start of a triggered run that has waited for a lock.
         case (.ready, .resumed) where self.binding.triggerFacts != nil: break
-        case (.ready, .triggerCleared) where self.binding.follows(.noticesResolutionBeforeStart):
+        case (.ready, .triggerCleared):
             self.context.isTriggerResolved = true
         case (.ready, _) where self.context.isTriggerResolved && self.context.dependsOnTrigger:
             self.endUnstarted(as: .cancelled, reason: "its trigger resolved before it could start")
@@ -270,7 +268,7 @@ package struct RunMachine: Hashable, Sendable {
         guard !runbook.awaitsReturns else {
             return self.context.track(.lastWaitCancelled(by: person))
         }
-        let stopsRollback = self.binding.follows(.stopsRollbackOnCancel) && self.context.isRollingBack && !undoing
+        let stopsRollback = self.context.isRollingBack && !undoing
         guard !runbook.isCancelled || stopsRollback else {
             self.context.note(.ignored(.notWaitedFor("the run is already being cancelled")))
             return
@@ -279,8 +277,7 @@ package struct RunMachine: Hashable, Sendable {
             self.context.note(.ignored(.notWaitedFor("the run is finishing: only 'finally' is left")))
             return
         }
-        let continuesRollback = self.binding.follows(.continuesRollbackOnUndo) && runbook.isUndoing
-        self.context.isRollingBack = undoing && (runbook.isInMain || continuesRollback)
+        self.context.isRollingBack = undoing && (runbook.isInMain || runbook.isUndoing)
 
         var reason =
             "cancelled \(self.context.isRollingBack ? "with an undo " : "")by \(person)"
@@ -385,7 +382,7 @@ extension RunMachine {
             let rollback = self.context.isRollingBack ? "with" : "without"
             return .refuse(because: "it is already ending, after a cancel \(rollback) an undo")
         }
-        guard runbook.isInMain || runbook.isUndoing && self.binding.follows(.continuesRollbackOnUndo) else {
+        guard runbook.isInMain || runbook.isUndoing else {
             return .pause(because: "it has already failed, and a cancel would interrupt its 'on_failure'")
         }
         let plan = self.context.plan
@@ -454,7 +451,7 @@ extension RunMachine {
 
     /// Whether a pending probe is one by which the run checks its obligations, and not one of a step.
     package func checksObligations(with request: RequestID) -> Bool {
-        (self.context.obligations?.value.rules as? Obligations)?.rounds.request == request
+        self.context.obligations?.value.rounds.request == request
     }
 
     /// Whether the steps are over, and the run waits only for its nodes to be back.

@@ -22,8 +22,6 @@ extension EarlierWork {
         package var confirmed: [String: RunID] = [:]
         /// The places, without elements, of the changes that an edit has added.
         package var addedSteps: [String] = []
-        /// The nodes that the earlier run did not reach and another run has changed; only version 0.3.0 wrote these.
-        package var changedNodes: [String: String] = [:]
         /// The value of `run.id`, if a completed command contains it; otherwise the retry uses its own.
         package var runID: RunID?
         /// The nodes that the earlier run restarted and did not see back, or `nil` if there are none.
@@ -44,7 +42,6 @@ extension EarlierWork {
             case inputs = "inputs"
             case confirmed = "confirmed"
             case addedSteps = "addedSteps"
-            case changedNodes = "changedNodes"
             case runID = "runID"
             case missingNodes = "missingNodes"
             case postponedNodes = "postponedNodes"

@@ -16,8 +16,6 @@ package struct EarlierWork: Hashable, Sendable, Codable {
             case unverified = "unverified"
             /// It is a stop or a fence that nothing has reversed, and must be observed to hold.
             case mustHold = "must_hold"
-            /// It may have been reversed; only version 0.2.0 wrote this, in place of ``Command/doubt``.
-            case uncertain = "uncertain"
             /// It did not succeed, or could not be sent.
             case failed = "failed"
             case undone = "undone"
@@ -28,7 +26,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
             /// Whether the command ran to its end and was not reversed.
             package var isCompleted: Bool {
                 switch self {
-                case .done, .unverified, .mustHold, .uncertain: true
+                case .done, .unverified, .mustHold: true
                 case .failed, .undone, .cleanedUp, .repeated: false
                 }
             }
@@ -81,6 +79,30 @@ package struct EarlierWork: Hashable, Sendable, Codable {
             self.output = output
         }
 
+        /// A stored state that is no ``State``, such as `uncertain`, becomes a doubt, about which the retry asks.
+        package init(from decoder: any Decoder) throws {
+            let container = try decoder.container(keyedBy: CodingKeys.self)
+            let state = State(rawValue: try container.decode(String.self, forKey: .state))
+            self.state = state ?? .done
+            self.doubt =
+                state == nil
+                ? "a later command may have reversed it" : try container.decodeIfPresent(String.self, forKey: .doubt)
+            self.run = try container.decode(RunID.self, forKey: .run)
+            self.place = try container.decode(String.self, forKey: .place)
+            self.target = try container.decodeIfPresent(NodeName.self, forKey: .target)
+            self.summary = try container.decode(String.self, forKey: .summary)
+            self.digest = try container.decode(String.self, forKey: .digest)
+            self.effect = try container.decode(EffectClass.self, forKey: .effect)
+            self.output = try container.decodeIfPresent(Output.self, forKey: .output)
+            self.details = try container.decodeIfPresent([String].self, forKey: .details)
+            self.service = try container.decodeIfPresent(String.self, forKey: .service)
+            self.stopsNode = try container.decodeIfPresent(Bool.self, forKey: .stopsNode)
+            self.hasRunID = try container.decodeIfPresent(Bool.self, forKey: .hasRunID)
+            self.secrets = try container.decodeIfPresent([String: String].self, forKey: .secrets)
+            self.file = try container.decodeIfPresent(File.self, forKey: .file)
+            self.drained = try container.decodeIfPresent([NodeName].self, forKey: .drained)
+        }
+
         private enum CodingKeys: String, CodingKey {
             case place = "place"
             case target = "target"
@@ -125,33 +147,12 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         }
     }
 
-    /// A probe result that a later check compares with, such as the boot id before a reboot.
-    package struct Baseline: Hashable, Sendable, Codable {
-        package var place: String
-        package var target: NodeName?
-        package var facts: [String: Fact]
-
-        package init(place: String, target: NodeName?, facts: [String: Fact]) {
-            self.place = place
-            self.target = target
-            self.facts = facts
-        }
-
-        private enum CodingKeys: String, CodingKey {
-            case place = "place"
-            case target = "target"
-            case facts = "facts"
-        }
-    }
-
     /// The run that the retry continues.
     package var run: RunID
     /// The commands in the order in which they ended.
     package var commands: [Command] = []
     /// The places of the iterations and calls that are skipped whole.
     package var finished: [String] = []
-    /// Only version 0.2.0 wrote these, in place of ``Reading/Result/isBaseline``.
-    package var baselines: [Baseline] = []
     /// The outputs of the calls that are skipped whole, by place and name, or `nil` if they have none.
     package var outputs: [String: [String: Fact]]?
     /// The places of the steps whose cleanup has not succeeded.
@@ -160,7 +161,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
     package var isUnattended = false
     /// The answers from the preview by the id of their question: `true` for yes, and `false` for skip.
     package var answers: [String: Bool]?
-    /// `nil` in a retry that version 0.2.0 started, which keeps the rules of that version.
+    /// `nil` counts as an empty trace.
     package var trace: Trace?
     /// The incident of the earlier run, which the retry continues.
     package var incident: String?
@@ -173,7 +174,6 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         case run = "run"
         case commands = "commands"
         case finished = "finished"
-        case baselines = "baselines"
         case outputs = "outputs"
         case cleanups = "cleanups"
         case isUnattended = "isUnattended"

@@ -13,7 +13,6 @@ package enum ProblemPhrase: String, Sendable, CustomStringConvertible {
     case notHTTP = "not HTTP"
     /// It ends with the quote before the plug-in's name.
     case failedPlugin = "the plug-in '"
-    /// Approval digests of the first release hash these words, so they must not change.
     case notInInventory = "not in the inventory"
 
     package var description: String { self.rawValue }

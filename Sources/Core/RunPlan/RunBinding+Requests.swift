@@ -6,9 +6,7 @@ package import RunVocabulary
 extension RunBinding {
     /// Whether it is a manual run with an approval before its first change, which may wait beside others of its runbook.
     package var isRequest: Bool {
-        guard self.requestedBy != Self.daemonName, self.forcedAt == nil, self.follows(.queuesRequests),
-            !self.plan.yieldsLocks
-        else {
+        guard self.requestedBy != Self.daemonName, self.forcedAt == nil, !self.plan.yieldsLocks else {
             return false
         }
         for state in self.plan[Plan.main].states {

@@ -7,30 +7,6 @@ package import RunVocabulary
 ///
 /// Approvals are bound to the digest of its canonical JSON, which changes with any parameter, target or plan change.
 package struct RunBinding: Hashable, Sendable, Codable {
-    /// A formula for approval digests.
-    ///
-    /// Runs of the first release have no version, and keep the formula of that release.
-    package enum DigestVersion: Int, Hashable, Sendable, Codable {
-        case structured = 2
-    }
-
-    /// A revision of the state machine's decisions.
-    ///
-    /// A journal holds events and not decisions, so a run replays correctly only under the rules that it started with.
-    /// ``RunBehavior`` lists the differences between the versions.
-    package enum RuleVersion: Int, Hashable, Sendable, Codable {
-        /// A success needs an observation, and damaged data is unknown.
-        case second = 2
-        /// A retry skips one unbroken prefix, and a rollback runs cleanups and undos in one order.
-        case third = 3
-        /// A run tracks its obligations itself, and a retry asks once about each cause.
-        case fourth = 4
-        /// The rules of version 0.5.0, which may change until its release.
-        case fifth = 5
-
-        /// The version that new runs get.
-        package static var newest: Self { .fifth }
-    }
 
     /// The choice of the site that lets a run start on the evidence of its trigger.
     package enum EvidenceStart: String, Hashable, Sendable, Codable {
@@ -51,12 +27,6 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var requestedBy: PersonName
     /// Whether the requester may vote at the run's gates.
     package var requesterMayApprove: Bool
-    /// The formula for this run's approval digests; `nil` in runs that the first release started.
-    package var digestVersion: DigestVersion?
-    /// The rules that decide this run; `nil` in runs that version 0.1.0 started.
-    ///
-    /// Code does not compare it, but asks ``follows(_:)``.
-    package var ruleVersion: RuleVersion?
     /// The incident of the problem that a triggered run works on, or `nil` if its notifications stand alone.
     package var incident: String?
     /// The work of the run that this one retries, or `nil` if it is no retry.
@@ -104,8 +74,6 @@ package struct RunBinding: Hashable, Sendable, Codable {
         self.inventory = inventory
         self.requestedBy = requestedBy
         self.requesterMayApprove = requesterMayApprove
-        self.digestVersion = .structured
-        self.ruleVersion = .newest
     }
 
     /// The requester of the runs that triggers and schedules start.
@@ -125,8 +93,6 @@ package struct RunBinding: Hashable, Sendable, Codable {
             inventory: self.inventory,
             requestedBy: self.requestedBy,
             requesterMayApprove: self.requesterMayApprove,
-            digestVersion: self.digestVersion,
-            ruleVersion: self.ruleVersion,
             incident: self.incident,
             retry: self.retry,
             isStepwise: self.isStepwise,
@@ -166,8 +132,6 @@ package struct RunBinding: Hashable, Sendable, Codable {
         let inventory: Inventory
         let requestedBy: PersonName
         let requesterMayApprove: Bool
-        let digestVersion: DigestVersion?
-        let ruleVersion: RuleVersion?
         let incident: String?
         let retry: EarlierWork?
         let isStepwise: Bool?
@@ -191,8 +155,6 @@ package struct RunBinding: Hashable, Sendable, Codable {
             case inventory = "inventory"
             case requestedBy = "requestedBy"
             case requesterMayApprove = "requesterMayApprove"
-            case digestVersion = "digestVersion"
-            case ruleVersion = "ruleVersion"
             case incident = "incident"
             case retry = "retry"
             case isStepwise = "isStepwise"
@@ -228,8 +190,6 @@ package struct RunBinding: Hashable, Sendable, Codable {
         case inventory = "inventory"
         case requestedBy = "requestedBy"
         case requesterMayApprove = "requesterMayApprove"
-        case digestVersion = "digestVersion"
-        case ruleVersion = "ruleVersion"
         case incident = "incident"
         case retry = "retry"
         case isStepwise = "isStepwise"

@@ -419,8 +419,7 @@ package final class Engine: Sendable {
             log: log,
             commands: pipeline,
             requests: pipeline.requests,
-            probes: binding.follows(.usesCorrectedMonitors)
-                ? CorrectedMonitors(base: probes) { self.configuration.spanningInventory } : probes,
+            probes: CorrectedMonitors(base: probes) { self.configuration.spanningInventory },
             messenger: self.outbox,
             observer: PauseObserver(base: observer, engine: self, locks: locks),
             clock: self.clock,
@@ -448,9 +447,7 @@ package final class Engine: Sendable {
         trace?.replay(history)
         let needsConfirmation = !isFresh && binding.triggerFacts != nil
         var prelude: [RunEvent] = needsConfirmation ? [.resumed(at: self.clock.now)] : []
-        if let what = self.earlyResolutions.withLock({ $0.removeValue(forKey: run) }),
-            binding.follows(.noticesResolutionBeforeStart)
-        {
+        if let what = self.earlyResolutions.withLock({ $0.removeValue(forKey: run) }) {
             prelude.append(.triggerCleared(what: what, at: self.clock.now))
         }
         let confirmation = needsConfirmation ? Task { await self.confirmTrigger(of: run, in: clusters.scope) } : nil

@@ -15,7 +15,7 @@ enum FleetSteps {
     )
     static let (drain, undrain) = (command("drain") + ", drains: target", command("undrain") + ", returns: target")
     static let (first, second) = ("'[web[0]]'", "'[web[1]]'")
-    static let approval = GeneratedProcedure.approval
+    static let approval = "{ approve: { message: Go on, from: [role:sre], timeout: 10m, on_timeout: refused } }"
     static let allServe = "{ title: All serve, ensure: 'web.all(n, n.serving)' }"
     static let isFenced = ", verify: { ssh: { command: [is-fenced] }, expect: result.exit_status == 0 }"
 
@@ -34,12 +34,10 @@ enum FleetSteps {
 
 extension ModelFleet {
     /// Creates a fleet with an engine that keeps the drains of its runs.
-    init(_ steps: [String], size: Int = 3, head: String = "", rules: RunBinding.RuleVersion = .newest) throws {
+    init(_ steps: [String], size: Int = 3, head: String = "") throws {
         var roll = GeneratedRoll()
         roll.size = size
-        var binding = try roll.binding(steps: steps.filter { !$0.isEmpty }, head: head)
-        binding.ruleVersion = rules
-        self.init(binding)
+        self.init(try roll.binding(steps: steps.filter { !$0.isEmpty }, head: head))
         self.engine = GuardedEngine()
     }
 

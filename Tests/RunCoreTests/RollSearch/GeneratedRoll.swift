@@ -135,6 +135,10 @@ struct Dice {
     let seed: Int
     var draws = 0
 
+    mutating func one(in count: Int) -> Bool {
+        self.pick(Array(0..<count)) == 0
+    }
+
     mutating func pick<Value>(_ values: [Value]) -> Value {
         self.draws += 1
         return values[Int(ContentDigest(of: "\(self.seed) \(self.draws)".utf8).bytes[0]) % values.count]

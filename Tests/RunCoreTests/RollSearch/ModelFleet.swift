@@ -193,9 +193,6 @@ struct ModelFleet {
         self.commands.append(command)
         let fails = self.failing.contains("\(verb) \(node)")
         var report = CommandReport(.exited(status: fails ? 1 : 0))
-        if self.machine.binding.ruleVersion == .third, act.effectClass.takesDown {
-            report.servingBefore = (act.affectsMachine ? [node, neighbour] : [node]).filter(self.serves)
-        }
         if let drained = self.engine?.records.earlierDrains(changedBy: act, of: self.machine.binding), !drained.isEmpty
         {
             report.servingBefore = drained

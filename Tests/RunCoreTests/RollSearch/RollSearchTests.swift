@@ -16,12 +16,10 @@ import Testing
     /// Returns what is wrong with the roll of a seed.
     ///
     /// Every second fleet is healthy.
-    private static func violation(seed: Int, rules: RunBinding.RuleVersion) throws -> String? {
+    private static func violation(seed: Int) throws -> String? {
         var dice = Dice(seed: seed)
         let roll = GeneratedRoll(&dice)
-        var binding = try roll.binding()
-        binding.ruleVersion = rules
-        var fleet = ModelFleet(binding)
+        var fleet = ModelFleet(try roll.binding())
         fleet.startTime = dice.pick([Milliseconds(200), .seconds(4), .seconds(70)])
         fleet.drainFailsHealth = dice.pick([true, false])
         fleet.crashAt = dice.pick([nil, Instant(milliseconds: dice.pick(Array(0..<200)) * 510)])
@@ -85,20 +83,9 @@ import Testing
         return nil
     }
 
-    @Test(arguments: [RunBinding.RuleVersion.fourth, .newest])
-    func `no roll goes on or succeeds over its damage, and no healthy roll asks or fails`(
-        rules: RunBinding.RuleVersion
-    ) throws {
-        let violations = try Self.seeds.compactMap { try Self.violation(seed: $0, rules: rules) }
+    @Test func `no roll goes on or succeeds over its damage, and no healthy roll asks or fails`() throws {
+        let violations = try Self.seeds.compactMap { try Self.violation(seed: $0) }
         #expect(violations.count == 0, "\(violations.prefix(8).joined(separator: "\n"))")
-    }
-
-    @Test func `the search finds the faults of the rules of the third release`() throws {
-        let violations = try Self.seeds.compactMap { try Self.violation(seed: $0, rules: .third) }
-        print("rules of 0.3.0: \(violations.count) of \(Self.seeds.count) rolls go wrong")
-        for kind in ["the roll succeeds over", "the roll goes on after", "too many servers"] {
-            #expect(violations.contains { $0.hasPrefix(kind) }, "\(kind)")
-        }
     }
 
     @Test(arguments: [100, 1_000])

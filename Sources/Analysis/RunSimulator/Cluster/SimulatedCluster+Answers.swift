@@ -64,8 +64,6 @@ extension Scenario.Answer.Question {
         case (.ssh(let words), .ssh(let command)): Self.isBeginning(words, of: command)
         case (.http(let place), .http(let url, _, let path)): Self.isPlace(place, of: url ?? path)
         case (.kafka, .kafka): true
-        case (.ssh(let words), .generic(let call)):
-            ReleasedAnswers.isReplaced(words, by: call)
         case (.generic(let descriptor, let subject), .generic(let call)):
             descriptor == call.descriptor && subject == call.subject
         default: false

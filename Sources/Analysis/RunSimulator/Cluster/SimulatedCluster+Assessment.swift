@@ -55,7 +55,7 @@ extension SimulatedCluster {
         }
         if !node.has(.zookeeper), node.labels["log_dirs"] != nil || node.labels["metadata_dir"] != nil {
             let question = ProbeRequest.Question.generic(ProbeCall(.kafkaStorage, [:]))
-            server.take(storage: ReleasedAnswers.completing(self.facts(of: node.name, asking: question), for: question))
+            server.take(storage: self.facts(of: node.name, asking: question))
         }
         return server
     }
@@ -75,8 +75,7 @@ extension SimulatedCluster {
             server.take(memberDisk: self.facts(of: node.name, asking: .zookeeper([.diskEpoch])))
         } else if server.isVoter, node.labels["log_dirs"] != nil || node.labels["metadata_dir"] != nil {
             let question = ProbeRequest.Question.generic(ProbeCall(.kraftLog, [:]))
-            let facts = self.facts(of: node.name, asking: question)
-            server.metadataLog = MetadataLog(ReleasedAnswers.completing(facts, for: question))
+            server.metadataLog = MetadataLog(self.facts(of: node.name, asking: question))
         }
         return server
     }

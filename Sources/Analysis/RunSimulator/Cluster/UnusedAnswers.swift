@@ -44,10 +44,6 @@ extension Scenario.Answer.Question {
         case (.kafka, .kafka): true
         case (.generic(let descriptor, _), .kafka(let asked)):
             asked.contains(.assessment) && [.service, .kafkaStorage, .kraftLog].contains(descriptor)
-        case (.ssh(let words), .kafka(let asked)):
-            asked.contains(.assessment) && words.first == ReleasedAnswers.storageScript
-        case (.ssh(let words), .generic(let call)):
-            ReleasedAnswers.isReplaced(words, by: call)
         case (.generic(let descriptor, let subject), .generic(let call)):
             descriptor == call.descriptor && (call.knownSubject ?? subject) == subject
         default: false

@@ -146,9 +146,6 @@ extension Simulation {
             reports = self.assumingResults(in: reports, of: healthCheck, answering: request)
         }
         reports = self.applyingProbeResults(to: reports, of: healthCheck)
-        for index in reports.indices {
-            reports[index].facts = ReleasedAnswers.completing(reports[index].facts, for: healthCheck.order.question)
-        }
         self.handle(
             healthCheck.isObservation
                 ? .observed(request, reports: reports, at: self.now) : .probed(request, reports: reports, at: self.now)

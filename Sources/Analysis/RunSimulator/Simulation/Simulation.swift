@@ -123,7 +123,6 @@ package struct Simulation {
     var verbs: [StepKey: (verb: String, since: Instant)] = [:]
     /// The decision of a `choose`, kept until its destination step is entered.
     var narration = Narration()
-    var wording = Wording.values
     var choice: (step: StepKey, because: String)?
     private(set) var ending: SimulationResult.Ending?
     private var isRunaway = false
@@ -169,8 +168,7 @@ package struct Simulation {
     /// Simulates one run.
     ///
     /// `given` holds parameter texts by name, which override the scenario's. The client impact is measured only on
-    /// request. Skipping idle monitoring rounds affects only the speed. With `quotesExpressions`, reasons have the
-    /// text of released versions.
+    /// request. Skipping idle monitoring rounds affects only the speed.
     ///
     /// - Returns: The result and any diagnostics. There is no result if the parameters are invalid.
     package static func run(
@@ -179,8 +177,7 @@ package struct Simulation {
         seed: UInt64,
         given: [String: String] = [:],
         countsToll: Bool = false,
-        skipsIdleRounds: Bool = true,
-        quotesExpressions: Bool = false
+        skipsIdleRounds: Bool = true
     ) -> (result: SimulationResult?, diagnostics: [Diagnostic]) {
         let scenario = scenario.fixingAssumptions(for: plan, given: given)
         var (prepared, diagnostics) = self.prepare(plan, in: scenario, seed: seed, given: given)
@@ -189,7 +186,6 @@ package struct Simulation {
         }
         simulation.impact = countsToll ? ClientImpact() : nil
         simulation.skipsIdleRounds = skipsIdleRounds
-        simulation.wording = quotesExpressions ? .expressions : .values
         simulation.walk()
         simulation.settleCluster()
         if scenario.assumesSuccess, simulation.result.isSuccessful {
@@ -416,7 +412,6 @@ package struct Simulation {
         binding.incident = self.scenario.start == .onTrigger ? run.text : nil
         self.machine = RunMachine(
             binding: binding,
-            wording: self.wording,
             hasObligations: self.scenario.guardRails.areApplied
         )
         self.narration = Narration()

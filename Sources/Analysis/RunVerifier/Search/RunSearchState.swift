@@ -73,8 +73,8 @@ struct RunSearchState: Sendable {
         let hasHappened: Bool
     }
 
-    init(_ binding: RunBinding, wording: Wording = .values) {
-        self.machine = RunMachine(proving: binding, isTerse: wording == .expressions)
+    init(_ binding: RunBinding, isTerse: Bool = false) {
+        self.machine = RunMachine(proving: binding, isTerse: isTerse)
         self.memory = PropertyMonitor()
     }
 

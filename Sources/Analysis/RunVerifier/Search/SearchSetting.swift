@@ -96,7 +96,7 @@ final class SearchSetting: Sendable {
 
     /// The run before its first event.
     var firstRunState: RunSearchState {
-        RunSearchState(self.binding, wording: self.view.wording)
+        RunSearchState(self.binding, isTerse: self.view.allowsTerseReasons)
     }
 
     private static func touching(_ nodes: [NodeName], by effects: [EffectClass], _ binding: RunBinding) -> Set<StateID>

@@ -52,7 +52,7 @@ extension TestCase {
             used.formUnion(result.usedEntries)
             walked.formUnion(plan.walked(by: result))
             assumptions += result.assumptions.filter { !assumptions.contains($0) }
-            let judged = self.judge(result, of: plan, seed: seed)
+            let judged = ExpectationChecker(self.expectation, result, at: self.name.span)
             var report = CaseReport(
                 name: self.name,
                 seed: seed,
@@ -76,19 +76,6 @@ extension TestCase {
             first = first ?? report
         }
         return (nil, diagnostics)
-    }
-
-    /// Checks the expectations, which may also quote reasons as released versions worded them.
-    private func judge(_ result: SimulationResult, of plan: Plan, seed: UInt64) -> ExpectationChecker {
-        let judged = ExpectationChecker(self.expectation, result, at: self.name.span)
-        guard !judged.failures.isEmpty,
-            let quoting = Simulation.run(plan, in: self.scenario, seed: seed, quotesExpressions: true).result,
-            quoting.path == result.path, quoting.outcome == result.outcome
-        else {
-            return judged
-        }
-        let second = ExpectationChecker(self.expectation, quoting, at: self.name.span)
-        return second.failures.count < judged.failures.count ? second : judged
     }
 }
 

@@ -141,8 +141,7 @@ package struct Admission: Sendable {
 
     /// Returns the nodes of a command that the run must see back, because an earlier run has left them drained.
     package func inheritedDrains(of act: Action, in records: NodeClaims) -> [NodeName] {
-        let binding = self.holdRules.binding
-        return binding.follows(.keepsDrains) ? records.earlierDrains(changedBy: act, of: binding) : []
+        records.earlierDrains(changedBy: act, of: self.holdRules.binding)
     }
 
     package func checks(for act: Action, records: NodeClaims) -> Checks {
@@ -243,13 +242,6 @@ package struct Admission: Sendable {
             self.changed[target, default: []].append(ticket.act.effectClass)
             records.count(&ticket, changing: target, by: self.holdRules.origin, at: moment)
         }
-    }
-
-    /// Returns the report for a change that has lost its reason in a run of version 0.3.0: a question, or the end of a
-    /// triggered run that has changed nothing.
-    package func deferral(forLapse lapse: String) -> CommandReport {
-        let isObsolete = self.holdRules.isTriggered && !self.hasActed && self.changed.isEmpty
-        return CommandReport(deferredBy: isObsolete ? .obsolete : .changed, reason: lapse)
     }
 
     /// Returns the monitored nodes whose own service the action takes down, and which the run must then see back.

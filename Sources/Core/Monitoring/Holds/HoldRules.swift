@@ -33,7 +33,7 @@ package struct HoldRules: Sendable {
 
     /// Whether it is a job, which waits for the holds of other runs also before its first change.
     package var waitsForRuns: Bool {
-        self.origin == .job && self.binding.follows(.letsJobsMeetPlannedWork)
+        self.origin == .job
     }
 
     /// Returns the holds on the nodes that the run may change, each with one of those nodes.
@@ -52,9 +52,6 @@ package struct HoldRules: Sendable {
 
     /// Returns the hold that keeps a command from being sent, or `nil`.
     func conflict(with act: Action, in records: NodeClaims, at moment: Instant) -> Conflict? {
-        guard self.isTriggered || self.binding.follows(.checksHoldsInManualRuns) else {
-            return nil
-        }
         for node in act.concernedNodes(in: self.binding.inventory) {
             // A run that had the node down before a hold which has lapsed may bring it back once it is resumed.
             let claimedAt = records.claimTime(of: node, by: self.binding)

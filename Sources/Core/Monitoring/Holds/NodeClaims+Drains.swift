@@ -33,7 +33,7 @@ extension NodeClaims {
             }
             acts.removeAll { $0.step == step && $0.target == target }
             self.trafficChanges[binding.run] = acts.isEmpty ? nil : acts
-        case .note(.summary(let summary)) where binding.follows(.keepsDrains):
+        case .note(.summary(let summary)):
             for isIntended in [false, true] {
                 let nodes = summary.leftovers.drained.filter { $0.mayLast == isIntended }
                 self.addDrain(of: nodes.map(\.node), leftBy: binding, isIntended: isIntended, at: moment)
@@ -47,7 +47,7 @@ extension NodeClaims {
     ///
     /// Such a node may fail its monitors only because of that drain, so the run must see it back.
     package func earlierDrains(changedBy act: Action, of binding: RunBinding) -> [NodeName] {
-        (act.traffic.returned + (binding.follows(.keepsDrains) ? act.traffic.drained : [])).filter { node in
+        (act.traffic.returned + act.traffic.drained).filter { node in
             self.drains.contains { $0.nodes.contains(self.name(of: node, in: binding)) }
         }
     }
@@ -98,7 +98,7 @@ extension NodeClaims {
 
     /// Returns each role from which a command takes a node, and of which an earlier run has left another node drained.
     package func weakenedRoles(by act: Action, of binding: RunBinding) -> [WeakenedRole] {
-        guard !self.drains.isEmpty, binding.follows(.keepsDrains), !act.acceptsEarlierDrains else {
+        guard !self.drains.isEmpty, !act.acceptsEarlierDrains else {
             return []
         }
         let takenDown = act.changedNodes(in: binding.inventory).map(\.name) + act.subjects

@@ -453,10 +453,7 @@ extension RunContext {
         }
         let names = unexpectedOnes.map(\.text).joined(separator: ", ")
         let agreed = approved.isEmpty ? "none" : approved.map(\.text).joined(separator: ", ")
-        return self.wording(
-            "this step was approved for \(agreed), but would now affect \(names); it needs a new approval",
-            firstRelease: "people approved this step for \(agreed), and now it would touch \(names); ask again"
-        )
+        return "this step was approved for \(agreed), but would now affect \(names); it needs a new approval"
     }
 }
 

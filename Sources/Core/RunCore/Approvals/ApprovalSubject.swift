@@ -7,8 +7,7 @@ import RunVocabulary
 
 /// The data that an approval covers, captured when its gate opens.
 ///
-/// Replay computes the digest again and compares it with each recorded vote, so a released formula must never change.
-/// To hash something else, add a ``RunBinding/DigestVersion``.
+/// Replay computes the digest again and compares it with each recorded vote, so the formula must not change.
 struct ApprovalSubject {
     /// The digest of the plan, parameters, inventory and requester.
     let binding: String
@@ -19,16 +18,14 @@ struct ApprovalSubject {
     /// The values of `set` steps and of enclosing loops, sorted by name.
     let variables: [(name: String, value: CELValue)]
     let touches: [ApprovalScope.Touch]
-    let isInMainRegion: Bool
-    let canUndo: Bool
     /// The inputs, with the choices that were computed.
     var inputs: [ApprovalInput] = []
 
-    /// Version 2: the digest of canonical JSON that contains no sentence written by the engine.
+    /// Returns the digest of canonical JSON that contains no sentence written by the engine.
     ///
     /// A value that contains such a sentence is hashed as `null`. The run and the step key still determine it, because the key
     /// names one visit of one gate and the journal before that visit cannot change.
-    func structuredDigest(omitting generated: GeneratedText) -> String {
+    func digest(omitting generated: GeneratedText) -> String {
         let values = zip(self.message.cel.interpolations, self.messageValues).map { part, value in
             generated.isRead(by: part.expression) ? JSON.null : Self.json(value)
         }

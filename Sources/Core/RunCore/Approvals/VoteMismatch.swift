@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunActions
 package import RunPlan
 import RunVocabulary
 
@@ -27,67 +26,15 @@ package struct VoteMismatch: Hashable, Sendable {
             return nil
         }
         var machine = RunMachine(binding: binding)
-        var seen = History()
-        var mismatches: [VoteMismatch] = []
+        var digests: Set<String> = []
         for (index, event) in events.enumerated() {
-            if case .voted(let step, let vote, _) = event, !seen.digests.contains(vote.digest) {
-                mismatches.append(VoteMismatch(record: index + 1, step: step, person: vote.person))
+            if case .voted(let step, let vote, _) = event, !digests.contains(vote.digest) {
+                return VoteMismatch(record: index + 1, step: step, person: vote.person)
             }
-            seen.add(event, effects: try? machine.handle(event))
-        }
-        // The first release also journaled votes that it rejected for their digest.
-        return mismatches.first { binding.digestVersion != nil || !seen.provesRejection(at: $0.step) }
-    }
-
-    /// The gates and requests of a replay so far.
-    private struct History {
-        private(set) var digests: Set<String> = []
-        private var gates: [StepKey: String] = [:]
-        /// The gates whose digest a recorded vote quotes.
-        private var confirmed: Set<StepKey> = []
-        private var closed: Set<StepKey> = []
-        private var requests: Set<RequestID> = []
-        private var actions: Set<EffectID> = []
-        private var notices: Set<NoticeID> = []
-        /// False once the journal answers something that the replay did not ask for.
-        private var isConsistent = true
-
-        /// Whether the journal shows that mismatched votes at this gate never counted.
-        ///
-        /// Either another vote confirms the digest that we compute, or the gate closed without them and the rest of the journal agrees.
-        func provesRejection(at step: StepKey) -> Bool {
-            self.confirmed.contains(step) || (self.closed.contains(step) && self.isConsistent)
-        }
-
-        /// The effects are `nil` if the machine rejected the event.
-        mutating func add(_ event: RunEvent, effects: [RunEffect]?) {
-            self.isConsistent = self.isConsistent && effects != nil && self.wasRequested(event)
-            if case .voted(let step, let vote, _) = event, self.gates[step] == vote.digest {
-                self.confirmed.insert(step)
-            }
-            for effect in effects ?? [] {
-                switch effect {
-                case .openGate(let gate):
-                    self.gates[gate.step] = gate.digest
-                    self.digests.insert(gate.digest)
-                case .closeGate(let step): self.closed.insert(step)
-                case .observe(let request, _), .probe(let request, _): self.requests.insert(request)
-                case .act(let action): self.actions.insert(action.effect)
-                case .notify(let notice): self.notices.insert(notice.id)
-                case .inquire, .stop, .note, .finish: break
-                }
+            for case .openGate(let gate) in (try? machine.handle(event)) ?? [] {
+                digests.insert(gate.digest)
             }
         }
-
-        private func wasRequested(_ event: RunEvent) -> Bool {
-            switch event {
-            case .observed(let request, _, _), .probed(let request, _, _): self.requests.contains(request)
-            case .began(let action, _), .ended(let action, _, _): self.actions.contains(action)
-            case .notified(let notice, _, _): notice.isApprovalRequest || self.notices.contains(notice)
-            case .started, .refused, .resumed, .voted, .clockReached, .cancelRequested, .settled, .undoRequested,
-                .pauseRequested, .continued, .triggerCleared, .forecasted:
-                true
-            }
-        }
+        return nil
     }
 }

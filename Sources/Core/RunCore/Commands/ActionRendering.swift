@@ -35,7 +35,7 @@ package enum ActionRendering {
     static func render(_ action: RequestAction, _ context: RunContext) -> ActionRendering {
         guard let url = context.outgoingText(of: action.url, as: .url) else {
             let cause = context.problem(with: action.url, [:], as: .url).map { ": \($0)" } ?? ""
-            return .refused(context.undetermined("the address") + context.wording(cause, firstRelease: ""))
+            return .refused(context.undetermined("the address") + cause)
         }
         var headers: [Action.Variable] = []
         for header in action.headers {
@@ -251,12 +251,8 @@ extension Action {
     }
 
     /// Describes a status that means failure.
-    func words(for status: Int, _ report: CommandReport, _ context: RunContext) -> String {
-        let report = context.binding.follows(.quotesPlainOutput) ? report.withPlainOutput : report
-        let released =
-            context.binding.follows(.quotesCauseOfFailure) ? report.causeLine : report.outputLines.last?.prefix(200)
-        let line = context.binding.follows(.quotesFirstError) ? report.errorLine : released
-        let quote = line.map { ": \($0)" } ?? ""
+    func words(for status: Int, _ report: CommandReport) -> String {
+        let quote = report.withPlainOutput.errorLine.map { ": \($0)" } ?? ""
         return switch self.command {
         case .arguments, .script: "exit status \(status)\(quote)"
         case .request: status == 0 ? "no answer\(quote)" : "answered \(status)\(quote)"

@@ -9,7 +9,8 @@ import RunVocabulary
 struct ComputedKeyProblem: Error {
     /// The reason for the author, which quotes the expression.
     let reason: String
-    private let plainReason: String
+    /// The reason in a run.
+    let plainReason: String
 
     fileprivate init(_ key: String, _ expression: Expression, _ value: CELValue, needed: String) {
         let found = value.uncertainty.map { "unknown: \($0)" } ?? "\(value.text.prefix(60)), but must be \(needed)"
@@ -17,9 +18,6 @@ struct ComputedKeyProblem: Error {
         self.plainReason = "'\(key)' is \(found)"
     }
 
-    func reason(in context: RunContext) -> String {
-        context.hidesIDs ? self.plainReason : self.reason
-    }
 }
 
 extension TargetCount {

@@ -26,9 +26,7 @@ extension RunContext {
 
     /// Fails a job's step whose targets were all stopped on purpose, because the job would succeed without doing its work.
     func failure(ofLeavingOutAll nodes: [NodeName]) -> StepCompletion? {
-        guard self.binding.isJob == true, self.plan.skipsHeld != true,
-            self.binding.follows(.letsJobsMeetPlannedWork)
-        else {
+        guard self.binding.isJob == true, self.plan.skipsHeld != true else {
             return nil
         }
         return StepCompletion(.failed, reason: "all of its targets were stopped on purpose: \(nodes.abbreviatedList)")

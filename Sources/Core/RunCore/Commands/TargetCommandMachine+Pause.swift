@@ -25,15 +25,11 @@ extension TargetCommandMachine {
         guard context.binding.isStepwise == true, !context.wasCancelled, self.released != act.digest else {
             return false
         }
-        let command = context.hidesIDs ? act.description(at: step.planned.state.words) : act.description
-        self.ask(Pause(.step, reason: "the next command is \(command)"), about: act, step, &context)
-        return true
-    }
-
-    mutating func ask(_ question: Pause, about act: Action, _ step: StepMachine, _ context: inout RunContext) {
+        let command = act.description(at: step.planned.state.words)
         self.released = nil
-        context.add(question)
+        context.add(Pause(.step, reason: "the next command is \(command)"))
         self.move(to: .paused(asking: act.digest), step, &context)
+        return true
     }
 
     /// Describes the step that a pause holds back, and a wipe of its runbook, for an operator who may let it go on.
@@ -85,10 +81,9 @@ extension TargetCommandMachine {
             return self.check(step, &context)
         }
         switch context.endedPause?.value.answer {
-        case .skip: self.adoptEarlierWork(step, &context)
+        case .skip: self.check(step, &context)
         case .resume:
             self.released = digest
-            context.work?.value.supersede(step.key, on: self.target)
             self.check(step, &context)
         case .unfreeze, .release, .limit, .lock, .trigger, .accept, nil:
             self.attempt == 0 ? self.begin(step, &context) : self.check(step, &context)
@@ -115,7 +110,7 @@ extension Action {
         let setting = [self.setting.become?.user, self.setting.directory, self.setting.input?.value]
         let parts = setting.map { JSON.string($0 ?? "") } + [texts(self.setting.environment), .array(command)]
         let site = self.setting.toolSite.map { [JSON.string($0.summary)] } ?? []
-        // A script without arguments and neighbours keeps the digest that it had in version 0.3.0.
+        // A script without arguments and neighbours adds nothing, because retries compare with stored digests.
         let lists = self.setting.scriptFile.map { [$0.arguments, $0.neighbourTexts] } ?? []
         let file: [JSON] = lists.allSatisfy(\.isEmpty) ? [] : lists.map { .array($0.map(JSON.string)) }
         return ContentDigest(ofCanonical: .array(parts + site + file)).description

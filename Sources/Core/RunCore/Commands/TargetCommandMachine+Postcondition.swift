@@ -23,7 +23,7 @@ extension TargetCommandMachine {
             return
         }
         var proof = PendingVerification(act: act, until: context.now + act.value.checkTime, doubt: doubt)
-        if let doubt, act.value.effectClass == .restarts, context.binding.follows(.needsEvidenceOfRestart) {
+        if let doubt, act.value.effectClass == .restarts {
             guard !self.restartsPod(step, context) else {
                 // Only a new uid shows that a pod was replaced, and the runner has seen none.
                 self.undecided(act, doubt, step, &context)
@@ -60,9 +60,7 @@ extension TargetCommandMachine {
             )
         else {
             var proof = proof
-            if context.binding.follows(.explainsRefusedProbes) {
-                proof.last = context.refusal(of: verify.probe, on: targets)
-            }
+            proof.last = context.refusal(of: verify.probe, on: targets)
             self.giveUp(proof, step, &context)
             return
         }
@@ -95,9 +93,7 @@ extension TargetCommandMachine {
         let isLastProbe = context.now + verify.every >= proof.until
         switch context.verdict(on: verify.expect, with: names) {
         case .holds where proof.needsFailure:
-            proof.last =
-                (context.wording == .values ? "its verification" : "'\(verify.expect.text)'")
-                + " holds, but it may also have held before the restart"
+            proof.last = "its verification holds, but it may also have held before the restart"
             proof.isKnown = false
             guard proof.doubt?.mayStillRun == true else {
                 self.giveUp(proof, step, &context)
@@ -108,9 +104,7 @@ extension TargetCommandMachine {
             self.finish(.succeeded, reason: proof.doubt.map { "\($0.reason); verified" }, step, &context)
             return
         case .fails:
-            proof.last =
-                isLastProbe || context.wording == .values
-                ? context.explanation(ofFalse: verify.expect, with: names) : "'\(verify.expect.text)' does not hold"
+            proof.last = context.explanation(ofFalse: verify.expect, with: names)
             proof.isKnown = true
             proof.needsFailure = false
         case .unknown(let why):
@@ -147,10 +141,7 @@ extension TargetCommandMachine {
                 let why =
                     step.planned.state.retry == nil
                     ? ""
-                    : context.wording(
-                        "; a completed command is not retried without 'repeat: safe'",
-                        firstRelease: "; what was done is not sent again without 'repeat: safe'"
-                    )
+                    : "; a completed command is not retried without 'repeat: safe'"
                 self.finish(.timedOut, reason: reason + why, step, &context)
             }
             return

@@ -10,7 +10,7 @@ import RunVocabulary
 extension TargetCommandMachine {
     /// Returns this target's result as expressions see it.
     func result(_ step: StepMachine, _ context: RunContext) -> CELValue {
-        let name = context.binding.follows(.treatsCutOutputAsUnknown) ? step.planned.name : nil
+        let name = step.planned.name
         guard !step.planned.isRequest else {
             return step.planned.addingOutputs(to: self.answer(of: name))
         }
@@ -26,8 +26,8 @@ extension TargetCommandMachine {
         )
     }
 
-    /// Returns the response to a request as expressions see it; without a step, a cut body is known.
-    private func answer(of step: String?) -> CELValue {
+    /// Returns the response to a request as expressions see it.
+    private func answer(of step: String) -> CELValue {
         let isAnswered: Bool
         var status = CELValue.unknown(CELUnknown("it was not answered"))
         if case .exited(let number) = self.report?.value.ending, number > 0 {
@@ -44,7 +44,7 @@ extension TargetCommandMachine {
             json = CELValue(parsed)
         }
         var text = CELValue.string(body)
-        if let step, let reason = self.report?.value.incompleteness(ofErrors: false, "the response of '\(step)'") {
+        if let reason = self.report?.value.incompleteness(ofErrors: false, "the response of '\(step)'") {
             text = .unknown(CELUnknown(reason))
             json = isAnswered ? text : json
         }

@@ -12,9 +12,6 @@ extension TargetCommandMachine {
 
     /// Skips the command, checks whether it may be skipped, asks, or goes on to send it.
     mutating func retry(given evidence: RetryDecision.Evidence?, _ step: StepMachine, _ context: inout RunContext) {
-        guard context.progress != nil else {
-            return self.retryUnderSecondRules(given: evidence, step, &context)
-        }
         guard case .action(let act) = self.nextAction(step, context) else {
             // The facts that `require` reads may complete it, and `act` then returns here.
             return self.check(step, &context)
@@ -71,13 +68,13 @@ extension TargetCommandMachine {
         )
     }
 
-    mutating func observeStop(of nodes: [NodeName], _ step: StepMachine, _ context: inout RunContext) {
+    private mutating func observeStop(of nodes: [NodeName], _ step: StepMachine, _ context: inout RunContext) {
         let request = context.nextRequest()
         self.move(to: .confirmingStop(request), step, &context)
         context.ask(for: .observe(request, nodes: nodes))
     }
 
-    mutating func recheck(_ act: Action, isRepeated: Bool, _ step: StepMachine, _ context: inout RunContext) {
+    private mutating func recheck(_ act: Action, isRepeated: Bool, _ step: StepMachine, _ context: inout RunContext) {
         let time = isRepeated ? min(act.timeout, Self.recheckTime) : .zero
         var proof = PendingVerification(act: CopyOnWriteBox(act), until: context.now + time, doubt: nil)
         proof.isOfEarlierRun = true

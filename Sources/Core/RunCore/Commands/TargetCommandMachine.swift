@@ -208,10 +208,10 @@ struct TargetCommandMachine: Hashable, Sendable {
     }
 
     mutating func begin(_ step: StepMachine, _ context: inout RunContext) {
-        guard context.work != nil else {
+        guard context.progress != nil else {
             return self.check(step, &context)
         }
-        self.isUndecidedRetry = context.progress != nil
+        self.isUndecidedRetry = true
         self.retry(given: nil, step, &context)
     }
 
@@ -443,14 +443,14 @@ struct TargetCommandMachine: Hashable, Sendable {
             self.wasDone = true
             self.proveOrFinish(held, doubt: nil, step, &context)
         case .exited(let status) where act.isLeftInDoubt(by: status):
-            let doubt = Doubt(reason: act.words(for: status, report, context), mayStillRun: true)
+            let doubt = Doubt(reason: act.words(for: status, report), mayStillRun: true)
             self.doubt(held, doubt, step, &context)
-        case .exited(let status): self.fail(.failed, reason: act.words(for: status, report, context), step, &context)
+        case .exited(let status): self.fail(.failed, reason: act.words(for: status, report), step, &context)
         case .signalled(let name): self.fail(.failed, reason: "ended by signal \(name)", step, &context)
         case .timedOut:
             let key = act.checkTime == act.timeout ? "timeout" : "deadline"
-            let advice = context.binding.follows(.namesTimeoutKey) ? " (a longer '\(key)' gives it more time)" : ""
-            self.fail(.timedOut, reason: "not done within \(act.timeout); it was stopped\(advice)", step, &context)
+            let advice = "a longer '\(key)' gives it more time"
+            self.fail(.timedOut, reason: "not done within \(act.timeout); it was stopped (\(advice))", step, &context)
         case .stopped: self.finish(.cancelled, reason: "stopped", step, &context)
         case .notSent(let reason) where report.isDeferred && !self.isStopping:
             self.unsent += 1
@@ -529,8 +529,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         if act.value.effectClass.isMutating {
             context.invalidateFacts()
         }
-        let claim = context.wording("confirmed that the command", firstRelease: "says that it")
-        let said = "\(settlement.by) \(claim) \(settlement.happened ? "happened" : "did not happen")"
+        let said = "\(settlement.by) confirmed that the command \(settlement.happened ? "happened" : "did not happen")"
         let reason = "\(said): \(settlement.because)"
         if settlement.happened {
             self.finish(.succeeded, reason: reason, step, &context)

@@ -24,7 +24,7 @@ enum Targeting {
         }
         // One target, such as the first node of a filter, is compiled as a list of one.
         var uncertainty = value.uncertainty
-        if case .list(let elements) = value, context.binding.follows(.explainsUnknownTargets) {
+        if case .list(let elements) = value {
             uncertainty = elements.lazy.compactMap(\.uncertainty).first
         }
         guard case .list(let elements) = value, uncertainty == nil else {
@@ -42,14 +42,9 @@ enum Targeting {
         }
         guard !nodes.isEmpty else {
             let list = targets.nodes.cel.oneLine.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
-            let advice =
-                context.binding.follows(.advisesOnEmptyTargets)
-                ? "; to run the step only where needed, add when: \"size(\(list)) > 0\"" : ""
+            let advice = "; to run the step only where needed, add when: \"size(\(list)) > 0\""
             return .refused(
-                context.wording(
-                    "the list of targets\(context.mention(of: targets.nodes)) is empty\(advice)",
-                    firstRelease: "the targets '\(targets.nodes.text)' are none"
-                )
+                "the list of targets\(context.mention(of: targets.nodes)) is empty\(advice)"
             )
         }
         if let expected = targets.expected, !expected.contains(nodes.count) {
@@ -109,7 +104,7 @@ extension RunContext {
         var cause: String?
         let names: [NamedValues] =
             targets.isEmpty ? [[:]] : targets.map { ["target": NodeValue.value(of: $0, in: self)] }
-        for extra in names where cause == nil && self.binding.follows(.explainsRefusedProbes) {
+        for extra in names where cause == nil {
             _ = probe.question { template, role in
                 cause = cause ?? self.problem(with: template, extra, as: role)
                 return ""

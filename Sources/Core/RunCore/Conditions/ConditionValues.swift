@@ -8,7 +8,7 @@ import RunVocabulary
 /// Describes the values that decide a condition, as in `2 of 3 members serving` or `zk1: mode = follower`.
 ///
 /// It descends from the root to the operands that determine the result. Each statement is a fact, so it needs no change
-/// under a negation. Its ``ValuePhrases`` give it its wording.
+/// under a negation. ``ValuePairs`` gives it its wording.
 struct ConditionValues {
     private struct Statement: Hashable {
         /// The node or element that it is about.
@@ -27,7 +27,6 @@ struct ConditionValues {
     static let states: Set<String> = ["serving", "open", "trusted"]
 
     private let condition: CELExpression
-    private let phrases: any ValuePhrases
     /// Whether the condition should have been true, so that the expected values are of interest.
     private let isFailure: Bool
 
@@ -38,14 +37,13 @@ struct ConditionValues {
         of condition: CELExpression,
         _ variables: [String: CELValue],
         isRequired: Bool,
-        about subject: String? = nil,
-        phrases: any ValuePhrases = ValuePairs()
+        about subject: String? = nil
     ) -> String? {
         var inspector = CELInspector(condition, CELActivation(variables), hostFunctions: HostFunctions.table)
         guard case .bool(let result)? = inspector.value(of: condition.root) else {
             return nil
         }
-        let values = ConditionValues(condition: condition, phrases: phrases, isFailure: isRequired && !result)
+        let values = ConditionValues(condition: condition, isFailure: isRequired && !result)
         let statements = values.explain(condition.root, result, &inspector).map {
             Statement(subject: $0.subject == subject ? nil : $0.subject, text: $0.text)
         }
@@ -85,7 +83,7 @@ struct ConditionValues {
         case .binary(let operation, let left, let right):
             return self.compare(left, operation, right, result, &inspector)
         case .has(let selection):
-            return [Statement(text: self.phrases.presence(of: selection.field, result))]
+            return [Statement(text: ValuePairs.presence(of: selection.field, result))]
         default: return self.values(in: node, &inspector)
         }
     }
@@ -136,10 +134,10 @@ struct ConditionValues {
             }
         }
         var statements = self.values(in: left, &inspector)
-        let isSimple = self.phrases.name(of: left) != nil || left.sized != nil
+        let isSimple = ValuePairs.name(of: left) != nil || left.sized != nil
         if self.isFailure, isSimple, statements.count == 1, !right.reads(Self.outputFields),
             let required = result ? operation.negated : operation, let expected = inspector.value(of: right),
-            let expectation = self.phrases.expectation(required, expected, isConstant: right.isConstant)
+            let expectation = ValuePairs.expectation(required, expected, isConstant: right.isConstant)
         {
             // `x = 0, expected != 0` would add nothing.
             let isPlain = required == .notEqual
@@ -163,14 +161,14 @@ struct ConditionValues {
             }
             return self.values(in: macro.target, &inspector)
         }
-        if let operand = node.sized, let name = self.phrases.name(of: operand), let size = inspector.value(of: node) {
-            return [Statement(text: self.phrases.size(of: name, size))]
+        if let operand = node.sized, let name = ValuePairs.name(of: operand), let size = inspector.value(of: node) {
+            return [Statement(text: ValuePairs.size(of: name, size))]
         }
         if case .bind(let binding) = node.kind {
             inspector.enter(binding)
             return self.values(in: binding.body, &inspector)
         }
-        guard let name = self.phrases.name(of: node), let value = inspector.value(of: node) else {
+        guard let name = ValuePairs.name(of: node), let value = inspector.value(of: node) else {
             return node.children.flatMap { self.values(in: $0, &inspector) }
         }
         if value.isText, node.reads(Self.outputFields), !self.isFailure {
@@ -181,27 +179,27 @@ struct ConditionValues {
             subject = owner.displayName
         }
         guard case .bool(let holds) = value, Self.states.contains(name) || name == "answered" else {
-            return [Statement(subject: subject, text: self.phrases.statement(name, value, at: node))]
+            return [Statement(subject: subject, text: ValuePairs.statement(name, value))]
         }
         return [Statement(subject: subject, text: holds ? name : name == "answered" ? "no answer" : "not \(name)")]
     }
 
     private func emptiness(of macro: CELMacro, isAboutVoters: Bool) -> String {
-        self.phrases.emptiness(of: self.phrases.name(of: macro.target), isAboutVoters: isAboutVoters)
+        ValuePairs.emptiness(of: ValuePairs.name(of: macro.target), isAboutVoters: isAboutVoters)
     }
 
-    /// Returns a short text of a value; `list` completes the joined elements of a list.
-    static func shown(_ value: CELValue, emptyText: String, list: (String) -> String) -> String {
+    /// Returns a short text of a value.
+    static func shown(_ value: CELValue) -> String {
         switch value {
         case .string(let whole):
             let text = String(whole.prefix(1_000)).maskingCredentials.cut(to: self.valueLength)
             let isWord = text.allSatisfy { $0.isLetter || $0.isNumber || "_-.".contains($0) }
-            return text.isEmpty ? emptyText : isWord ? text : CELValue.string(text).cel
+            return text.isEmpty ? "\"\"" : isWord ? text : CELValue.string(text).cel
         case .list(let elements):
-            return list(self.names(elements.map { self.shown($0, emptyText: emptyText, list: list) }))
+            return "[\(self.names(elements.map(self.shown)))]"
         case .record: return value.displayName
         case .unknown: return "unknown"
-        case .optional(let inner): return inner.map { self.shown($0, emptyText: emptyText, list: list) } ?? "missing"
+        case .optional(let inner): return inner.map(self.shown) ?? "missing"
         default: return value.text.cut(to: self.valueLength)
         }
     }
@@ -230,7 +228,7 @@ struct ConditionValues {
         guard !tally.isEmpty else {
             return self.emptiness(of: macro, isAboutVoters: voterTest != nil)
         }
-        let words = self.phrases.test(clauses, of: macro, in: self.condition, isPlural: tally.count > 1)
+        let words = ValuePairs.test(clauses, of: macro, in: self.condition)
         return Self.count(tally, words, noun: noun, remark: remark)
     }
 

@@ -4,18 +4,12 @@
 import CELExpressions
 import RunPlan
 
-/// Selects the wording of reasons that an approval message can show through `run.reason` or `problem`.
-///
-/// The first release hashed the text of approval messages, so its runs must keep their wording.
+/// Words the reasons for values that are unknown.
 extension RunContext {
-    /// Returns `current`, or `firstRelease` for a run that the first release started.
-    func wording(_ current: String, firstRelease: String) -> String {
-        self.binding.digestVersion == nil ? firstRelease : current
-    }
 
     /// Says that a value is unknown.
     func undetermined(_ subject: String) -> String {
-        "\(subject) \(self.wording("could not be determined", firstRelease: "cannot be told"))"
+        "\(subject) could not be determined"
     }
 
     /// Says that a text could not be rendered, and names its first unknown value with the reason.
@@ -23,6 +17,6 @@ extension RunContext {
         let causes = templates.flatMap(\.cel.interpolations).lazy.compactMap { part in
             self.uncertainty(of: self.evaluate(part.expression, with: extra)).map { ": \($0)" }
         }
-        return self.undetermined(subject) + self.wording(causes.first ?? "", firstRelease: "")
+        return self.undetermined(subject) + (causes.first ?? "")
     }
 }

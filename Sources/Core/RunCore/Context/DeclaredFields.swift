@@ -12,12 +12,8 @@ enum DeclaredFields {
     static let approvedBy = "approved_by"
 
     /// Returns the fields of a step; `completion` is `nil` if the step was not reached.
-    static func fields(
-        of state: PlanState,
-        after completion: StepCompletion?,
-        in binding: RunBinding
-    ) -> [CELRecord.Field] {
-        var name: String { state.name(in: binding) }
+    static func fields(of state: PlanState, after completion: StepCompletion?) -> [CELRecord.Field] {
+        var name: String { state.words }
         if state.outputs != nil {
             return [.init(self.outputs, self.outputs(of: state, named: name, completion))]
         }
@@ -28,8 +24,7 @@ enum DeclaredFields {
         if case .confirm(let action) = state.action, action.inputs != nil {
             return [self.inputs(of: completion, else: "'\(name)' was not confirmed")]
         }
-        // The digests of the first release cover the text of whole records, so its runs get no new field.
-        guard case .approve(let action) = state.action, binding.digestVersion != nil else {
+        guard case .approve(let action) = state.action else {
             return []
         }
         let approval = completion?.approval?.value

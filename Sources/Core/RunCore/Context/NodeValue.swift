@@ -349,8 +349,8 @@ struct CommandResult {
     let report: CopyOnWriteBox<CommandReport>?
     let attempts: Int
     let problem: String?
-    /// The step, for the reason that a text is incomplete; `nil` in a run that uses such a text as if it were whole.
-    let step: String?
+    /// The step, for the reason that a text is incomplete.
+    let step: String
 
     private var isAssumed: Bool {
         self.report?.value.isAssumed ?? false
@@ -369,9 +369,8 @@ struct CommandResult {
         if let source = self.report?.value.opaqueSource {
             return source.fact(field.rawValue)
         }
-        let reason = self.step.flatMap { step in
-            self.report?.value.incompleteness(ofErrors: field == .standardError, "the \(field.rawValue) of '\(step)'")
-        }
+        let subject = "the \(field.rawValue) of '\(self.step)'"
+        let reason = self.report?.value.incompleteness(ofErrors: field == .standardError, subject)
         return reason.map { .unknown($0) } ?? .string(self.keptText(of: field.rawValue) ?? "")
     }
 

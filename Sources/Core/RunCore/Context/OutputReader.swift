@@ -16,18 +16,10 @@ struct OutputReader {
     private let step: String
     private let text: CELValue
     private let document: JSON?
-    private let unquotes: Bool
 
-    init(_ result: CELRecord, of step: String, unquotes: Bool) {
-        (self.step, self.unquotes) = (step, unquotes)
-        // Under the first rules a cut stream is known, and either stream makes the outputs unknown.
-        if case .command(let command)? = (result.source as? ResultFields)?.said, command.step == nil,
-            command.report?.value.isOutputCut == true
-        {
-            self.text = .unknown(CELUnknown("the output of '\(step)' is too long to be kept whole"))
-        } else {
-            self.text = result["stdout"] ?? result["body"] ?? .unknown(CELUnknown("'\(step)' has no output"))
-        }
+    init(_ result: CELRecord, of step: String) {
+        self.step = step
+        self.text = result["stdout"] ?? result["body"] ?? .unknown(CELUnknown("'\(step)' has no output"))
         self.document = if case .string(let text) = self.text { try? JSON(parsing: text) } else { nil }
     }
 
@@ -41,7 +33,7 @@ struct OutputReader {
         }
         let found =
             self.document.map { Self.text(at: output.source, in: $0) }
-            ?? Self.line(output.source, in: text).map { self.unquotes ? Self.unquoted($0) : $0 }
+            ?? Self.line(output.source, in: text).map(Self.unquoted)
         guard let found else {
             let place =
                 self.document == nil ? "is not JSON and has no line '\(output.source)=…'" : "has no '\(output.source)'"
@@ -102,11 +94,11 @@ struct OutputReader {
 
 extension CELValue {
     /// Adds declared outputs to one target's result.
-    func adding(_ outputs: [StepOutput]?, of step: String, unquotes: Bool = true) -> CELValue {
+    func adding(_ outputs: [StepOutput]?, of step: String) -> CELValue {
         guard let outputs, case .record(let record) = self else {
             return self
         }
-        let value = OutputReader(record, of: step, unquotes: unquotes).record(of: outputs)
+        let value = OutputReader(record, of: step).record(of: outputs)
         if let source = record.source as? ResponseFields {
             return .record(CELRecord(record.typeName, source: source.adding(.init(DeclaredFields.outputs, value))))
         }
@@ -119,7 +111,7 @@ extension CELValue {
 
 extension PlannedStep {
     func addingOutputs(to result: CELValue) -> CELValue {
-        result.adding(self.state.outputs, of: self.name, unquotes: self.unquotesOutputs)
+        result.adding(self.state.outputs, of: self.name)
     }
 
     func addingOutputs(to results: [CELValue]) -> [CELValue] {

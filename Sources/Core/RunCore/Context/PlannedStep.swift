@@ -28,10 +28,7 @@ final class PlannedStep: Hashable, Sendable {
     let choices: [String]
     /// Whether its record has ``DeclaredFields``.
     let hasDeclaredFields: Bool
-    let unquotesOutputs: Bool
     private let guess: EffectGuess?
-    /// In a plan of version 0.3.0, the units from which a takedown is inferred, and the effect where they serve no role.
-    private let otherUnits: (names: [String], effect: EffectClass)?
     private let lazyReach = AtomicLazyReference<Reach>()
 
     private final class Reach: Sendable {
@@ -43,7 +40,7 @@ final class PlannedStep: Hashable, Sendable {
     }
 
     init(_ state: PlanState, _ id: StateID, in binding: RunBinding) {
-        self.name = state.name(in: binding)
+        self.name = state.words
         self.id = id
         self.state = state
         self.verb = state.action.verb
@@ -53,13 +50,7 @@ final class PlannedStep: Hashable, Sendable {
         self.containsChange = binding.plan.holds(in: state) { $0.action.effect?.isMutating ?? false }
         self.readsAtEntry = state.preparedExpressions.filter { !$0.reads.isEmpty }
         if case .run(let action) = state.action { self.batch = action.batch } else { self.batch = .oneByOne }
-        self.unquotesOutputs = binding.follows(.unquotesOutputs)
         self.guess = state.action.guess
-        if case .run(let action) = state.action, let units = action.knownUnits {
-            self.otherUnits = (units, action.effect)
-        } else {
-            self.otherUnits = nil
-        }
         self.hasDeclaredFields = state.action.gate != nil || state.outputs != nil || state.action.callOutputs != nil
         if case .choose(let action) = state.action {
             self.choices = action.branches.map(\.reason)
@@ -90,12 +81,7 @@ final class PlannedStep: Hashable, Sendable {
         if let guess = self.guess {
             return guess.effect(on: target.flatMap { context.inventory[$0] }, in: context.inventory)
         }
-        guard let other = self.otherUnits, let node = target.flatMap({ context.inventory[$0] }),
-            context.inventory.areOtherUnits(other.names, on: node)
-        else {
-            return self.acting?.effect
-        }
-        return other.effect
+        return self.acting?.effect
     }
 
     /// The service that its command controls, if it names one.
@@ -145,7 +131,7 @@ final class SharedBinding: Hashable, Sendable {
         self.hasNodeOutputs = self.steps.joined().contains { step in
             step.state.action.callOutputs?.declared.contains { $0.kind == .node || $0.kind == .nodes } ?? false
         }
-        let undos = binding.plan.regions.filter { $0.role == .undo && binding.follows(.showsLaterStepsToUndos) }
+        let undos = binding.plan.regions.filter { $0.role == .undo }
         let paths = undos.flatMap(\.states).flatMap { $0.decidingExpressions.map(\.cel) + $0.commandExpressions }
             .flatMap(\.referencedPaths).map(\.path)
         self.stepsReadByUndos = Set(paths.filter { $0.count > 1 && $0[0] == "steps" }.map { StepName($0[1]) })

@@ -40,7 +40,7 @@ extension PlannedStep {
         var completion = StepCompletion(.succeeded)
         let results = self.state.action.probe?.results(from: reports, for: order.targets, context) ?? []
         completion.results = self.addingOutputs(to: results)
-        let declared = DeclaredFields.fields(of: self.state, after: completion, in: context.binding)
+        let declared = DeclaredFields.fields(of: self.state, after: completion)
         return StepRecord(of: self.state.step, shownAs: self.name, completion, isSingle: false, declared: declared)
     }
 }
@@ -76,7 +76,7 @@ extension CELNode {
 extension RunMachine {
     /// Returns the step and its last answer if a request repeats the probe of a guard.
     package func repeatedProbe(in request: RequestID) -> (step: StepName, reports: [ProbeReport])? {
-        guard let rounds = (self.knowledge.obligations?.value.rules as? Obligations)?.rounds, rounds.request == request,
+        guard let rounds = self.knowledge.obligations?.value.rounds, rounds.request == request,
             let reading = rounds.premise?.probes.first?.reading
         else {
             return nil

@@ -36,12 +36,11 @@ extension RunContext {
         case "settings":
             return .record(CELRecord("settings", fields: self.settings.map { .init($0.name, $0.value.value) }))
         case "run":
-            let later = [
-                "trigger_resolved", "now", "requested_by", "unattended", "unattended_repairs", "left_out",
-                "start_approved",
+            let names = [
+                "id", "elapsed", "step", "reason", "trigger_resolved", "now", "requested_by", "unattended",
+                "unattended_repairs", "left_out", "start_approved",
             ]
-            let added = self.binding.follows(.exposesAllRunFields) ? later : []
-            let fields = (["id", "elapsed", "step", "reason"] + added).compactMap { name in
+            let fields = names.compactMap { name in
                 self.value(ofRun: name).map { CELRecord.Field(name, $0) }
             }
             return .record(CELRecord("run", fields: fields))

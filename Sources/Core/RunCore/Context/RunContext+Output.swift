@@ -10,9 +10,6 @@ extension RunContext {
     ///
     /// An output that is passed to a function keeps its newline, because the author may be handling it there.
     func trimmingOutputs(in value: CELValue, of expression: CELExpression, with extra: NamedValues) -> CELValue {
-        guard self.binding.follows(.trimsOutputInArguments) else {
-            return value
-        }
         func trimmed(_ node: CELNode) -> CELValue {
             let part = expression.part(node)
             return self.trimmingOutputs(in: self.evaluate(part, with: extra), of: part, with: extra)

@@ -66,9 +66,6 @@ extension RunContext {
 
     /// Returns the reason that a value cannot be sent: it or an element is unknown, or masking has changed it.
     func uncertainty(of value: CELValue) -> CELUnknown? {
-        guard self.binding.follows(.refusesDamagedValues) else {
-            return value.uncertainty
-        }
         let advice = "pass the text in a file on the host, or send it on purpose with replace('<secret>', '…')"
         return value.innerUncertainty
             ?? (value.isMasked ? CELUnknown("a secret in the text was masked; \(advice)") : nil)
@@ -77,7 +74,6 @@ extension RunContext {
     private func render(_ template: Template, _ extra: NamedValues, as role: TextRole) throws(RenderingError) -> String
     {
         let isArgument = role == .argument
-        let role = self.binding.follows(.escapesValuesInURLs) || role == .address ? role : .plain
         if self.guesser != nil, role == .url, self.hasOpaqueAddress(template, extra) {
             return "http://not-simulated.invalid/"
         }

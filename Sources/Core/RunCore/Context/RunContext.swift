@@ -11,10 +11,9 @@ import RunVocabulary
 /// A step machine reads and requests only through the context, and never accesses another machine.
 struct RunContext: Hashable, Sendable {
     let pinned: SharedBinding
-    let wording: Wording
     /// Whether reasons are as short as possible, because no one reads them.
-    var isTerse = false
-    /// The names of the iterations that have begun, by the prefix of their keys; empty if the run quotes expressions.
+    let isTerse: Bool
+    /// The names of the iterations that have begun, by the prefix of their keys; empty if the run is terse.
     var iterationNames: [String: StepLabel.Iteration] = [:]
     /// The moment of the event being handled.
     var now = Instant(milliseconds: 0)
@@ -51,10 +50,8 @@ struct RunContext: Hashable, Sendable {
     private var changeLog = CopyOnWriteBox(ChangeLog())
     /// Whether the work on each node is recorded; it is not in the proof of a runbook that never rolls back.
     var logsChanges = true
-    /// `nil` in a proof, a dry run and a run from before version 0.3.0, which take a start for the node's return.
-    var obligations: CopyOnWriteBox<AnyObligationRules>?
-    /// `nil` unless version 0.3.0 started the run.
-    var thirdRulesState: CopyOnWriteBox<ThirdRules.State>?
+    /// `nil` in a proof and a dry run, which take a start for the node's return.
+    var obligations: CopyOnWriteBox<Obligations>?
     /// Whether a change may have reached its target.
     var hasChanged = false
     /// The changes that follow from each step that has begun, until its first one is sent.
@@ -102,9 +99,9 @@ struct RunContext: Hashable, Sendable {
     /// Computed when the first gate opens, because most runs have none.
     private var bindingDigest: String?
 
-    init(binding: RunBinding, digest: String? = nil, wording: Wording = .values) {
+    init(binding: RunBinding, digest: String? = nil, isTerse: Bool = false) {
         self.pinned = SharedBinding(binding)
-        self.wording = binding.follows(.showsValuesInReasons) && binding.digestVersion != nil ? wording : .expressions
+        self.isTerse = isTerse
         self.bindingDigest = digest
         self.work = binding.retry == nil ? nil : CopyOnWriteBox(WorkLog(of: binding))
     }
@@ -211,8 +208,7 @@ struct RunContext: Hashable, Sendable {
         message: Template,
         _ touches: [ApprovalScope.Touch],
         of reach: ApprovalScope,
-        inputs: [ApprovalInput],
-        isInMainRegion: Bool
+        inputs: [ApprovalInput]
     ) -> String {
         let binding = self.bindingDigest ?? self.binding.digest
         self.bindingDigest = binding
@@ -227,14 +223,9 @@ struct RunContext: Hashable, Sendable {
             messageValues: message.cel.interpolations.map { self.evaluate($0.expression) },
             variables: variables.sorted { $0.key < $1.key }.map { (name: $0.key, value: $0.value) },
             touches: touches,
-            isInMainRegion: isInMainRegion,
-            canUndo: reach.canUndo,
             inputs: inputs
         )
-        switch self.binding.digestVersion {
-        case nil: return subject.firstReleaseDigest
-        case .structured: return subject.structuredDigest(omitting: reach.generatedText)
-        }
+        return subject.digest(omitting: reach.generatedText)
     }
 
     // MARK: Facts

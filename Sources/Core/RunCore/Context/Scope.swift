@@ -235,9 +235,9 @@ final class StepRecord: Hashable, Sendable {
         var shownName: String?
         for region in binding.plan.regions {
             for state in region.states where state.step.text == name {
-                shownName = shownName ?? state.name(in: binding)
+                shownName = shownName ?? state.words
                 // A called runbook may have a step of the same name.
-                declared += DeclaredFields.fields(of: state, after: nil, in: binding).filter { field in
+                declared += DeclaredFields.fields(of: state, after: nil).filter { field in
                     !declared.contains { $0.name == field.name }
                 }
                 if case .parallel(let action) = state.action {

@@ -131,7 +131,7 @@ extension RunContext {
     }
 
     func record(of step: StepMachine, _ completion: StepCompletion) -> StepRecord {
-        let declared = DeclaredFields.fields(of: step.planned.state, after: completion, in: self.binding)
+        let declared = DeclaredFields.fields(of: step.planned.state, after: completion)
         return StepRecord(
             of: step.planned.state.step,
             shownAs: step.planned.name,

@@ -125,9 +125,9 @@ package struct PlanRelevance: Sendable {
     /// The node fields that invariants read when an action is decided.
     private let judged: Set<String>
 
-    /// The wording for a search: the cheaper one, unless the run's decisions can depend on it.
-    package var wording: Wording {
-        self.readsReason ? .values : .expressions
+    /// Whether a search may use a terse machine, because no decision of the run can depend on a reason.
+    package var allowsTerseReasons: Bool {
+        !self.readsReason
     }
 
     package init(of plan: Plan, guessesTime: Bool = false) {

@@ -168,7 +168,6 @@ extension RunMachine {
 
     /// Whether a gate is an approval whose forecast can be made and journaled now.
     package func canForecast(_ gate: Gate) -> Bool {
-        gate.kind == .approval && self.binding.follows(.forecastsGates) && !self.knowledge.isPaused
-            && self.runningSteps.contains(gate.step)
+        gate.kind == .approval && !self.knowledge.isPaused && self.runningSteps.contains(gate.step)
     }
 }

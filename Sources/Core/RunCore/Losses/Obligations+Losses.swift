@@ -19,7 +19,7 @@ extension Obligations {
         let subjects = change.removed.map { ledger[$0] }.filter { !$0.isHeld && !self.fullStop.contains($0.name) }
         let roles = Set(subjects.flatMap(\.roles))
         // The stop of another role may be meant to affect them.
-        guard context.binding.follows(.noticesLostNodes), !change.isCompletion, !roles.isEmpty,
+        guard !change.isCompletion, !roles.isEmpty,
             !ledger.all(.held).contains(where: { $0.isKeptDown && $0.roles.isDisjoint(with: roles) })
         else {
             return []
@@ -46,7 +46,7 @@ extension Obligations {
 
     /// Returns the question or the refusal for a change whose peers include a node that serves again after a relapse.
     mutating func decideRelapses(before change: Change, in check: inout Check, _ context: RunContext) -> Clearance? {
-        guard context.binding.follows(.noticesLostNodes), !change.isCompletion else {
+        guard !change.isCompletion else {
             return nil
         }
         let relapsed = context.ledger.watched.filter { $0.loss.isRelapse && $0.state == .back }
@@ -66,7 +66,7 @@ extension Obligations {
 
     mutating func beginRest(until end: Instant, _ context: RunContext) {
         let nodes = context.ledger.watched.filter { $0.takedown.node != nil }
-        guard context.binding.follows(.noticesLostNodes), let latest = nodes.map(\.takedown.round).max() else {
+        guard let latest = nodes.map(\.takedown.round).max() else {
             return
         }
         let batch = nodes.filter { $0.firstRound >= latest && $0.isMonitored }.sorted { $0.name < $1.name }
@@ -89,7 +89,7 @@ extension RunContext {
             node.loss.mustServe = false
             node.state = node.isBystander && node.state == .back && !node.takedown.isSuspected ? .untouched : node.state
         }
-        if self.binding.follows(.noticesLostNodes), old.takedown.node != nil, old.changingSince == nil {
+        if old.takedown.node != nil, old.changingSince == nil {
             self.followRelapse(of: old, report)
         }
         return needsReplicas
@@ -128,7 +128,7 @@ extension RunContext {
 
     /// Records a successful change, which may interrupt a node that is back, and may be the repair of any other.
     mutating func excuseOutages(after change: Change) {
-        for name in change.concerned where self.binding.follows(.noticesLostNodes) {
+        for name in change.concerned {
             self.ledger.update(name) { [now = self.now] node in
                 if node.state == .back {
                     node.loss.excusedUntil = max(node.loss.excusedUntil, now + NodeRecord.settlingTime)

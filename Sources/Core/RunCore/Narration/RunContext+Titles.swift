@@ -11,7 +11,7 @@ extension RunContext {
         var seen: Set<String> = []
         let names = steps.map { key in
             let reversal = ["undo", "cleanup"].first { key.isIn("\($0)/") }
-            return "\(reversal.map { "the \($0) of " } ?? "")'\(self.words(for: key) ?? key.stepName.text)'"
+            return "\(reversal.map { "the \($0) of " } ?? "")'\(self.words(for: key) )'"
         }
         return Leftovers.limited(names.filter { seen.insert($0).inserted }).joined(separator: ", ")
     }

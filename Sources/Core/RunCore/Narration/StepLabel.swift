@@ -51,7 +51,7 @@ package struct StepLabel: Hashable, Sendable {
     package var title: String? {
         let (plan, region) = (self.pinned.binding.plan, self.planned.id.region)
         guard plan[region].role == .undo || plan[region].role == .cleanup else {
-            return self.state.shownTitle(in: self.pinned.binding)
+            return self.state.shownTitle
         }
         let owner = plan.owner(of: region)
         return (self.state.title ?? owner?.title).map { "\(plan[region].role == .undo ? "Undo" : "Cleanup"): \($0)" }
@@ -92,7 +92,7 @@ package struct StepLabel: Hashable, Sendable {
 
     /// Whether the outcome is a timeout that the step expects, and so is not a failure.
     package func isExpectedTimeout(_ outcome: Outcome) -> Bool {
-        self.pinned.binding.isExpectedTimeout(outcome, of: self.state)
+        self.state.isExpectedTimeout(outcome)
     }
 
     /// A warning for each need of its run's gates that too few approvers can meet.
@@ -136,7 +136,7 @@ extension StepKey {
 extension RunMachine {
     /// Names a step for people, given its key or its place in a retry.
     package func name(ofPlace place: String) -> String {
-        self.knowledge.leftoverName(of: StepKey(place)) ?? "'\(place)'"
+        self.knowledge.leftoverName(of: StepKey(place))
     }
 }
 
@@ -162,11 +162,6 @@ extension PlanState {
     package var words: String {
         self.shownTitle
             ?? (self.origin == nil ? self.step.text.spaced : self.action.programCaption ?? self.action.caption)
-    }
-
-    /// Returns its name in the reasons of unknown values; the digests of older runs may cover their ids.
-    func name(in binding: RunBinding) -> String {
-        binding.follows(.namesStepsInWords) ? self.words(in: binding) : self.step.text
     }
 
     /// The ``displayName`` inside a sentence.
@@ -250,7 +245,7 @@ extension PlanAction {
 extension RunContext {
     /// Records the name of an iteration that begins.
     mutating func name(iteration index: Int, of loop: StepKey, among elements: [CELValue]) {
-        if self.wording == .values {
+        if !self.isTerse {
             self.iterationNames["\(loop)[\(index)]"] = StepLabel.Iteration(
                 element: elements[index].uncertainty != nil && self.isUndecided(elements[index])
                     ? nil : elements[index].ownName,
@@ -279,40 +274,22 @@ extension RunContext {
 
     /// Names a step in a reason, as in `'Drain the server' for web2 (2 of 3)`.
     func name(of key: StepKey) -> String {
-        guard self.wording == .values else {
+        guard !self.isTerse else {
             return "'\(key)'"
         }
-        let iteration = self.iteration(of: key)
-        let name = self.words(for: key) ?? (iteration == nil ? key.text : key.stepName.text)
-        return "'\(name)'" + (iteration.map { " for \($0)" } ?? "")
+        return "'\(self.words(for: key))'" + (self.iteration(of: key).map { " for \($0)" } ?? "")
     }
 
-    /// The same, except that a key that needs no explanation stays as it is.
-    func mention(of key: StepKey) -> String {
-        self.iteration(of: key) == nil && !self.hidesIDs ? key.text : self.name(of: key)
-    }
-
-    /// Whether texts name every step in words; runs under older rules keep their ids.
-    var hidesIDs: Bool {
-        self.wording == .values && self.binding.follows(.namesStepsInWords)
-    }
-
-    /// Returns a step's title or other words for it, or `nil` if the run shows its id.
-    func words(for key: StepKey) -> String? {
-        guard self.hidesIDs else {
-            return self.title(of: key)
-        }
+    /// Returns a step's title or other words for it.
+    func words(for key: StepKey) -> String {
         let (name, path) = (key.stepName, "/" + key.path)
         let steps = self.plan.allStepPaths.filter { path.hasSuffix("/" + $0.path) }
-        return steps.max { $0.path.count < $1.path.count }.map { self.plan[$0.id].words(in: self.binding) }
+        return steps.max { $0.path.count < $1.path.count }.map { self.plan[$0.id].words }
             ?? self.title(of: key) ?? name.text.spaced
     }
 
     /// Replaces each quoted place in a retry's text with the step's words, unless `command` has the same text.
     func namingSteps(in text: String, besides command: String = "") -> String {
-        guard self.hidesIDs else {
-            return text
-        }
         let paths = Set(self.plan.allStepPaths.map(\.path))
         var parts = text.split(separator: "'", omittingEmptySubsequences: false).map(String.init)
         for index in parts.indices.dropFirst().dropLast() {
@@ -323,7 +300,7 @@ extension RunContext {
             let elements = StepKey(place).parts.compactMap(\.turn).filter {
                 !parts[index + 1].hasPrefix(" on \($0)") && !parts[index - 1].hasSuffix(" on \($0) (step ")
             }
-            parts[index] = self.words(for: StepKey(place.stepPath)) ?? place
+            parts[index] = self.words(for: StepKey(place.stepPath))
             parts[index + 1] = (elements.isEmpty ? "" : " for \(elements.joined(separator: ", "))") + parts[index + 1]
         }
         return parts.joined(separator: "'")
@@ -342,8 +319,7 @@ extension RunContext {
         guard let iteration = self.iterationNames["\(loop)[\(index)]"]?.text else {
             return "\(key): \(reason)"
         }
-        return
-            "\(iteration), step '\(self.words(for: key) ?? key.stepName.text)': \(reason.withoutTarget(of: iteration))"
+        return "\(iteration), step '\(self.words(for: key))': \(reason.withoutTarget(of: iteration))"
     }
 }
 

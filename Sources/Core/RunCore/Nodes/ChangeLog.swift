@@ -146,7 +146,7 @@ extension RunContext {
         }
         let hasFailed =
             done.outcome != .succeeded && done.outcome != .skipped
-            && !self.binding.isExpectedTimeout(done.outcome, of: state)
+            && !state.isExpectedTimeout(done.outcome)
         if done.outcome == .refused, state.action.verb == "approve", let reason = done.reason,
             reason.hasPrefix(Gate.denialLead),
             state.routes.destination(of: .refused) != state.routes.succeeded

@@ -85,13 +85,13 @@ package struct EndingSummary: Hashable, Sendable {
 }
 
 extension RunContext {
-    /// Returns the summary for the run's own effects; under older rules they have no results.
+    /// Returns the summary for the run's own effects; without ``Obligations`` they have no results.
     func reportedSummary(after outcome: RunOutcome) -> EndingSummary {
-        guard self.binding.follows(.reportsNodeResults), self.obligations != nil else {
+        guard self.obligations != nil else {
             return EndingSummary(results: [], leftovers: self.leftovers(after: outcome))
         }
         var summary = self.summary(after: outcome)
-        if !outcome.isEarly, self.binding.follows(.omitsStandbyFromReport) {
+        if !outcome.isEarly {
             summary.leftovers.stopped.removeAll { $0.isCertain && self.binding.isStandby($0.node) }
         }
         return summary
@@ -173,7 +173,7 @@ extension RunContext {
 
     private func result(ofEarlyEndOn node: NodeName?, _ changes: NodeRecord.Work, isOut: Bool) -> EndingSummary.Result?
     {
-        let (log, isPrecise) = (self.changes, self.binding.follows(.separatesUntouchedNodes))
+        let log = self.changes
         let hasUndo = changes.entries.contains { $0.state == .undone }
         let left = changes.entries.filter { $0.mayBeInEffect && !(hasUndo && $0.kind == .transient) }
         let isCutShort = log.isCutShort.contains { list, isCut in isCut && left.contains { $0.key.isIn(list) } }
@@ -184,12 +184,11 @@ extension RunContext {
             status = .handled
         } else if !left.isEmpty {
             let isWhole = !hasUndo && !isCutShort && changes.failures.isEmpty && changes.untried.isEmpty
-            status = isWhole && !log.hasRolledBack ? .done : isWhole && isPrecise ? .notUndone : .halfDone
+            status = !isWhole ? .halfDone : log.hasRolledBack ? .notUndone : .done
         } else if hasUndo {
             status = .undone
         } else if !changes.failures.isEmpty {
-            guard !isPrecise || node == nil || !changes.entries.isEmpty || !changes.failures.allSatisfy(self.isCheck)
-            else {
+            guard node == nil || !changes.entries.isEmpty || !changes.failures.allSatisfy(self.isCheck) else {
                 let detail = self.detail(["stopped at": changes.failures])
                 return EndingSummary.Result(node: node, status: .notTried, detail: detail)
             }

@@ -90,25 +90,22 @@ extension RunContext {
         case .succeeded, .notNeeded: leftovers.notUndone = []
         case .failed, .escalated, .cancelled: leftovers.stopped += self.inheritedStops
         }
-        leftovers.stale = self.binding.follows(.reportsStaleServices) ? self.staleServices : []
+        leftovers.stale = self.staleServices
         (leftovers.down, leftovers.emptiedRoles) = (self.nodes(that: .down), self.emptiedRoles)
         var listed: Set<NodeName> = []
         leftovers.drained = self.ledger.drains.filter { listed.insert($0.node).inserted }
         let keys =
             leftovers.stopped.map(\.step) + leftovers.drained.map(\.step) + leftovers.notUndone + leftovers.cleanup
         for key in keys {
-            let lead = self.hidesIDs && key.isUndo ? "the undo of " : ""
+            let lead = key.isUndo ? "the undo of " : ""
             leftovers.names[key] =
                 self.iteration(of: key) == nil ? self.leftoverName(of: key) : lead + self.name(of: key)
         }
         return leftovers
     }
 
-    /// Names a step by its title and iteration, or returns `nil` if its key is shown, as under older rules.
-    func leftoverName(of key: StepKey) -> String? {
-        guard self.hidesIDs else {
-            return nil
-        }
+    /// Names a step by its title and iteration.
+    func leftoverName(of key: StepKey) -> String {
         // Only its key has the element of an iteration of the earlier run.
         let element = self.iteration(of: key) == nil ? key.iteration?.turn : nil
         return self.name(of: key) + (element.map { " for \($0)" } ?? "")
@@ -126,7 +123,7 @@ extension RunContext {
         if !verdict.isEarly, !self.ledger.stoppedNodes.isEmpty {
             self.track(.succeeding)
             let failed = self.ledger.stops.filter { $0.state == .startFailed }
-            if let first = failed.first, self.binding.follows(.escalatesFailedStart) {
+            if let first = failed.first {
                 let texts = failed.map { $0.text(naming: self.leftoverName(of: $0.step)) }
                 escalate(at: first.step, Leftovers.limited(texts).joined(separator: "; "))
             }
@@ -137,7 +134,7 @@ extension RunContext {
         }
         if !outcome.isEarly, let first = self.inheritedCleanups.first {
             // A fresh condition or list has led the retry past the step.
-            let name = self.leftoverName(of: first) ?? "'\(first)'"
+            let name = self.leftoverName(of: first)
             escalate(at: first, "the retry did not reach the cleanup of \(name), which the earlier run left undone")
         }
         if !outcome.isEarly, let refusal = self.progress?.questions.refusal {

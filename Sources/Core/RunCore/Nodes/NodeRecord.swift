@@ -142,13 +142,9 @@ struct NodeRecord: Hashable, Sendable {
         self.interval = node.allMonitors.map { $0.every ?? binding.monitorInterval ?? Self.defaultInterval }.min()
         (self.isVoter, self.isBroker) = (!binding.inventory.quorums(of: node).isEmpty, node.has(.kafkaBroker))
         self.hasKafkaMonitor = node.allMonitors.contains { if case .kafka = $0.probe { true } else { false } }
-        self.isKnownToFail =
-            !binding.follows(.confirmsEarlierOutages)
-            || binding.triggerFacts?[node.name.text]?["serving"] == .bool(false)
-        if binding.follows(.acceptsAwaitedNodes) {
-            // The merged problem of several monitors names them.
-            self.problemLead = node.allMonitors.count == 1 ? "monitor \(node.allMonitors[0].title): " : "monitor "
-        }
+        self.isKnownToFail = binding.triggerFacts?[node.name.text]?["serving"] == .bool(false)
+        // The merged problem of several monitors names them.
+        self.problemLead = node.allMonitors.count == 1 ? "monitor \(node.allMonitors[0].title): " : "monitor "
     }
 
     var isWatched: Bool { !self.machine.isEmpty }

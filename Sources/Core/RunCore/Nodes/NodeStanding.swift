@@ -44,12 +44,12 @@ extension NodeRecord {
 extension RunContext {
     /// Returns the nodes of a list, sorted by name; a run without obligations has none.
     func nodes(that standing: NodeStanding) -> [NodeName] {
-        self.obligations?.value.rules.nodes(that: standing, self) ?? []
+        self.obligations?.value.nodes(that: standing, self) ?? []
     }
 
     /// The roles in which the run has left no node in service.
     var emptiedRoles: [String] {
-        guard self.obligations?.value.rules is Obligations else {
+        guard self.obligations != nil else {
             return []
         }
         // A node without a monitor is out of service if the run has stopped its own service.

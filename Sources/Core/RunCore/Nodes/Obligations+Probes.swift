@@ -187,6 +187,7 @@ extension Obligations {
         }
     }
 
+    /// Returns `true` once after each change that may end a wait.
     mutating func takeNews(_ context: inout RunContext) -> Bool {
         defer { self.hasNews = false }
         return self.premises.endReassessment(context) || self.hasNews

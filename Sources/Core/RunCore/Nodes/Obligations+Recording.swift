@@ -32,7 +32,6 @@ extension Obligations {
             self.passCheck(on: nodes, &context)
         case .approved: self.premises.dropEvidence()
         case .manualStepEnded: self.premises.dropGuards()
-        case .paused: break
         case .lifted(let cause): self.lift(cause, &context)
         case .sending(let act, let step):
             if let change = Change(on: act.target, by: step, context) {
@@ -51,7 +50,7 @@ extension Obligations {
         case .ran(let act, let report, let step):
             // A node that an earlier run has left drained is not excused.
             let drained = (act.traffic.drained + act.traffic.returned).filter((report.servingBefore ?? []).contains)
-            for node in drained where context.binding.follows(.keepsDrains) && context.ledger[node].isMonitored {
+            for node in drained where context.ledger[node].isMonitored {
                 context.ledger.update(node) { $0.before = .serving }
             }
             // Otherwise the engine reports these nodes only for a command that it has admitted as a takedown.
@@ -69,7 +68,7 @@ extension Obligations {
             self.recordAttempt(act, report, of: change, &context)
         case .ended(let lane, let step, let outcome): self.end(lane, of: step, as: outcome, &context)
         case .loopBegan(let loop, let elements):
-            if self.hasTakedowns, context.binding.follows(.asksBeforeEmptyingRole) {
+            if self.hasTakedowns {
                 self.reversals.loops[loop] = Set(elements.compactMap(NodeValue.nodeName))
             }
         case .resting(let end): self.beginRest(until: end, context)

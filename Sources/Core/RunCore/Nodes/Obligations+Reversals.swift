@@ -33,8 +33,7 @@ extension Obligations {
             starts[id] = DeclaredStart(id, context)
         }
         self.reversals.startedServices = Set(starts.values.map(\.service))
-        let isOrdered = self.hasTakedowns && context.binding.follows(.asksBeforeEmptyingRole)
-        for (path, id) in isOrdered ? context.plan.stepPaths : [] {
+        for (path, id) in self.hasTakedowns ? context.plan.stepPaths : [] {
             starts[id] = nil
             self.reversals.startsAfter[path] = context.step(id).acting?.effect == .stops ? Set(starts.values) : nil
         }

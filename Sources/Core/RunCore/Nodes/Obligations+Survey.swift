@@ -12,7 +12,7 @@ extension Obligations {
     /// A repair or a failover is meant for nodes that are down, and a job without takedowns or undos strands nothing.
     mutating func planSurvey(_ context: inout RunContext) {
         let plan = context.plan
-        guard context.binding.follows(.namesDownTargets), !context.isTriggered, plan.triggers.isEmpty,
+        guard !context.isTriggered, plan.triggers.isEmpty,
             !plan.isForMassFailure, !plan.spansClusters,
             self.hasTakedowns || plan.states.contains(where: { $0.state.undo != nil })
         else {
@@ -52,8 +52,7 @@ extension Obligations {
         }
         // What a later node owes is decided at its turn, because the steps before it may be meant to affect it.
         for node in nodes where node.before == .serving && node.state == .untouched && !own.contains(node.name) {
-            let isAwaited = context.binding.follows(.noticesLostNodes)
-            context.ledger.update(node.name) { ($0.before, $0.loss.wasSurveyed) = (.notProbed, isAwaited) }
+            context.ledger.update(node.name) { ($0.before, $0.loss.wasSurveyed) = (.notProbed, true) }
         }
     }
 }

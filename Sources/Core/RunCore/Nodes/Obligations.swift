@@ -15,7 +15,7 @@ import RunVocabulary
 ///       ▲            │ yes                          └ yes ──▶ ask
 ///       └── back ◀── wait ──its time is up──▶ refuse, or ask if the author's check has passed
 /// ```
-struct Obligations: ObligationRules {
+struct Obligations: Hashable, Sendable {
     /// The progress of one clearance.
     struct Check: Hashable, Sendable {
         var lane = Obligations.ending
@@ -68,6 +68,7 @@ struct Obligations: ObligationRules {
     /// The operator who has cancelled the last wait, after which the ending needs only its round of probes.
     var canceller: PersonName?
 
+    /// Decides about a step's command for one target; `isNew` is `false` if the last answer was to wait.
     mutating func clearance(
         on target: NodeName?,
         _ step: StepMachine,
@@ -123,6 +124,9 @@ struct Obligations: ObligationRules {
         return .wait
     }
 
+    /// Returns the question to ask instead of sending a cleared command.
+    ///
+    /// It comes after `require`, so that the author's own route for a changed cluster is taken first.
     func question(before act: inout Action, of step: StepMachine, _ context: inout RunContext) -> Pause? {
         act.consent = [.starts, .restarts].contains(act.effectClass) ? self.premises.consent : nil
         // A Kafka server that does not serve yet may be recovering its logs.
@@ -214,17 +218,15 @@ struct Obligations: ObligationRules {
             let first = pending[0]
             let problem = names.count == 1 ? first.problem : "\(first.name): \(first.problem)"
             var reason = "\(names.abbreviatedList) must be back first (\(problem))"
-            if context.binding.follows(.acceptsAwaitedNodes) {
-                check.awaited = pending.map(\.name)
-                // A replica that is catching up needs time, and no advice to go on without it.
-                if first.problem.hasPrefix(first.problemLead) {
-                    reason +=
-                        first.hasPassedCheck
-                        ? ", although the runbook's own check passed. A corrected monitor counts" : ""
-                    reason += ". To go on without waiting: selfheal resume \(context.binding.run) --skip"
-                    if !check.hasNamedMonitor {
-                        (check.hasWaited, check.hasNamedMonitor) = (false, true)
-                    }
+            check.awaited = pending.map(\.name)
+            // A replica that is catching up needs time, and no advice to go on without it.
+            if first.problem.hasPrefix(first.problemLead) {
+                reason +=
+                    first.hasPassedCheck
+                    ? ", although the runbook's own check passed. A corrected monitor counts" : ""
+                reason += ". To go on without waiting: selfheal resume \(context.binding.run) --skip"
+                if !check.hasNamedMonitor {
+                    (check.hasWaited, check.hasNamedMonitor) = (false, true)
                 }
             }
             return self.wait(reason, in: &check, &context)
@@ -259,6 +261,7 @@ struct Obligations: ObligationRules {
         return first.complaint(at: context.now) + (others.isEmpty ? "" : "; also missing: \(others.abbreviatedList)")
     }
 
+    /// Ends the run's obligations, and returns the reason that it must escalate, if there is one.
     mutating func close(as outcome: RunOutcome, _ context: inout RunContext) -> (step: StepKey, reason: String)? {
         for node in context.ledger.all(.open) {
             // No further takedown depends on the last voter's restart, so it is only named.

@@ -140,7 +140,7 @@ struct Premise: Hashable, Sendable {
             }
             let isExplained = holds { _, _ in true }
             self.isExcused =
-                !self.isGuard || context.plan.hasFullStop || !context.binding.follows(.keepsGuards)
+                !self.isGuard || context.plan.hasFullStop
                 ? isExplained
                 : holds { !$1.isLost(since: $0, byAnswer: self.isOverProbes) || concerned.contains($1.target) }
             // The loss of a node that may depend on a changed one holds up only a takedown.
@@ -164,7 +164,7 @@ struct Premise: Hashable, Sendable {
             }
         case .stop(let node):
             let answers = [self.facts, facts].map { $0.first?.facts["answered"] } == [.bool(false), .bool(true)]
-            if facts.first?.health != .serving, answers, context.binding.follows(.rechecksEveryStop) {
+            if facts.first?.health != .serving, answers {
                 return "\(node), which it stopped, answers again"
             }
             return facts.first?.health == .serving ? "\(node), which it stopped, is serving again" : nil

@@ -91,17 +91,17 @@ struct RunPremises: Hashable, Sendable {
     ///
     /// Unless it has stopped the only service of a node that was serving, it counts once a probe has found it in force.
     mutating func add(stop change: Change, of step: StepMachine, _ context: inout RunContext) {
-        let (checksAll, target) = (context.binding.follows(.rechecksEveryStop), change.lane.target)
-        guard change.effect == .stops || change.effect == .fences && checksAll else {
+        let target = change.lane.target
+        guard change.effect == .stops || change.effect == .fences else {
             return
         }
-        let nodes = (checksAll ? change.affected : [target].compactMap { $0 }).compactMap { context.inventory[$0] }
+        let nodes = change.affected.compactMap { context.inventory[$0] }
         for node in nodes where context.ledger[node.name].isMonitored {
             let traits = context.inventory.traits(of: node)
             let services = node.roles.map { role in traits.first { $0.name == role }?.service ?? role }
             let isCertain = target != nil && change.effect == .stops && context.ledger[node.name].before == .serving
             let isOnlyService = isCertain && !services.isEmpty && services.allSatisfy { $0 == step.planned.service }
-            if isOnlyService || context.ledger[node.name].stopCheck == nil && (isCertain || checksAll) {
+            if isOnlyService || context.ledger[node.name].stopCheck == nil {
                 var stop = Premise(subject: .stop(node.name), facts: [ProbeReport(target: node.name, facts: [:])])
                 (stop.checkedAt, stop.altered) = (context.now, isOnlyService ? [] : [node.name])
                 (stop.isLoose, stop.isDormant) = (!isCertain, !isCertain)
@@ -109,7 +109,7 @@ struct RunPremises: Hashable, Sendable {
             }
         }
         let isSeen = change.effect == .stops && target.map { context.ledger[$0].isMonitored } ?? false
-        if checksAll, !isSeen, let verify = step.planned.acting?.verify,
+        if !isSeen, let verify = step.planned.acting?.verify,
             let order = ProbeRequest(
                 verify.probe,
                 targets: [target].compactMap { $0 },
@@ -135,10 +135,10 @@ struct RunPremises: Hashable, Sendable {
             case .trigger: return
             case .passed:
                 // The effects of a stop, a start or a promotion spread to other nodes, and take their time.
-                let (spreads, keeps) = (change.effect != .changes, context.binding.follows(.keepsGuards))
-                guard !spreads || keeps && !kept.step.isInIteration(before: change.lane.step) else { return }
+                let spreads = change.effect != .changes
+                guard !spreads || !kept.step.isInIteration(before: change.lane.step) else { return }
                 let related = context.inventory.nodes(sharingFateWith: spreads ? change.affected : [])
-                let out = Set(related + (keeps ? change.traffic.drained : []))
+                let out = Set(related + change.traffic.drained)
                 kept.exempt.formUnion(kept.nodes.filter { $0.map(out.contains) ?? false })
                 kept.concerned.formUnion(change.concerned.map(Optional.some) + [nil])
                 kept.isDormant = kept.isDormant || kept.isOverProbes || spreads
@@ -192,7 +192,7 @@ struct RunPremises: Hashable, Sendable {
     mutating func recordOutage(_ context: inout RunContext) {
         // Begun work is finished on the evidence that it began with.
         self.outdate(keepingEvidence: context.hasChanged || !self.changesInProgress.isEmpty, &context)
-        for (index, own) in self.ofRun.enumerated() where own.isGuard && context.binding.follows(.keepsGuards) {
+        for (index, own) in self.ofRun.enumerated() where own.isGuard {
             self.ofRun[index].isDoubtful = !own.isExcused && !(own.altered.isEmpty && self.changesInProgress.isEmpty)
         }
         if context.isRepair, !context.hasChanged, context.plan.needsFiringTrigger {
@@ -238,10 +238,9 @@ struct RunPremises: Hashable, Sendable {
     /// It probes all as it begins to wait for an operator, and a new stop at once. The guards are probed once the
     /// effects of the last change have had time to show; while a full stop lasts, they wait.
     mutating func requestAltered(in round: Int, awaitsOperator: Bool, _ context: inout RunContext) -> [Premise] {
-        let checksAll = context.binding.follows(.rechecksEveryStop)
         let beginsToWait = awaitsOperator && !self.awaitsOperator
         (self.awaitsOperator, self.probeAt) = (awaitsOperator, nil)
-        guard awaitsOperator || checksAll && self.hasChanges else {
+        guard awaitsOperator || self.hasChanges else {
             return []
         }
         let holdsNode = !context.ledger.all(.held).isEmpty
@@ -256,7 +255,7 @@ struct RunPremises: Hashable, Sendable {
         }
         let premises = self.request(in: round, &context) { premise, context in
             guard premise.isGuard, !awaitsOperator else {
-                let isUnseen = !premise.altered.isEmpty || checksAll && premise.facts.allSatisfy(\.facts.isEmpty)
+                let isUnseen = !premise.altered.isEmpty || premise.facts.allSatisfy(\.facts.isEmpty)
                 return isUnseen && premise.round == nil && (awaitsOperator || premise.isDormant)
             }
             return premise.isUnseenGuard && mayProbe && settledAt <= context.now

@@ -66,7 +66,6 @@ struct PauseMachine: Hashable, Sendable {
     }
 
     mutating func add(_ pause: Pause, _ context: inout RunContext) {
-        context.track(.paused(pause.cause))
         if pause.isAboutOneCommand || !self.pauses.contains(where: { $0.cause == pause.cause }) {
             self.pauses.append(pause)
             self.note(.began, &context)

@@ -44,7 +44,7 @@ extension RunContext {
             step: block.key,
             work: "'\(place)': all its steps",
             lead: earlier.last.map { "run \($0.run) finished it, but " } ?? "",
-            reasons: self.binding.follows(.listsAllReasonsForBlock) ? reasons : [reasons[0]],
+            reasons: reasons,
             prompt: "send all commands of '\(place)'\(isFinished ? " again" : "")?",
             isRepeat: isFinished,
             needsOwnAnswer: difference != nil || earlier.contains(where: \.effect.endangersData)
@@ -82,7 +82,7 @@ extension RunContext {
         let run = self.work?.value.skip(block.key, hasUndo: body.contains { plan.holds(in: $0) { $0.undo != nil } })
         self.finish(block)
         self.predict(.skipped, "'\(place)': all its steps", at: block.key)
-        let name = self.hidesIDs ? self.namingSteps(in: "'\(place)'") : place
+        let name = self.namingSteps(in: "'\(place)'")
         self.note(
             .reused(
                 block.key,

@@ -49,18 +49,12 @@ struct BlockInputs {
     /// Names the step of a stored description, such as `parameters.release in 'copy_files'`, in words.
     private func words(for description: String) -> String {
         var parts = description.split(separator: "'", omittingEmptySubsequences: false).map(String.init)
-        guard self.context.hidesIDs, parts.count > 2 else {
+        guard parts.count > 2 else {
             return description
         }
         let (rest, id) = (parts.removeLast(), parts.removeLast())
-        var lead = parts.joined(separator: "'")
-        let binding = self.context.binding
-        if !binding.follows(.quotesConditions), lead.hasSuffix(" in "),
-            let value = CELExpression.parse(String(lead.dropLast(" in ".count))).0
-        {
-            lead = "\(Paraphrase().noun(value.root) ?? "a value") in "
-        }
-        let step = self.context.plan.states.first { $0.state.step.text == id }?.state.words(in: binding)
+        let lead = parts.joined(separator: "'")
+        let step = self.context.plan.states.first { $0.state.step.text == id }?.state.words
         return "\(lead)'\(step ?? id.spaced)'\(rest)"
     }
 
@@ -70,7 +64,7 @@ struct BlockInputs {
         for state in states {
             let record = StepRecord(
                 of: state.step,
-                shownAs: state.words(in: self.context.binding),
+                shownAs: state.words,
                 StepCompletion(.skipped),
                 isSingle: false,
                 declared: []

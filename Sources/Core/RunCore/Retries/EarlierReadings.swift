@@ -125,8 +125,7 @@ extension RunContext {
         }
         let place = work.place(of: key)
         guard let reading = earlier.trace?.readings[place.firstVisit], reading.place == place else {
-            let kept = earlier.baselines.first { $0.place == place && $0.target == target }
-            return kept.map { .init(target: target, facts: $0.facts) }
+            return nil
         }
         return reading.results.first { $0.isBaseline && $0.target == target }
     }

@@ -144,11 +144,10 @@ extension RetryPlan {
 extension RetryProgress {
     /// Whether a later run has changed a target, and no answer has allowed the retry to change it too.
     fileprivate func mustAsk(beforeChanging target: String) -> Bool {
-        guard let later = self.trace.laterRuns, later.targets.contains(target), let causes = self.questions.causes
-        else {
+        guard let later = self.trace.laterRuns, later.targets.contains(target) else {
             return false
         }
-        let reason = RetryReason(later.text)
+        let (reason, causes) = (RetryReason(later.text), self.questions.causes)
         let isSkipped = causes.isDismissed(reason, isRepeat: true) && !later.superseded.contains(target)
         return !isSkipped && !causes.isUpheld(reason) && !causes.isDismissed(reason, isRepeat: false)
     }

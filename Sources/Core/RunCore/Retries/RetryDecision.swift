@@ -170,11 +170,7 @@ extension RunContext {
         switch self.answer(to: change.question(reasons, isRepeat: false, offersSkip: !change.command.isStop)) {
         case .pending: return .wait
         case .refused(let reason): return .refuse(reason)
-        case .proceed:
-            if !self.binding.follows(.asksOncePerRetryCause) {
-                self.work?.value.progress?.questions.accepted.formUnion(reasons.map(\.text))
-            }
-            return self.send(change)
+        case .proceed: return self.send(change)
         case .skip:
             if let index, let time = self.work?.value.time {
                 self.work?.value.progress?.skip(index, stop: nil, at: time)
@@ -190,8 +186,7 @@ extension RunContext {
         let (lane, effect) = (change.command.lane, change.act.effectClass)
         let doubts =
             progress.index(of: lane).map { progress.commands[$0].doubts }
-            ?? [progress.difference(leadingTo: lane), lane.target.flatMap { progress.trace.changedNodes[$0.text] }]
-            .compactMap { $0 }
+            ?? [progress.difference(leadingTo: lane)].compactMap { $0 }
         var reasons = doubts.map { RetryReason($0) }
         if let twin {
             let which = twin.digest == change.command.digest ? "the same command" : twin.summary.abridged
@@ -215,7 +210,7 @@ extension RunContext {
                 RetryReason("'\(lane.place)' is irreversible, and relies on '\(skipped.place)' of run \(skipped.run)")
             )
         }
-        return reasons.filter { !progress.questions.accepted.contains($0.text) }
+        return reasons
     }
 
     // MARK: Sending
@@ -332,7 +327,7 @@ extension EarlierWork.Command.State {
         case .failed: "it did not succeed"
         case .undone: "it was undone"
         case .cleanedUp: "it was cleaned up"
-        case .repeated, .done, .unverified, .mustHold, .uncertain: nil
+        case .repeated, .done, .unverified, .mustHold: nil
         }
     }
 }

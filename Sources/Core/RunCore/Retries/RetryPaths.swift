@@ -154,9 +154,8 @@ extension RunContext {
         let hasRejoined =
             self.progress?.trace.ended.contains(String(place.list.dropLast())) == true
             || lanes(old.intersection(new)).contains { self.progress?.entered.contains($0.place) == true }
-        let condition = self.hidesIDs ? "of '\(place)'" : "\"\(conditions[first].cel.oneLine.abridged)\""
         return Difference(
-            text: "the condition \(condition) has become \(holds) since the earlier run",
+            text: "the condition of '\(place)' has become \(holds) since the earlier run",
             added: lanes(new.subtracting(old)),
             dropped: lanes(old.subtracting(new)),
             unfinished: hasRejoined

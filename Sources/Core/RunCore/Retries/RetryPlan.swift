@@ -95,10 +95,6 @@ package struct RetryPlan: Sendable {
             if let progress, command.state.isCompleted {
                 let isSettled = progress.passed[index] != nil && !progress.hasSent(command.lane)
                 command.doubts = isSettled ? [] : progress.doubts(about: index, isReached: false).map(\.text)
-            } else if progress == nil,
-                command.state == .uncertain || self.log.hasSentChange(as: self.machine.binding.run)
-            {
-                command.doubt = "a later command may have reversed it"
             }
             self.times[command.lane] = time ?? self.log.time + 2 + index
             commands.append(command)

@@ -63,7 +63,8 @@ struct RetryProgress: Hashable, Sendable {
     /// `nil` unless the retry is only being previewed.
     var forecast: RetryForecast.State?
 
-    init(_ work: EarlierWork, _ trace: EarlierWork.Trace, in binding: RunBinding) {
+    init(_ work: EarlierWork, in binding: RunBinding) {
+        let trace = work.trace ?? EarlierWork.Trace()
         (self.trace, self.runID) = (trace, trace.runID)
         self.dependence = Dependence(in: binding)
         self.questions = RetryQuestions(in: binding)
@@ -96,16 +97,13 @@ struct RetryProgress: Hashable, Sendable {
 
     /// Returns the reasons that a completed command is not in the prefix that the retry skips.
     ///
-    /// An answer about one cause must not hide another. Version 0.3.0 gave only the first.
+    /// An answer about one cause must not hide another.
     func doubts(about index: Int, isReached: Bool = true) -> [RetryReason] {
         let (command, order) = (self.commands[index], self.doubtOfOrder(about: index, isReached: isReached))
-        guard let causes = self.questions.causes else {
-            return [command.doubt ?? order].compactMap { $0 }.map { RetryReason($0) }
-        }
         // After a new drain, an operator who skips the installation may still need the return to service.
         let step = (command.place.enclosingPlaces.first(where: self.finished.contains) ?? command.place).stepPath
         let reasons = command.doubts.map { RetryReason($0) } + (order.map { [RetryReason($0, step: step)] } ?? [])
-        return reasons.filter { !causes.isDismissed($0, isRepeat: true) }
+        return reasons.filter { !self.questions.causes.isDismissed($0, isRepeat: true) }
     }
 
     private func doubtOfOrder(about index: Int, isReached: Bool) -> String? {
@@ -132,7 +130,7 @@ struct RetryProgress: Hashable, Sendable {
             case .unverified: "its 'verify' failed in run \(command.run)"
             case .undone: self.commands.contains(where: \.state.isCompleted) ? "it was undone" : nil
             case .cleanedUp, .repeated: nil
-            case .done, .mustHold, .uncertain: self.doubts(about: index, isReached: false).first?.text
+            case .done, .mustHold: self.doubts(about: index, isReached: false).first?.text
             }
         return reason.map { "\(command.lane.text) (\($0))" }
     }

@@ -18,15 +18,12 @@ struct RetryQuestions: Hashable, Sendable {
     }
 
     fileprivate var answers: [String: Answer] = [:]
-    /// `nil` in a retry of version 0.3.0, which asks about each command.
-    fileprivate(set) var causes: RetryCauses?
-    /// The reasons in spite of which an operator has let a change be sent, in a retry of version 0.3.0.
-    var accepted: Set<String> = []
+    fileprivate(set) var causes: RetryCauses
     /// The first refusal; after it no further step of the main list runs, whatever its routes are.
     fileprivate(set) var refusal: String?
 
     init(in binding: RunBinding) {
-        self.causes = binding.follows(.asksOncePerRetryCause) ? RetryCauses(in: binding.inventory) : nil
+        self.causes = RetryCauses(in: binding.inventory)
     }
 
     func answer(about subject: String) -> Answer? {
@@ -39,9 +36,9 @@ struct RetryQuestions: Hashable, Sendable {
         for (subject, answer) in self.answers where answer == .pending {
             self.answers[subject] = given
         }
-        while let topic = self.causes?.open.popLast() {
+        while let topic = self.causes.open.popLast() {
             if let given {
-                self.causes?.record(given, about: topic)
+                self.causes.record(given, about: topic)
             }
         }
     }
@@ -86,7 +83,7 @@ struct RetryQuestion {
 }
 
 extension RunContext {
-    /// `nil` unless the run is a retry under the current rules.
+    /// `nil` unless the run is a retry .
     var progress: RetryProgress? {
         self.work?.value.progress
     }
@@ -97,9 +94,9 @@ extension RunContext {
             return known
         }
         var question = question
-        let topic = self.progress?.questions.causes?.narrow(&question)
+        let topic = self.progress?.questions.causes.narrow(&question)
         self.progress?.widen(&question)
-        if let topic, let known = self.progress?.questions.causes?.answer(about: topic),
+        if let topic, let known = self.progress?.questions.causes.answer(about: topic),
             known != .skip || question.offersSkip
         {
             self.work?.value.progress?.questions.answers[question.subject] = known == .pending ? nil : known
@@ -111,15 +108,14 @@ extension RunContext {
         }
         self.work?.value.progress?.questions.answers[question.subject] = answer
         if let topic {
-            self.work?.value.progress?.questions.causes?.record(answer, about: topic)
+            self.work?.value.progress?.questions.causes.record(answer, about: topic)
         }
         return answer
     }
 
     /// Asks a new question, unless the operator has answered exactly that one in the preview.
     private mutating func put(_ question: RetryQuestion) -> RetryQuestions.Answer {
-        let reach = self.binding.follows(.asksOncePerRetryCause) ? question.reach : ""
-        let text = "\(question.prompt) \(question.reason.capitalizingFirstLetter)\(reach)"
+        let text = "\(question.prompt) \(question.reason.capitalizingFirstLetter)\(question.reach)"
         var pause = Pause(.question, reason: self.namingSteps(in: text, besides: question.command))
         (pause.offersSkip, pause.isAboutPath) = (question.offersSkip, question.isAboutPath)
         let shown = RetryForecast.Question(
@@ -162,8 +158,7 @@ extension RunContext {
 
     /// Whether a step belongs to the work that a retry compares; an undo, a cleanup, `on_failure` and `finally` always run.
     func isCompared(_ step: StepMachine) -> Bool {
-        !step.planned.isReversal(in: self.plan) && !step.key.isFailureHandling
-            && !(self.isUndoing && self.binding.follows(.exemptsRollbackFromRetry))
+        !step.planned.isReversal(in: self.plan) && !step.key.isFailureHandling && !self.isUndoing
     }
 }
 

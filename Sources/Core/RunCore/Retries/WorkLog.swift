@@ -54,7 +54,7 @@ struct WorkLog: Hashable, Sendable {
 
     let earlier: EarlierWork?
     private(set) var entries: [Entry] = []
-    /// `nil` unless the run is a retry under the current rules.
+    /// `nil` unless the run is a retry .
     var progress: RetryProgress?
     /// Whether a retry is derived from the log; otherwise it keeps no readings, choices and inputs.
     let isRecording: Bool
@@ -83,14 +83,12 @@ struct WorkLog: Hashable, Sendable {
     var outputs: [String: [String: Fact]]
     private(set) var time = 0
     private var earlierCommands: [Lane: Int] = [:]
-    /// The commands that an operator has decided to send again, in a retry of version 0.2.0.
-    var resent: [Lane] = []
     fileprivate var takenDown: Set<NodeName?> = []
 
     init(of binding: RunBinding, isRecording: Bool = false) {
         let earlier = binding.retry
         self.isRecording = isRecording
-        self.progress = earlier.flatMap { work in work.trace.map { RetryProgress(work, $0, in: binding) } }
+        self.progress = earlier.map { RetryProgress($0, in: binding) }
         self.earlier = earlier
         self.outputs = earlier?.outputs ?? [:]
         self.inheritedCleanups = earlier?.cleanups ?? []

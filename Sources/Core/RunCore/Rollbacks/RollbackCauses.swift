@@ -76,6 +76,6 @@ extension RunbookRegions {
 extension RunContext {
     /// Whether the current event is an operator's cancel without an undo, which also stops a rollback.
     var stopsRollback: Bool {
-        self.isCancelling && !self.isRollingBack && self.binding.follows(.stopsRollbackOnCancel)
+        self.isCancelling && !self.isRollingBack
     }
 }

@@ -12,9 +12,7 @@ extension RunContext {
             entry
             ?? UndoEntry(key: key, region: region, scopes: self.scopes, targets: [], doubts: [], hasHappened: false)
         var restores: Set<Int> = []
-        if self.binding.follows(.reloadsAfterRestoringFiles), entry.doubts.isEmpty,
-            self.reloads(region) || self.reapplies(step.state)
-        {
+        if entry.doubts.isEmpty, self.reloads(region) || self.reapplies(step.state) {
             for (node, own) in self.changes(of: key) where own.state == .done || step.state.reloads {
                 let found = self.restores(before: step, as: key, on: node)
                 restores.formUnion(found)

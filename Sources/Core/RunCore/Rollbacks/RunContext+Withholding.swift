@@ -29,9 +29,7 @@ struct IrreversibleChange: Hashable, Sendable {
 extension RunContext {
     /// Records the barriers that a change sets up, whether or not its command has succeeded.
     mutating func addBarriers(of step: StepMachine, on target: NodeName?, for owner: NodeName?) {
-        guard self.binding.follows(.keepsStopsAfterIrreversibleSteps), self.changes.undoing == nil,
-            let effect = step.planned.effect(on: target, self)
-        else {
+        guard self.changes.undoing == nil, let effect = step.planned.effect(on: target, self) else {
             return
         }
         let key = step.key.firstAttempt
@@ -157,7 +155,7 @@ extension RunContext {
 
     /// Whether a node was not serving before the run; no result counts only if the monitors can see other nodes.
     func wasDown(_ node: NodeName?) -> Bool {
-        guard let node, self.binding.follows(.continuesRollbackPastDownNodes) else {
+        guard let node else {
             return false
         }
         switch self.ledger[node].before {

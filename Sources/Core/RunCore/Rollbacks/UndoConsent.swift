@@ -53,8 +53,7 @@ extension RunContext {
 
     /// Decides whether a command may be sent if it is part of an undo.
     mutating func clearance(toUndoOn target: NodeName?, by step: StepMachine) -> Clearance {
-        guard let undone = self.changes.undoing,
-            self.binding.follows(.asksBeforeUnprotectedUndo), step.planned.isMutating,
+        guard let undone = self.changes.undoing, step.planned.isMutating,
             !step.planned.state.isSafeInService, let node = self.owners(of: step, on: target)[0]
         else {
             return .clear

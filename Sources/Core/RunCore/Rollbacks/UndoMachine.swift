@@ -67,15 +67,10 @@ struct UndoMachine: Hashable, Sendable {
         private static let namedLimit = 4
 
         func reason(_ context: RunContext) -> String {
-            let names = self.left.reversed().map { context.leftoverName(of: $0.key) ?? $0.key.text }
-            let shown = context.binding.follows(.limitsListOfStepsNotUndone) ? Leftovers.limited(names) : names
-            let steps = shown.joined(separator: ", ")
-            if context.binding.follows(.shortensStoppedRollback) {
-                // The summary names them all, by node.
-                let rest = names.count > Self.namedLimit ? names.count.counted("step") : steps
-                return "the rollback did not finish: \(self.cause)\(rest.isEmpty ? "" : "; not undone: \(rest)")"
-            }
-            return "the undoing stopped: \(self.cause)\(steps.isEmpty ? "" : "; not undone: \(steps)")"
+            let names = self.left.reversed().map { context.leftoverName(of: $0.key) }
+            // The summary names them all, by node.
+            let rest = names.count > Self.namedLimit ? names.count.counted("step") : names.joined(separator: ", ")
+            return "the rollback did not finish: \(self.cause)\(rest.isEmpty ? "" : "; not undone: \(rest)")"
         }
     }
 
@@ -204,7 +199,7 @@ struct UndoMachine: Hashable, Sendable {
             return self.isCancelling ? self.stopped("the run was cancelled") : nil
         case .failed(let key, let outcome, let reason):
             let why = outcome == .failed ? reason : "\(outcome.rawValue): \(reason)"
-            let name = context.leftoverName(of: key) ?? context.mention(of: key)
+            let name = context.leftoverName(of: key)
             guard !self.isCancelling, outcome != .inDoubt, let left = context.giveUp(entry, because: "\(name): \(why)")
             else {
                 return self.stopped("\(name): \(why)", before: entry)
@@ -217,7 +212,7 @@ struct UndoMachine: Hashable, Sendable {
 
     private func doubt(of entry: UndoEntry, _ context: inout RunContext) -> String {
         let doubts = entry.doubts.map(\.text).joined(separator: "; ")
-        let reason = "it is in doubt whether \(context.mention(of: entry.key)) happened: \(doubts)"
+        let reason = "it is in doubt whether \(context.name(of: entry.key)) happened: \(doubts)"
         context.note(.halted(entry.key, reason: reason))
         return reason
     }

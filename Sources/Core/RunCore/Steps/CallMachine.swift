@@ -187,10 +187,7 @@ struct CallMachine: Hashable, Sendable {
             } else if let why = value.uncertainty {
                 return context.undetermined("the parameter '\(parameter.name)'") + ": \(why)"
             } else if !parameter.kind.admits(value) {
-                return context.wording(
-                    "'\(value.text)' is not a valid value for the parameter '\(parameter.name)'",
-                    firstRelease: "'\(value.text)' is no value of the parameter '\(parameter.name)'"
-                )
+                return "'\(value.text)' is not a valid value for the parameter '\(parameter.name)'"
             } else if case .string(let text) = value, let problem = parameter.patternProblem(with: .string(text)) {
                 return problem
             } else if let problem = parameter.kind.fact(of: value).flatMap(parameter.patternProblem) {

@@ -122,7 +122,7 @@ struct CleanupMachine: Hashable, Sendable {
             return false
         }
         if case .failed(let key, let outcome, let why) = ending {
-            let why = context.hidesIDs ? why.withoutTarget(of: context.iteration(of: current.entry.key) ?? "") : why
+            let why = why.withoutTarget(of: context.iteration(of: current.entry.key) ?? "")
             let reason = "the cleanup of \(context.name(of: current.entry.key)) \(Self.words(for: outcome)): \(why)"
             context.undoneCleanup.append(current.entry.key)
             context.cleanupProblems[current.entry.key] = reason
@@ -220,9 +220,7 @@ struct CleanupMachine: Hashable, Sendable {
             if let index = self.waiting.firstIndex(where: { $0.key == key.firstAttempt }) {
                 self.waiting[index].settle(on: doubt.target, happened: settlement.happened)
             }
-            if context.binding.follows(.appliesSettlementsToUndos),
-                let index = context.undoable.firstIndex(where: { $0.key == key.firstAttempt })
-            {
+            if let index = context.undoable.firstIndex(where: { $0.key == key.firstAttempt }) {
                 context.undoable[index].settle(on: doubt.target, happened: settlement.happened)
                 if !context.undoable[index].hasHappened, context.undoable[index].doubts.isEmpty {
                     context.undoable.remove(at: index)

@@ -28,7 +28,7 @@ extension RunContext {
         }
         let unmatched = selections.allSatisfy(\.isUnmatched) ? selections.first : nil
         let isFixed = !selections.isEmpty && loop.elements.reads.isEmpty && !paths.contains { $0.root == "steps" }
-        let name = self.words(for: step.key) ?? step.key.text
+        let name = self.words(for: step.key)
         let text =
             unmatched?.unmatchedText ?? (isFixed ? "no node matched in '\(name)'" : "the list of '\(name)' was empty")
         self.emptyLoops.removeAll { $0.state == step.state }
@@ -41,7 +41,7 @@ extension RunContext {
     ///
     /// The message of a `finish` is trusted to cover a list that the run has computed, but not missing nodes.
     mutating func reportEmptyLoops(after outcome: RunOutcome, under prefix: String) {
-        guard self.binding.follows(.reportsEmptyLoops), !self.isTerse, !outcome.isEarly else {
+        guard !self.isTerse, !outcome.isEarly else {
             return
         }
         var texts = self.emptyLoops.filter { $0.step.isIn(prefix) && ($0.lacksNodes || self.reason.isEmpty) }

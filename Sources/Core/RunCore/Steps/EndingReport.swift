@@ -34,7 +34,7 @@ extension RunContext {
                 severity = .warning
             }
             // An empty expression at the end of a message leaves a space.
-            while self.binding.follows(.trimsEndingMessage), message.last?.isWhitespace == true {
+            while message.last?.isWhitespace == true {
                 message.removeLast()
             }
             message += (message.last == "." ? "" : ".") + " \(summary.text)."
@@ -69,16 +69,13 @@ extension RunContext {
         }
         let key = StepKey(self.failedStep)
         // The reason of a loop begins with the iteration and its step.
-        if self.hidesIDs, self.iterationNames.contains(where: { self.reason.hasPrefix("\($0.value.text), step ") }) {
+        if self.iterationNames.contains(where: { self.reason.hasPrefix("\($0.value.text), step ") }) {
             return ""
         }
-        guard let title = self.title(of: key) else {
-            return " at \(self.mention(of: key))"
-        }
-        guard self.reason.firstRange(of: title) == nil else {
+        if let title = self.title(of: key), self.reason.firstRange(of: title) != nil {
             return self.iteration(of: key).map { " for \($0)" } ?? ""
         }
-        return self.wording == .values ? " at \(self.name(of: key))" : " at '\(title)'"
+        return " at \(self.name(of: key))"
     }
 }
 

@@ -49,7 +49,7 @@ struct LoopMachine: Hashable, Sendable {
             context.noteEmptyLoop(step)
             return StepCompletion(
                 .skipped,
-                reason: context.wording("the list is empty", firstRelease: "there is nothing to do it for")
+                reason: "the list is empty"
             )
         }
         let leftOut = context.binding.leftOut == nil ? [] : self.elements.filter(context.isLeftOut)
@@ -166,8 +166,7 @@ struct LoopMachine: Hashable, Sendable {
             context.track(.iterationFailed(prefix: "\(step.key)[\(index)]/"))
             self.hasGraveFailure = self.hasGraveFailure || hasMetGuardRail || outcome == .inDoubt
             // A later failure may only follow from the first.
-            let keepsFirst = context.hidesIDs && self.shownFailure != nil
-            if !self.hasRequestedStop && !keepsFirst || outcome == .inDoubt {
+            if !self.hasRequestedStop && self.shownFailure == nil || outcome == .inDoubt {
                 self.shownFailure = context.reason(ofIteration: index, of: step.key, failedAt: key, because: reason)
             }
             if !self.isStopping, self.hasFailedTooOften(action), self.next < self.elements.count {
@@ -263,7 +262,7 @@ struct LoopMachine: Hashable, Sendable {
         let names = failed.prefix(Self.maxNamedElements).map { self.elements[$0].text.prefix(60) }
         let more = failed.count > names.count ? " and \(failed.count - names.count) more" : ""
         return "\(failed.count) of \(self.elements.count.counted("element")) failed "
-            + "(\(names.joined(separator: ", "))\(more)); \(context.hidesIDs ? "" : "the last at ")\(shown)"
+            + "(\(names.joined(separator: ", "))\(more)); \(shown)"
     }
 
     private func completion(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion {

@@ -123,7 +123,7 @@ struct ParallelMachine: Hashable, Sendable {
             self.finish = self.finish ?? finish
         case .failed(let key, let outcome, let reason):
             self.outcomes[index] = outcome
-            self.failures.append("branch '\(name)': \(context.hidesIDs ? context.name(of: key) : key.text): \(reason)")
+            self.failures.append("branch '\(name)': \(context.name(of: key)): \(reason)")
         }
     }
 

@@ -123,9 +123,7 @@ struct RunbookMachine: Hashable, Sendable {
         guard !self.isCancelled || context.stopsRollback, !self.isFinalizing else {
             return nil
         }
-        if self.isUndoing, context.isCancelling, context.isRollingBack,
-            context.binding.follows(.continuesRollbackOnUndo)
-        {
+        if self.isUndoing, context.isCancelling, context.isRollingBack {
             // The rollback that the operator asks for is running, so only `on_failure` is cancelled.
             if let reason, self.verdict != .cancelled {
                 self.failure[1] = reason
@@ -260,7 +258,7 @@ struct RunbookMachine: Hashable, Sendable {
 
     /// Returns the causes for its current list, given those of its call in `context`.
     private func rollbackCauses(_ context: RunContext) -> RollbackCauses {
-        guard self.isInMain, context.binding.follows(.ordersUndosWithCleanups) else {
+        guard self.isInMain else {
             return []
         }
         let ofCall = context.rollbackCauses
@@ -288,8 +286,7 @@ struct RunbookMachine: Hashable, Sendable {
         // The cleanup lists can see the main list's results.
         self.outer.takeOver(scope)
         // The list may have reached its end before the cancel, which then arrived during its cleanups.
-        let isUndoRequested =
-            self.isCancelled && context.isRollingBack && context.binding.follows(.undoesAfterLateCancel)
+        let isUndoRequested = self.isCancelled && context.isRollingBack
         switch ending {
         case .completed where isUndoRequested, .finished where isUndoRequested:
             self.verdict = .cancelled
@@ -314,10 +311,7 @@ struct RunbookMachine: Hashable, Sendable {
             return self.endCancelled(&context)
         case .failed(let key, let outcome, let why) where self.isCancelled || self.isDeadlineEnforced:
             // Report the doubt in addition to the reason for stopping.
-            let state =
-                context.hidesIDs
-                ? "\(context.name(of: key)) is \(outcome.rawValue.spaced)" : "\(key) is \(outcome.rawValue)"
-            context.reason += "; \(state): \(why)"
+            context.reason += "; \(context.name(of: key)) is \(outcome.rawValue.spaced): \(why)"
             self.isInDoubt = outcome == .inDoubt
             self.verdict = self.isCancelled ? .cancelled : .failed
             return self.isCancelled ? self.endCancelled(&context) : self.enterUndoing(&context)
@@ -393,7 +387,7 @@ struct RunbookMachine: Hashable, Sendable {
             let reason = finish.reason
             // The undo has stopped, and no `finish` can override that.
             let isNotified = reason.firstRange(of: context.reason) != nil
-            let both = context.hidesIDs ? "\(context.reason); \(reason)" : "\(reason); \(context.reason)"
+            let both = "\(context.reason); \(reason)"
             context.reason = isNotified ? reason : reason.isEmpty ? context.reason : both
         case .finished(let finish):
             (self.verdict, self.finish) = (finish.outcome, finish)
@@ -421,9 +415,6 @@ struct RunbookMachine: Hashable, Sendable {
     private mutating func endFinally(_ ending: SequenceMachine.Ending, _ context: inout RunContext) -> Ending? {
         self.restoreReason(&context)
         context.removeUndoEntries(under: "\(self.prefix)finally/")
-        guard context.binding.follows(.reportsFailureInFinally) else {
-            return self.end(&context)
-        }
         let wasFine = self.verdict == .succeeded || self.verdict == .notNeeded
         switch ending {
         case .failed(let key, _, let why):
@@ -432,7 +423,7 @@ struct RunbookMachine: Hashable, Sendable {
             }
             self.verdict = .escalated
             context.failedStep = wasFine ? key.text : context.failedStep
-            let first = context.reason.dropLast(context.hidesIDs && context.reason.hasSuffix(".") ? 1 : 0)
+            let first = context.reason.dropLast(context.reason.hasSuffix(".") ? 1 : 0)
             context.reason = first.isEmpty ? stop.reason : "\(first); \(stop.reason)"
             context.note(.cleanupStopped(key, reason: wasFine ? stop.reason : context.reason, channels: stop.channels))
         case .finished(let finish) where wasFine && (finish.outcome == .failed || finish.outcome == .escalated):

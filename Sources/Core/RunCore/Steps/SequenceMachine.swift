@@ -304,10 +304,7 @@ struct SequenceMachine: Hashable, Sendable {
             let key = self.key(of: planned, visit)
             guard visit <= planned.state.maxVisits else {
                 let times = planned.state.maxVisits == 1 ? "once" : "\(planned.state.maxVisits) times"
-                let reason = context.wording(
-                    "it has already run \(times), which is its max_visits",
-                    firstRelease: "it was entered \(times), which is its max_visits"
-                )
+                let reason = "it has already run \(times), which is its max_visits"
                 context.failedStep = key.text
                 context.reason = reason
                 return .right(.failed(key, .failed, reason: reason))
@@ -327,7 +324,7 @@ struct SequenceMachine: Hashable, Sendable {
     private func record(_ completion: StepCompletion, of step: PlannedStep, in context: inout RunContext) {
         let last = context.scopes.count - 1
         let declared =
-            step.hasDeclaredFields ? DeclaredFields.fields(of: step.state, after: completion, in: context.binding) : []
+            step.hasDeclaredFields ? DeclaredFields.fields(of: step.state, after: completion) : []
         let record = StepRecord(
             of: step.state.step,
             shownAs: step.name,

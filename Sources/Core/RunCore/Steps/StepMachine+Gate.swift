@@ -37,14 +37,7 @@ extension StepMachine {
             needed: action.needed,
             deadline: context.now + action.timeout,
             channels: action.channels,
-            digest: context.approvalDigest(
-                of: self.key,
-                message: action.message,
-                touches,
-                of: reach,
-                inputs: inputs,
-                isInMainRegion: isWhole
-            ),
+            digest: context.approvalDigest(of: self.key, message: action.message, touches, of: reach, inputs: inputs),
             inputs: inputs,
             touches: touches,
             scopeText: scope
@@ -85,8 +78,8 @@ extension StepMachine {
             context.note(.voteCounted(self.key, vote, have: people.count, needed: gate.gate.needed))
             context.approve(gate.gate.touches)
             context.keepGrant(of: gate, at: self.planned)
-            if case .approve(let action) = self.planned.state.action {
-                context.track(.approved(after: (context.now + action.timeout).elapsed(since: gate.gate.deadline)))
+            if case .approve = self.planned.state.action {
+                context.track(.approved)
             }
             return self.closeGate(.granted(Approval(people: people, inputs: gate.agreed)), &context)
         case .denied(let person): return self.closeGate(.denied(by: person, comment: vote.comment), &context)

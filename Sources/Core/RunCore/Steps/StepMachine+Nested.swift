@@ -153,7 +153,7 @@ extension StepMachine {
             // An empty loop is skipped, even if its `serial` is computed from the number of elements.
             serial = elements.isEmpty ? nil : try action.serial { context.decidedValue(of: $0) }
         } catch {
-            return StepCompletion(.refused, reason: error.reason(in: context))
+            return StepCompletion(.refused, reason: error.plainReason)
         }
         var loop = LoopMachine(
             elements: elements,

@@ -100,14 +100,7 @@ extension StepMachine {
 
     private func digest(of message: Template, inputs: [ApprovalInput], _ context: inout RunContext) -> String {
         let reach = self.planned.reach(in: context.plan)
-        return context.approvalDigest(
-            of: self.key,
-            message: message,
-            [],
-            of: reach,
-            inputs: inputs,
-            isInMainRegion: false
-        )
+        return context.approvalDigest(of: self.key, message: message, [], of: reach, inputs: inputs)
     }
 
     private mutating func open(_ gate: Gate, _ context: inout RunContext) {

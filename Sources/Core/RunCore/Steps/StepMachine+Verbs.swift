@@ -52,7 +52,7 @@ extension StepMachine {
         completion.results = self.planned.addingOutputs(
             to: action.probe.results(from: reports, for: order.targets, context)
         )
-        if context.obligations != nil, context.binding.follows(.repeatsProbesOfGuards) {
+        if context.obligations != nil {
             completion.reading = CopyOnWriteBox(ProbeReading(of: self.planned, order: order, reports: reports, context))
         }
         return completion
@@ -117,7 +117,7 @@ extension StepMachine {
             do throws(ComputedKeyProblem) {
                 batch = action.batch.isComputed ? try action.batch.resolved { context.decidedValue(of: $0) } : nil
             } catch {
-                return StepCompletion(.refused, reason: error.reason(in: context))
+                return StepCompletion(.refused, reason: error.plainReason)
             }
             context.foreseeChanges(from: self, on: nodes)
             // An undo halts at its first failure, so the nodes that were down come last.
@@ -173,8 +173,7 @@ extension StepMachine {
             switch context.verdict(on: branch.when) {
             case .holds:
                 completion.next = branch.next
-                completion.reason =
-                    context.wording == .values ? context.values(of: branch.when) : self.planned.choices[index]
+                completion.reason = context.values(of: branch.when)
                 context.note(.chose(self.key, branch: self.planned.choices[index]))
             case .fails: continue
             case .unknown(let reason):
@@ -241,10 +240,7 @@ extension StepMachine {
         guard case .duration(let duration) = context.decideDuration(length) else {
             return StepCompletion(
                 .refused,
-                reason: context.wording(
-                    "the duration '\(length.text)' is unknown",
-                    firstRelease: "'\(length.text)' is no known duration"
-                )
+                reason: "the duration '\(length.text)' is unknown"
             )
         }
         let until = context.now + Milliseconds(nanoseconds: duration.nanoseconds)

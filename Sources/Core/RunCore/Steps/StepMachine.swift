@@ -334,10 +334,7 @@ struct StepMachine: Hashable, Sendable {
             guard let length = self.length(expression, context) else {
                 return StepCompletion(
                     .refused,
-                    reason: context.wording(
-                        "'\(expression.text)' is unknown or not greater than zero",
-                        firstRelease: "'\(expression.text)' is no known duration above zero"
-                    )
+                    reason: "'\(expression.text)' is unknown or not greater than zero"
                 )
             }
             self.timeout = length
@@ -346,10 +343,7 @@ struct StepMachine: Hashable, Sendable {
             guard let length = self.length(expression, context) else {
                 return StepCompletion(
                     .refused,
-                    reason: context.wording(
-                        "'\(expression.text)' is unknown or not greater than zero",
-                        firstRelease: "'\(expression.text)' is no known duration above zero"
-                    )
+                    reason: "'\(expression.text)' is unknown or not greater than zero"
                 )
             }
             self.pause = length

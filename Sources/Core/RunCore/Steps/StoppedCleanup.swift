@@ -14,7 +14,6 @@ struct StoppedCleanup {
     /// Returns `nil` if neither the failed step nor a skipped one has a command or a request.
     init?(at key: StepKey, because why: String, of regions: RunbookRegions, in context: RunContext) {
         let plan = context.plan
-        func name(_ state: PlanState) -> String { context.hidesIDs ? state.words : state.step.text }
         let states = regions.finally.map { plan[$0].states } ?? []
         guard let failed = states.firstIndex(where: { $0.step == key.stepName }) else {
             return nil
@@ -26,9 +25,9 @@ struct StoppedCleanup {
         }
         let names = skipped.filter {
             !PlanAction.evaluatingVerbs.contains($0.action.verb) && $0.action.verb != "finish"
-        }.map(name)
+        }.map(\.words)
         self.reason =
-            "the cleanup step '\(name(states[failed]))' did not succeed: \(why)"
+            "the cleanup step '\(states[failed].words)' did not succeed: \(why)"
             + (names.isEmpty ? "" : "; skipped cleanup: \(names.joined(separator: ", "))")
         self.channels = Self.channels(of: regions, in: plan)
     }

@@ -142,16 +142,13 @@ struct WaitMachine: Hashable, Sendable {
         let reason =
             switch verdict {
             case .holds:
-                context.wording(
-                    "true in \(self.streak) of \(action.consecutive) consecutive probes",
-                    firstRelease: "held \(self.streak) of \(action.consecutive) times"
-                )
-            case .fails where context.wording == .expressions: "'\(action.until.text)' does not hold"
+                "true in \(self.streak) of \(action.consecutive) consecutive probes"
+            case .fails where context.isTerse: "'\(action.until.text)' does not hold"
             case .fails: context.explanation(ofFalse: action.until, on: results)
             case .unknown(let why): context.explanation(ofUnknown: action.until, because: why)
             }
         let isDue = self.noteCount < Self.promptNotes || context.now >= self.notedAt + Self.noteInterval
-        if reason != self.lastReason, isDue || context.wording == .expressions {
+        if reason != self.lastReason, isDue || context.isTerse {
             self.lastReason = reason
             (self.noteCount, self.notedAt) = (self.noteCount + 1, context.now)
             context.note(.waiting(step.key, nil, reason: reason))
@@ -169,13 +166,7 @@ struct WaitMachine: Hashable, Sendable {
         let results = step.planned.addingOutputs(
             to: action.probe.results(from: self.reports, for: self.order.targets, context)
         )
-        var evidence: String?
-        if self.streak == 0, context.wording == .expressions, !context.isTerse {
-            evidence =
-                context.quotation(ofFalse: action.until, on: results)
-                ?? context.evidence(against: action.until, in: self.reports)
-        }
-        var completion = StepCompletion(.timedOut, reason: "not within \(timeout): \(evidence ?? self.newestReason)")
+        var completion = StepCompletion(.timedOut, reason: "not within \(timeout): \(self.newestReason)")
         completion.results = results
         return completion
     }

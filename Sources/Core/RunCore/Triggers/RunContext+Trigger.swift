@@ -8,7 +8,7 @@ import RunVocabulary
 extension RunContext {
     /// Whether the run has no reason to go on if its trigger resolves now, during a delay.
     var dependsOnTrigger: Bool {
-        self.binding.follows(.endsOnResolvedTrigger) && !self.isTerse && !self.hasChanged
+        !self.isTerse && !self.hasChanged
             && self.actionInProgress == nil && self.plan.needsFiringTrigger
     }
 
@@ -26,7 +26,7 @@ extension RunContext {
     ///
     /// The author's own route for a refusal comes first.
     func mayAskAgain(insteadOfRefusing step: StepMachine) -> Bool {
-        self.binding.follows(.endsOnUnapprovedNodes) && self.isRepair && !self.isTerse && !self.isDryRun
+        self.isRepair && !self.isTerse && !self.isDryRun
             && !self.hasChanged && self.actionInProgress == nil && !self.wasCancelled && !step.key.isFailureHandling
             && step.planned.state.routes.refused == .fail
     }
@@ -60,7 +60,7 @@ extension RunMachine {
 
     private func asksForConsent(_ gate: Gate) -> Bool {
         let plan = self.binding.plan
-        guard gate.kind == .manualStep, self.binding.follows(.treatsManualStepAsConsent),
+        guard gate.kind == .manualStep,
             let id = self.question(of: gate)?.state,
             case .state(let next) = plan[id].routes.succeeded
         else {

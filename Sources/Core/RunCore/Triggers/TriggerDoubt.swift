@@ -53,7 +53,7 @@ extension RunMachine {
 
     package var triggerConfirmation: TriggerConfirmation {
         guard self.outcome == nil,
-            case .condition(let deadline)? = (self.knowledge.obligations?.value.rules as? Obligations)?.premises.doubt
+            case .condition(let deadline)? = self.knowledge.obligations?.value.premises.doubt
         else {
             return .notNeeded
         }

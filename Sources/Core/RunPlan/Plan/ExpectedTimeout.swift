@@ -3,13 +3,13 @@
 
 package import RunVocabulary
 
-extension RunBinding {
+extension PlanState {
     /// Whether the outcome is the timeout of a wait with its own `if_timed_out: continue`, which is not a failure.
-    package func isExpectedTimeout(_ outcome: Outcome, of state: PlanState) -> Bool {
-        guard outcome == .timedOut, case .wait(let action) = state.action, self.follows(.expectsTimeoutsOfWaits) else {
+    package func isExpectedTimeout(_ outcome: Outcome) -> Bool {
+        guard outcome == .timedOut, case .wait(let action) = self.action else {
             return false
         }
-        let routes = state.routes
+        let routes = self.routes
         return routes.timedOut == routes.succeeded && routes.timedOut != .fail
             && (routes.timedOut != routes.failed || action.statesTimeoutRoute == true)
     }

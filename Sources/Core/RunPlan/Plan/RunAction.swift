@@ -17,8 +17,6 @@ package struct RunAction: Hashable, Sendable, Codable {
     package var knownEffect: EffectClass?
     /// Set if ``knownEffect`` depends on which paths and units a node uses.
     package var guess: EffectGuess?
-    /// In plans of version 0.3.0, the systemd units that are the only reason for ``knownEffect``.
-    package var knownUnits: [String]?
     package var repeating: RepeatPolicy
     /// Per target and attempt.
     package var timeout: Milliseconds
@@ -66,7 +64,6 @@ package struct RunAction: Hashable, Sendable, Codable {
         case effect = "effect"
         case knownEffect = "knownEffect"
         case guess = "guess"
-        case knownUnits = "knownUnits"
         case repeating = "repeating"
         case timeout = "timeout"
         case checkTime = "checkTime"

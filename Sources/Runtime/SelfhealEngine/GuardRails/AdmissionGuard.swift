@@ -25,8 +25,6 @@ final class AdmissionGuard: ActionStage {
     private let waits: @Sendable (Instant) -> Void
     private let lease: Lease?
     private let clock: any WallClock
-    /// `nil` unless version 0.3.0 started the run.
-    private let thirdRules: ThirdRulesProbes?
 
     init(
         _ admission: Admission,
@@ -41,7 +39,6 @@ final class AdmissionGuard: ActionStage {
         clock: any WallClock = SystemWallClock()
     ) {
         self.admission = Mutex(admission)
-        self.thirdRules = ThirdRulesProbes(for: admission.holdRules.binding, probes)
         self.records = records
         self.probes = probes
         self.limits = limits
@@ -57,9 +54,8 @@ final class AdmissionGuard: ActionStage {
         guard call.maySend else {
             var report = await next(call)
             let nodes = self.update { admission, records in
-                // Under the third rules only the engine that sent it knew which nodes were serving.
                 admission.nodesToSeeBack(after: call.act).filter {
-                    self.thirdRules != nil || admission.inheritsOutage(of: $0, in: records, at: self.clock.now)
+                    admission.inheritsOutage(of: $0, in: records, at: self.clock.now)
                 } + admission.inheritedDrains(of: call.act, in: records)
             }
             report.servingBefore = nodes.isEmpty ? nil : nodes
@@ -87,13 +83,10 @@ final class AdmissionGuard: ActionStage {
         }
         var ticket = self.update { $1.announce(act, in: $0.inventory, at: self.clock.now) }
         let watched = self.admission.withLock { $0.nodesToSeeBack(after: act) }
-        let lapse = await self.thirdRules?.lapse(before: act)
-        let serving = await self.thirdRules?.serving(among: watched)
         let (evidence, freeze) = await self.evidence(for: act)
         await self.lease?.enforceAfterHandover()
         let objection = self.update { admission, records in
             admission.deferral(of: act, at: evidence.now, records: &records)
-                ?? lapse.map(admission.deferral(forLapse:))
                 ?? admission.admit(&ticket, given: evidence, records: &records).map { obstacle in
                     if let end = obstacle.end {
                         self.waits(end)
@@ -106,9 +99,7 @@ final class AdmissionGuard: ActionStage {
         guard report.wasNeverSent else {
             let isTakedown = act.target != nil && act.effectClass.takesDown
             let owed = self.update { admission, records in
-                watched.filter {
-                    serving?.contains($0) == true || admission.inheritsOutage(of: $0, in: records, at: evidence.now)
-                }
+                watched.filter { admission.inheritsOutage(of: $0, in: records, at: evidence.now) }
             }
             let drained = self.update { $0.inheritedDrains(of: act, in: $1) }
             report.servingBefore = isTakedown ? owed + drained : drained.isEmpty ? nil : drained

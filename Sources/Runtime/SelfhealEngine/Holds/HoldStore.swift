@@ -102,8 +102,7 @@ package final class HoldStore: Sendable {
                 continue
             }
             let response =
-                binding.follows(.checksHoldsInManualRuns) && binding.requestedBy != hold.by
-                    || binding.requestedBy == Engine.daemonName
+                binding.requestedBy != hold.by || binding.requestedBy == Engine.daemonName
                 ? "stops before it changes a held node"
                 : "this hold does not stop it; to do that: selfheal pause \(summary.id)"
             lines.append("run \(summary.id) of '\(summary.runbook)' is unfinished, and \(response)")

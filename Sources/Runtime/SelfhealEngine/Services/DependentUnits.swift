@@ -32,7 +32,7 @@ struct DependentUnits: ActionStage {
 
     /// Returns the action with its dependents, which make even a plain change a takedown.
     func completing(_ act: Action) async -> Action {
-        guard self.binding.follows(.countsDependentUnits), act.effectClass.isMutating, !act.affectsMachine,
+        guard act.effectClass.isMutating, !act.affectsMachine,
             !act.isLocal, let target = act.target, let takedown = self.takedown(by: act)
         else {
             return act

@@ -42,8 +42,8 @@ final class ServiceCommands: ActionStage {
 
     func perform(_ call: ActionCall, next: @escaping Next) async -> CommandReport {
         let act = call.act
-        guard self.binding.follows(.checksServiceState), let subject = self.subject(of: act) else {
-            return await self.send(call, as: self.subject(of: act), next: next)
+        guard let subject = self.subject(of: act) else {
+            return await self.send(call, as: nil, next: next)
         }
         self.cancellations.withLock { $0[act.effect] = false }
         defer { self.cancellations.withLock { $0[act.effect] = nil } }

@@ -56,7 +56,7 @@ extension Engine {
         let stages: [(any ActionStage)?] = [
             MeasuredActions(run: run, controls: self.debugControls),
             history.map { Reconciliation(history: $0, guardRails: guardRails, receipts: receipts) },
-            binding.follows(.asksAboutDepartedNodes) ? departures : nil,
+            departures,
             LinkedData(inventory: inventory, probes: probes),
             DependentUnits(binding: binding, probes: probes),
             locks,

@@ -124,8 +124,7 @@ extension Rules {
                     at: command.evidence.now
                 )
             else { return .pass }
-            return run.holdRules.isTriggered && run.holdRules.binding.follows(.waitsForBlastRadius)
-                ? .wait(reason, until: .at(end)) : .refuse(reason)
+            return run.holdRules.isTriggered ? .wait(reason, until: .at(end)) : .refuse(reason)
         }
     }
 }

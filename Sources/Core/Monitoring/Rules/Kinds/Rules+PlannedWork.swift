@@ -103,7 +103,7 @@ extension Rules {
             let (rules, now) = (command.run.holdRules, command.evidence.now)
             guard let conflict = rules.conflict(with: command.act, in: command.records, at: now) else { return .pass }
             let mayWait = command.run.hasActed || !rules.isTriggered || rules.waitsForRuns && conflict.hold.run != nil
-            guard rules.binding.follows(.waitsForHolds), mayWait, conflict.hold.isActive(at: now) else {
+            guard mayWait, conflict.hold.isActive(at: now) else {
                 return .refuse(conflict.text)
             }
             return .wait(Wait(reason: conflict.text, end: .unknown, isForSubject: true, holder: conflict.hold.run))

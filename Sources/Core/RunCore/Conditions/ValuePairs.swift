@@ -4,25 +4,10 @@
 import CELExpressions
 import RunVocabulary
 
-/// The wording of the statements in ``ConditionValues``.
-protocol ValuePhrases {
-    /// Returns the name of a variable or a field, or `nil` for any other node.
-    func name(of node: CELNode) -> String?
-    /// States the value of a named node that is not the state of a host.
-    func statement(_ name: String, _ value: CELValue, at node: CELNode) -> String
-    func size(of name: String, _ size: CELValue) -> String
-    func presence(of field: String, _ isPresent: Bool) -> String
-    /// States that a list has no element, or no voter.
-    func emptiness(of name: String?, isAboutVoters: Bool) -> String
-    /// Returns the words after "expected", or `nil` if both operands should be shown instead.
-    func expectation(_ operation: CELOperator, _ value: CELValue, isConstant: Bool) -> String?
-    /// Returns the words after a count of the elements that pass a macro's `clauses`.
-    func test(_ clauses: [CELNode], of macro: CELMacro, in condition: CELExpression, isPlural: Bool) -> String
-}
-
 /// States values as `name = value`, with the names and the signs of the expression.
-struct ValuePairs: ValuePhrases {
-    func name(of node: CELNode) -> String? {
+enum ValuePairs {
+    /// Returns the name of a variable or a field, or `nil` for any other node.
+    static func name(of node: CELNode) -> String? {
         switch node.kind {
         case .global(let name), .local(let name, _): return name
         case .select(let selection), .optionalSelect(let selection):
@@ -43,23 +28,25 @@ struct ValuePairs: ValuePhrases {
         }
     }
 
-    func statement(_ name: String, _ value: CELValue, at node: CELNode) -> String {
-        "\(name) = \(Self.shown(value))"
+    static func statement(_ name: String, _ value: CELValue) -> String {
+        "\(name) = \(ConditionValues.shown(value))"
     }
 
-    func size(of name: String, _ size: CELValue) -> String {
+    static func size(of name: String, _ size: CELValue) -> String {
         "size(\(name)) = \(size.text)"
     }
 
-    func presence(of field: String, _ isPresent: Bool) -> String {
+    static func presence(of field: String, _ isPresent: Bool) -> String {
         "has(\(field)) = \(isPresent)"
     }
 
-    func emptiness(of name: String?, isAboutVoters: Bool) -> String {
+    /// States that a list has no element, or no voter.
+    static func emptiness(of name: String?, isAboutVoters: Bool) -> String {
         isAboutVoters ? "\(name ?? "the list"): no voters" : name.map { "\($0) = []" } ?? "the list is empty"
     }
 
-    func expectation(_ operation: CELOperator, _ value: CELValue, isConstant: Bool) -> String? {
+    /// Returns the words after "expected", or `nil` if both operands should be shown instead.
+    static func expectation(_ operation: CELOperator, _ value: CELValue, isConstant: Bool) -> String? {
         let sign: String? =
             switch operation {
             case .equal: ""
@@ -71,16 +58,13 @@ struct ValuePairs: ValuePhrases {
             case .contained: isConstant ? "in " : nil
             case .add, .subtract, .multiply, .divide, .remainder: nil
             }
-        return sign.map { $0 + Self.shown(value) }
+        return sign.map { $0 + ConditionValues.shown(value) }
     }
 
-    func test(_ clauses: [CELNode], of macro: CELMacro, in condition: CELExpression, isPlural: Bool) -> String {
+    /// Returns the words after a count of the elements that pass a macro's `clauses`.
+    static func test(_ clauses: [CELNode], of macro: CELMacro, in condition: CELExpression) -> String {
         (clauses.count == 1 ? clauses[0].testedState : nil)
             ?? "matching \(macro.predicate.flatMap(condition.quotation) ?? "the condition")"
-    }
-
-    private static func shown(_ value: CELValue) -> String {
-        ConditionValues.shown(value, emptyText: "\"\"") { "[\($0)]" }
     }
 }
 
