@@ -13,7 +13,7 @@ given:
     - { ssh: group-state, stdout: "billing  kafka2:9092 (2)  range  Stable  2" }
     - { ssh: lag-shrinks, exit_status: 1, stdout: "871000\n" }
     - { ssh: commits-move, stdout: "410998 records committed, and 511002 after 30 seconds" }
-    - { ssh: [systemctl, is-active], stdout: active }
+    - { service: consumer, running: true }
   people: { ada: { roles: sre, after: 2m } }
   durations: { start_broker: 20s, catch_up: 20s, command: 500ms, probe: 10ms, notice: 200ms }
   start: { at: 30s }
@@ -80,10 +80,11 @@ cases:
         answers: [{ ssh: commits-move, from: 1s, silent: true }]
         expect: { path: [..., does_it_read, ...], reason: because a check gave no clear result }
       - row: the service check fails
-        answers: [{ ssh: group-state, from: 1s, exit_status: 1 }, { ssh: [systemctl, is-active], from: 1s, exit_status: 4 }]
+        answers: [{ ssh: group-state, from: 1s, exit_status: 1 }]
+        probe_results: [{ step: do_they_run, result: { answered: true, problem: the state cannot be read } }]
         expect: { path: [..., do_they_run, ...], reason: because a check gave no clear result }
       - row: the service check times out
-        answers: [{ ssh: group-state, from: 1s, exit_status: 1 }, { ssh: [systemctl, is-active], from: 1s, silent: true }]
+        answers: [{ ssh: group-state, from: 1s, exit_status: 1 }, { service: consumer, from: 1s, silent: true }]
         expect: { path: [..., do_they_run, ...], reason: because a check gave no clear result }
     expect: { outcome: escalated, commands: [] }
 
@@ -153,7 +154,7 @@ cases:
         timeline: [{ at: 3m, kill: kafka2 }]
         expect: { path: [..., restart_consumer, escalate] }
       - row: its process is not running
-        answers: [{ ssh: [systemctl, is-active], from: 1s, exit_status: 3 }]
+        answers: [{ service: consumer, from: 1s, running: false }]
         expect: { path: [..., restart_consumer, it_runs_again, escalate] }
     expect: { outcome: escalated }
 
@@ -172,9 +173,9 @@ cases:
   - case: consumers that are down are started, one host at a time
     answers:
       - { ssh: group-state, from: 1s, exit_status: 1, stdout: "billing  kafka2:9092 (2)  range  Empty  0" }
-      - { ssh: [systemctl, is-active], from: 1s, exit_status: 3, stdout: inactive }
-      - { ssh: [systemctl, is-active], from: 33s, on: billing1, stdout: active }
-      - { ssh: [systemctl, is-active], from: 1m10s, on: billing2, stdout: active }
+      - { service: consumer, from: 1s, running: false }
+      - { service: consumer, from: 33s, on: billing1, running: true }
+      - { service: consumer, from: 1m10s, on: billing2, running: true }
       - { ssh: lag-within, from: 30m, stdout: "1200\n" }
     expect:
       outcome: succeeded
@@ -188,7 +189,7 @@ cases:
   - case: a failed start escalates
     answers:
       - { ssh: group-state, from: 1s, exit_status: 1 }
-      - { ssh: [systemctl, is-active], from: 1s, exit_status: 3, stdout: inactive }
+      - { service: consumer, from: 1s, running: false }
     table:
       - row: it fails
         commands: [{ step: start_consumer, fails: always }]
@@ -215,8 +216,8 @@ cases:
         timeline: [{ at: 1s, cut: billing1 }]
         answers:
           - { ssh: group-state, from: 1s, exit_status: 1 }
-          - { ssh: [systemctl, is-active], from: 1s, exit_status: 3, stdout: inactive }
-          - { ssh: [systemctl, is-active], from: 1m, stdout: active }
+          - { service: consumer, from: 1s, running: false }
+          - { service: consumer, from: 1m, running: true }
         expect: { commands: [{ billing2: start consumer }], reason: billing1 }
       - row: the other consumer is restarted
         timeline: [{ at: 1s, cut: billing1 }]

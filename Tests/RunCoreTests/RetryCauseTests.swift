@@ -137,6 +137,17 @@ import Testing
         #expect(later.question.contains("r10"))
     }
 
+    @Test func `a stored retry without a trace asks about a command in an uncertain state`() throws {
+        var binding = try Self.failed(Self.step("a")).retry().binding
+        binding.retry?.trace = nil
+        let stored = try JSONEncoding.encode(try #require(binding.retry)).text
+        let uncertain = stored.replacing(/"state": ?"done"/, with: #""state":"uncertain""#)
+        binding.retry = try JSONDecoding.decode(from: JSON(parsing: uncertain)) as EarlierWork
+        var retry = Transcript(binding: binding)
+        try retry.start()
+        #expect(retry.acts.isEmpty && retry.question.contains("a later command may have reversed it"))
+    }
+
     @Test(arguments: ["restarts", "changes"])
     func `a drained node is probed if the run may have left it down, also by a second retry`(effect: String) throws {
         let drain = "{ id: drain, run: { local: true, command: [drain], effect: changes, drains: 'ensemble[2]' } }"

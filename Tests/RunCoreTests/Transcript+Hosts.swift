@@ -42,17 +42,6 @@ extension Transcript {
         return try self.send(.ended(try self.begin().effect, report, at: self.now))
     }
 
-    /// Answers every probe of the monitors with these facts, until the run asks for something else or pauses.
-    @discardableResult
-    mutating func keepObserving(_ facts: [NodeName: [String: Fact]]) throws -> [String] {
-        while true {
-            let effects = self.open.isEmpty ? try self.wake() : try self.observed(facts)
-            if effects.contains(where: { !$0.hasPrefix("observe") }) || self.machine.pause != nil {
-                return effects
-            }
-        }
-    }
-
     /// Answers the open probes of the monitors, by which all other nodes serve, and returns what else the run asks for.
     @discardableResult
     mutating func look(down: [NodeName] = [], silent: [NodeName] = []) throws -> [String] {

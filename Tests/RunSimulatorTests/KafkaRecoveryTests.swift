@@ -41,7 +41,7 @@ import Testing
             scenario: combined
             cluster: { brokers: 3, controllers: combined }
             timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3] }]
-            answers: [{ ssh: metadata-log, stdout: "epoch 0000000007" }]
+            answers: [{ kraft_log: metadata_dir, data: intact, last_epoch: 7, last_offset: 0 }]
             people: { ada: { roles: sre } }
             start: { at: 30s }
             """
@@ -66,9 +66,9 @@ import Testing
             cluster: { brokers: 3, controllers: 3 }
             timeline: [{ at: 1s, kill: [controller1, controller2] }]
             answers:
-              - { ssh: metadata-log, on: controller1, stdout: epoch 6 }
-              - { ssh: metadata-log, on: controller2, stdout: epoch 7 }
-              - { ssh: metadata-log, on: controller3, stdout: epoch 7, exit_status: \(isThirdEmpty ? 1 : 0) }
+              - { kraft_log: metadata_dir, on: controller1, data: intact, last_epoch: 6, last_offset: 0 }
+              - { kraft_log: metadata_dir, on: controller2, data: intact, last_epoch: 7, last_offset: 0 }
+              - { kraft_log: metadata_dir, on: controller3, \(isThirdEmpty ? "data: lost" : "data: intact, last_epoch: 7, last_offset: 0") }
             people: { ada: { roles: sre } }
             start: { at: 30s }
             """

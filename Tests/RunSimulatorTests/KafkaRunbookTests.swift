@@ -25,15 +25,15 @@ import Testing
         )
     }
 
-    // MARK: Scenarios of released versions
+    // MARK: Cascades
 
-    @Test(arguments: [(0, false), (1, true), (2, false)])
-    func `an answer to the former disk script still decides whether a broker starts`(status: Int, starts: Bool) throws {
+    @Test(arguments: [(", has_data: false", false), (", has_data: true", true), ("", false)])
+    func `a broker starts only if its disk is known to have data`(answer: String, starts: Bool) throws {
         let text = """
-            scenario: released
+            scenario: disks
             cluster: { controllers: 3, brokers: { kafka1: { labels: { log_dirs: /data } }, kafka2: {}, kafka3: {} } }
             timeline: [{ at: 1s, kill: [kafka1, kafka2] }]
-            answers: [{ ssh: has-empty-directory, exit_status: \(status) }]
+            answers: [{ kafka_storage: log_dirs\(answer) }]
             start: { at: 10s }
             """
         let result = try SimulationFixture.run(
@@ -217,7 +217,10 @@ import Testing
             "consumers_stuck",
             changing: [
                 ("answer: never", "answer: grant"),
-                ("\n\npeople", "\n  - { ssh: [systemctl, is-active] }\n  - { ssh: lag-within, from: 20m }\n\npeople"),
+                (
+                    "\n\npeople",
+                    "\n  - { service: consumer, running: true }\n  - { ssh: lag-within, from: 20m }\n\npeople"
+                ),
             ]
         )
         #expect(granted.outcome == .succeeded, "\(granted.text)")
@@ -265,7 +268,7 @@ import Testing
         ("answer: grant, after: 2m", "answer: never", "The recovery has stopped"),
         (
             "people:",
-            "  - { ssh: metadata-log, on: controller1, silent: true }\n  - { ssh: metadata-log, on: controller2, exit_status: 2 }\npeople:",
+            "  - { kraft_log: metadata_dir, on: controller1, silent: true }\n  - { kraft_log: metadata_dir, on: controller2 }\npeople:",
             "some controllers is unknown"
         ),
     ])

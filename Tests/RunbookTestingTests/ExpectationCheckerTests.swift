@@ -27,6 +27,23 @@ import Testing
         return try #require(report.cases.first)
     }
 
+    @Test(arguments: [("n = 3, expected > 5", true), ("parameters.n > 5", false)])
+    func `only a reason that the run gives passes`(reason: String, passes: Bool) throws {
+        let plan = try TestFixture.plan(
+            text: """
+                runbook: limit
+                parameters: { n: { type: int, default: 3 } }
+                steps: [{ ensure: parameters.n > 5 }]
+                """
+        )
+        let tests = """
+            tests: runbook.yaml
+            cases: [{ case: too few, expect: { outcome: escalated, reason: "\(reason)" } }]
+            """
+        let report = try #require(try TestFixture.run(tests, of: plan).cases.first)
+        #expect(report.isPassed == passes, "\(report.failures.map(\.message))")
+    }
+
     @Test(arguments: [
         "outcome: succeeded", "path: [look, is_any_down, may_i, start_each, start, serves, announce, done]",
         "path: [look, ..., \"start_each[0]/start\", ..., done]", "path: [...]", "path: [..., done]",

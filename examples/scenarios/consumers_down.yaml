@@ -15,9 +15,9 @@ answers:
   - { ssh: lag-within, exit_status: 1, stdout: "830000\n" }
   - { ssh: lag-within, from: 20m, stdout: "1200\n" }
   - { ssh: group-state, exit_status: 1, stdout: "billing  kafka2:9092 (2)  range  Empty  0" }
-  - { ssh: [systemctl, is-active], exit_status: 3, stdout: inactive }
-  - { ssh: [systemctl, is-active], from: 33s, on: billing1, stdout: active }
-  - { ssh: [systemctl, is-active], from: 1m10s, on: billing2, stdout: active }
+  - { service: consumer, running: false }
+  - { service: consumer, from: 33s, on: billing1, running: true }
+  - { service: consumer, from: 1m10s, on: billing2, running: true }
 
 start: { at: 30s }
 parameters: { group: billing, unit: billing-consumer.service }

@@ -340,3 +340,13 @@ extension CELNode {
         "(" + ([head] + self.children.map(\.outline)).joined(separator: " ") + ")"
     }
 }
+
+extension CELNode {
+    /// Whether it reads no variable.
+    package var isConstant: Bool {
+        switch self.kind {
+        case .global, .local, .path: false
+        default: self.children.allSatisfy(\.isConstant)
+        }
+    }
+}

@@ -21,7 +21,7 @@ package struct Service: Hashable, Sendable, Codable {
     package var name: String
     /// By ``ServiceVerb``, and ``logsKey``.
     package var commands: [String: [String]]
-    /// The manager that knows its state; `nil` for plain commands, and in runs of versions before 0.3.0.
+    /// The manager that knows its state; `nil` for plain commands.
     package var driver: ServiceDriver?
     /// The value of the key `sudo`.
     package var usesSudo: Bool?
