@@ -306,7 +306,7 @@ let package = Package(
         module(
             "Runtime/ControlService",
             [
-                "AuditLog", "CELExpressions", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer",
+                "AuditLog", "Backups", "CELExpressions", "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer",
                 "Escalations", "IncidentReports", "LocalPrograms", "Monitoring", "NodeDiagnosis", "OIDCClient",
                 "Outbox", "ProblemTracking", "RootCauses", "RunActions", "RunCore", "RunExecutor", "RunPlan",
                 "RunPorts", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
@@ -522,7 +522,8 @@ let package = Package(
         tests(
             "CompatibilityTests",
             [
-                "Monitoring", "RunActions", "RunCore", "RunPlan", "RunStorage", "RunTestSupport", "RunVocabulary",
+                "Monitoring", "Outbox", "PostgresStorage", "RunActions", "RunCore", "RunPlan", "RunStorage",
+                "RunTestSupport", "RunVocabulary",
                 "SQLiteStorage", "SelfhealEngine", "ServerFixtures", "TestSupport", "selfheal",
             ],
             exclude: ["Fixtures"]

@@ -21,7 +21,7 @@ import Testing
         #expect(await schema() == 3)
         try await store.selfheal("settle", store.run, "slow", "--happened", "--because", "checked")
         try await store.selfheal("resume")
-        #expect(await schema() == 5)
+        #expect(await schema() == SQLiteStore.schemaVersion)
         #expect(store.ledger == "after\n")
         let kinds = try await store.selfheal("audit", "export").output.split(separator: "\n").compactMap {
             try JSON(parsing: String($0))["record"]?["kind"]?.stringValue

@@ -2,7 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import Outbox
+import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import ServerFixtures
 import TestSupport
 import Testing
@@ -23,8 +26,56 @@ import Testing
         return keys
     }
 
-    @Test func `each open alert is resolved with the key that opened it`() async throws {
-        let fixture = try await ReleasedStore("paged_daemon", of: .fifth, setsClockBack: true)
+    /// That release remembered only that a channel had accepted a message of the incident.
+    @Test func `an alert that version 0.2.0 opened for a node keeps its key through another page`() async throws {
+        let fixture = try await ReleasedStore("sqlite_daemon", of: .third, setsClockBack: true)
+        let incident = "problem-d98a7317-1798687267096"
+        // The recording's channels were down, so this adds what the release wrote when PagerDuty accepted a message.
+        try await fixture.withStore { store in
+            var changes = OutboxChanges()
+            changes.threads = [OutboxThread(channel: "pager", incident: incident, state: nil)]
+            try await store.changeOutbox(changes)
+        }
+        let pager = try VendorMock.pagerDuty()
+        defer { pager.stop() }
+        func serve(port: UInt16) throws -> Running {
+            let nodes = ["kafka1", "kafka2"].map { "{ name: \($0), host: 127.0.0.1, port: \(port), roles: [\($0)] }" }
+            let text = """
+                cluster: { name: fixture, nodes: [\(nodes.joined(separator: ", "))] }
+                notifications:
+                  channels:
+                    pager: { kind: pagerduty, routing_key: R0123456789abcdef0123456789abcde, url: "\(pager.url)/v2/enqueue" }
+                store: { folder: store }
+                monitoring: { interval: 1s, timeout: 500ms, down_after: 1, up_after: 1 }
+                watch: { report_after: 1s, channels: [pager] }
+
+                """
+            return try fixture.start(["serve", "--config", Selfheal.write(text, "pager.yaml", in: fixture.directory)])
+        }
+        func events() -> [JSON] {
+            pager.accepted.filter { $0["dedup_key"]?.stringValue?.contains(incident) == true }
+        }
+
+        let closed = try ClosedPort()
+        let first = try serve(port: closed.port)
+        defer { first.signal(SIGKILL) }
+        try await waitUntil("the page about the node") { !events().isEmpty }
+        try #require(Self.openKeys(after: events()) == [incident])
+        first.signal(SIGKILL)
+        _ = try await first.end()
+
+        let nodes = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
+        defer { nodes.stop() }
+        let second = try serve(port: nodes.port)
+        defer { second.signal(SIGKILL) }
+        try await waitUntil("the resolution") { Self.openKeys(after: events()).isEmpty }
+        #expect(events().allSatisfy { $0["dedup_key"]?.stringValue == incident })
+        withExtendedLifetime(closed) {}
+    }
+
+    @Test(arguments: [ReleasedStore.Release.fifth, .sixth])
+    func `each open alert is resolved with the key that opened it`(release: ReleasedStore.Release) async throws {
+        let fixture = try await ReleasedStore("paged_daemon", of: release, setsClockBack: true)
         let released: [JSON] = try fixture.reported("pagerduty.json").arrayValue ?? []
         let alerts = try fixture.reported("alerts.json")
         let outage = try #require(alerts["outage"]?["key"]?.stringValue)

@@ -16,7 +16,7 @@ import Testing
         case backup
     }
 
-    @Test(arguments: Origin.allCases, [ReleasedStore.Release.second, .third, .fourth, .fifth])
+    @Test(arguments: Origin.allCases, [ReleasedStore.Release.second, .third, .fourth, .fifth, .sixth])
     func `the daemon continues where the release stopped`(origin: Origin, release: ReleasedStore.Release) async throws {
         let fixture = try await ReleasedStore(
             origin == .postgres ? "postgres_daemon" : "sqlite_daemon",

@@ -58,13 +58,6 @@ import Testing
         #expect(stored != nil && watching.records == stored)
     }
 
-    @Test func `a node that an earlier release saw flapping still is`() throws {
-        let memory: [String: ConditionSnapshot] = try JSONDecoding.decode(
-            from: JSON(parsing: #"{"flaps: n2":{"since":0,"comings":[]}}"#)
-        )
-        #expect(MonitorFixture([], memory: memory).machine.flappingNodes == ["n2"])
-    }
-
     @Test func `a restart does not reset a pending condition`() throws {
         var second = try Self.next(after: try Self.interrupted(), .seconds(10), n1: Self.down)
         second.wait(.minutes(2))

@@ -152,14 +152,4 @@ import Testing
             #expect(Self.told([message], audience).map(\.alerts) == [["p"]])
         }
     }
-
-    @Test func `the states of released versions keep their alerts and threads`() {
-        let alerts = #"{"count":2,"severity":"critical","worsenings":["failure"]}"#
-        let posts = #"[{"to":"ops","channel":"C1","ts":"1.2","root":true}]"#
-        var thread = SentMessages(state: posts)
-        _ = thread.tell(Self.message("down"), as: .thread)
-
-        #expect(Self.told([Self.message("end", .resolved)], Self.pager, state: alerts).first?.alerts == ["p", "p-2"])
-        #expect(SentMessages(state: thread.state).channelState == posts)
-    }
 }

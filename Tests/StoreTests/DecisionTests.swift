@@ -137,6 +137,11 @@ import Testing
         try await old.createRun(.sample("r1"), first: [.sample("r1", 1)])
         await old.close()
         try await place.removeDecisions()
+        // The target may be an empty database that an older release has prepared.
+        if to == .postgres {
+            try await copy.open().close()
+            try await copy.removeDecisions()
+        }
         let before = try await place.contents()
         let reader = try await place.open(.readOnly)
         #expect(try await reader.records(of: "r1") == [.sample("r1", 1)])

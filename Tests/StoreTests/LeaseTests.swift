@@ -27,12 +27,26 @@ import Testing
             try await PostgresSchema.prepare(self.database)
         }
 
-        func election(_ name: String) throws -> Election {
+        /// Creates a store of an older schema, from before the lease had its function.
+        static func older() async throws -> Site {
+            let place = try await StorePlace(.pgbouncer)
+            let site = try await Site(#require(place.database))
+            try await place.removeDecisions()
+            try await site.database.query("DROP FUNCTION selfheal_timeline")
+            return site
+        }
+
+        func report(_ name: String, version: String) async throws {
+            let identity = try self.election(name, version: version).identity
+            _ = try await self.table.report(identity, digests: nil, duration: .seconds(600))
+        }
+
+        func election(_ name: String, version: String = "1") throws -> Election {
             var configuration = SelfhealConfiguration()
             configuration.storeDirectory = "/nonexistent/\(name)"
             configuration.highAvailability.instance = name
             configuration.highAvailability.lease = .minutes(10)
-            let identity = try InstanceIdentity(daemonOf: configuration, version: "1")
+            let identity = try InstanceIdentity(daemonOf: configuration, version: version)
             return Election(configuration, as: identity, in: self.database, isDaemon: true)
         }
 
@@ -52,6 +66,41 @@ import Testing
         let second = try await site.election("b").claim { _ in }
         #expect(second.grant.term == first.grant.term + 1)
         await second.release()
+    }
+
+    @Test func `only a live older daemon in another place delays a migration`() async throws {
+        let site = try await Site.older()
+        for (name, version) in [("a", "0.5.0"), ("old", "0.5.0"), ("new", "0.10.0")] {
+            try await site.report(name, version: version)
+        }
+        let refusal = await #expect(throws: StoreError.self) { _ = try await site.election("a").claim { _ in } }
+        #expect(refusal?.message.hasSuffix("stop or upgrade old (version 0.5.0)") == true)
+        #expect(try await site.table.read().term == 0)
+        try await site.database.query(
+            "UPDATE selfheal_instances SET seen_at = now() - interval '1 day' WHERE id = 'old'"
+        )
+        let lease = try await site.election("a").claim { _ in }
+        #expect(
+            await AppendTests.code { _ = try await PostgresStore.open(site.database, term: lease.grant.term) }
+                == refusal?.code
+        )
+        try await lease.migrateStore()
+        try await PostgresStore.open(site.database, term: lease.grant.term).setSetting("key", to: "value")
+        await lease.release()
+    }
+
+    @Test func `a migration stops if an older daemon has started, or has taken the lease, during the backup`()
+        async throws
+    {
+        let site = try await Site.older()
+        let lease = try await site.election("a").claim { _ in }
+        try await site.report("old", version: "0.5.0")
+        #expect(await AppendTests.code { try await lease.migrateStore() } == .schemaTooOld(found: 1, known: 2))
+        try await site.database.query("DELETE FROM selfheal_instances WHERE id = 'old'")
+        while try await site.seize("b") == nil {}
+        #expect(await AppendTests.code { try await lease.migrateStore() } == .rejected(sqlState: "SH001"))
+        #expect(try await site.table.read().schema == 1)
+        await lease.release()
     }
 
     @Test func `of several that saw the same free lease, one wins`() async throws {

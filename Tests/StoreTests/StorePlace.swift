@@ -154,8 +154,11 @@ final class StorePlace: Sendable {
 extension PostgresDatabase {
     func startTerm() async throws -> UInt64? {
         try await PostgresSchema.prepare(self)
-        return try await self.query("UPDATE selfheal_store SET term = term + 1 RETURNING term")[0]["term"].flatMap {
-            UInt64($0)
+        let row = try await self.query("UPDATE selfheal_store SET term = term + 1 RETURNING term, version")[0]
+        let term = row["term"].flatMap { UInt64($0) }
+        if let term, let version = row["version"].flatMap({ Int($0) }), version < PostgresSchema.version {
+            try await PostgresSchema.migrate(self, from: version, term: term)
         }
+        return term
     }
 }

@@ -132,6 +132,9 @@ import Testing
             "namespace pod selector",
         ] + Array(repeating: "_0", count: 6)
 
+    /// The keys that `OldState` removes from what releases have stored.
+    private static let migratedKeys: Set<Substring> = ["recovered_nodes", "was_covered", "confirmed_at", "harm_since"]
+
     /// Each line lists the keys of one released type.
     ///
     /// The fixture stores do not contain every key.
@@ -145,7 +148,7 @@ import Testing
         }
         let sets = lines.map { Set($0.split(separator: " ")) }
         for line in Set(lines) {
-            let keys = line.split(separator: " ")
+            let keys = line.split(separator: " ").filter { !Self.migratedKeys.contains($0) }
             let needed = sets.count { $0.isSuperset(of: keys) }
             #expect(current.count { $0.isSuperset(of: keys) } >= needed, "a type lost or respelled one of: \(line)")
         }

@@ -14,16 +14,13 @@ package struct SentMessages: Hashable, Codable {
     private var recipients: [String: RecipientMemory]?
     /// The channel's own data about the incident.
     package var channelState: String?
+    /// Whether the channel may have an alert whose key names no deployment, and of which `recipients` has no record.
+    private var hasPlainKey: Bool?
 
-    /// Reads the state of an ``OutboxThread``; versions up to 0.3.0 stored only a pager's alerts or the channel's data.
+    /// Reads the state of an ``OutboxThread``.
     package init(state: String?) {
-        guard let json = state.flatMap({ try? JSON(parsing: $0) }) else { return }
-        if json["recipients"] != nil, let known: Self = try? JSONDecoding.decode(from: json) {
+        if let state, let known: Self = try? JSONDecoding.decode(from: JSON(parsing: state)) {
             self = known
-        } else if let alerts: RecipientMemory = try? JSONDecoding.decode(from: json) {
-            self.recipients = [Self.own: alerts]
-        } else {
-            self.channelState = state
         }
     }
 
@@ -34,7 +31,7 @@ package struct SentMessages: Hashable, Codable {
 
     /// The state to store, or `nil` if nothing is known.
     package var state: String? {
-        self.recipients == nil ? self.channelState : try? JSONEncoding.encode(self).text
+        self == Self(state: nil) ? nil : try? JSONEncoding.encode(self).text
     }
 
     /// Returns a message as the channel must send it, or `nil` if none of its recipients needs it.
@@ -44,6 +41,7 @@ package struct SentMessages: Hashable, Codable {
         from deployment: String? = nil
     ) -> OutboxMessage? {
         let addresses = Self.addresses(of: message, as: audience)
+        let deployment = self.recipients == nil && self.hasPlainKey == true ? nil : deployment
         let blank: RecipientMemory = self.recipients == nil ? .unknown : .untold
         var (told, reached, memories) = (message, [String](), self.recipients ?? [:])
         for address in addresses {
@@ -91,5 +89,6 @@ package struct SentMessages: Hashable, Codable {
     private enum CodingKeys: String, CodingKey {
         case recipients = "recipients"
         case channelState = "channel_state"
+        case hasPlainKey = "has_plain_key"
     }
 }

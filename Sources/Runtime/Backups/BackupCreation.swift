@@ -24,7 +24,9 @@ package struct BackupCreation: Sendable {
     }
 
     /// Writes the backup, which appears under its name only once it is complete and durable.
-    package func write(to location: BackupLocation) async throws -> StoredBackup {
+    ///
+    /// If the caller holds the lock of a SQLite store and writes nothing, `isStoreIdle` saves a temporary copy of it.
+    package func write(to location: BackupLocation, isStoreIdle: Bool = false) async throws -> StoredBackup {
         let directory = self.configuration.storeDirectory
         let hasDirectory = Directory.status(of: directory) != nil
         guard hasDirectory || self.configuration.storePostgres != nil else {
@@ -33,12 +35,14 @@ package struct BackupCreation: Sendable {
         let work = try WorkDirectory(in: hasDirectory ? directory : WorkDirectory.temporary)
         defer { work.remove() }
         let now = SystemWallClock().now
-        if self.configuration.storePostgres == nil {
-            try await onOwnThread { try StoreFile.copy(from: directory, into: work.path) }
-        } else {
+        let isShared = self.configuration.storePostgres != nil
+        let isComplete = !isShared && isStoreIdle && StoreFile.checkpoint(in: directory)
+        if isShared {
             try await StoreAccess.snapshot(self.configuration, into: work.path)
+        } else if !isComplete {
+            try await onOwnThread { try StoreFile.copy(from: directory, into: work.path) }
         }
-        let database = "\(work.path)/\(StoreFile.name)"
+        let database = "\(isComplete ? directory : work.path)/\(StoreFile.name)"
         switch location.kind {
         case .bucket(let bucket):
             let draft = "\(work.path)/backup"

@@ -63,9 +63,10 @@ package final class ControlService: Sendable {
     /// `exit` is called with the reason if the lease of a shared store ends, and must end the process.
     package static func open(
         _ configuration: SelfhealConfiguration,
+        upgrade: StoreUpgrade,
         exit: @escaping @Sendable (_ reason: String) -> Void
     ) async throws(EngineError) -> ControlService {
-        let engine = try await Engine.openConfigured(configuration, exit: exit)
+        let engine = try await Engine.openConfigured(configuration, upgrade: upgrade, exit: exit)
         do {
             return try ControlService(engine)
         } catch {

@@ -17,6 +17,8 @@ package final class Election: Sendable {
         case failed(String)
         /// This standby considers the primary site lost, and waits for an operator.
         case awaitingConfirmation
+        /// Older daemons keep this instance from migrating the store, and so from leading.
+        case awaitingUpgrade(InstanceView, advice: String)
     }
 
     /// The longest time between two renewals, or two looks at the lease.
@@ -59,6 +61,9 @@ package final class Election: Sendable {
     /// Takes the lease for a command, which does not wait for it.
     package func claim(onEnd: @escaping @Sendable (Lease.End) -> Void) async throws(StoreError) -> Lease {
         let state = try await self.table.read()
+        if let refusal = self.migrationRefusal(in: state) {
+            throw refusal
+        }
         let isFree = !state.isHeld || state.seemsExpired || state.place == self.identity.place
         guard isFree, let lease = try await self.acquire(after: state, onEnd: onEnd) else {
             throw StoreError(
@@ -107,10 +112,13 @@ package final class Election: Sendable {
                 // After stepping down, an instance gives the others one lease time to take over.
                 let isYielding = state.isSteppingDown && state.holder == own.id && age < state.duration
                 let isAllowed = !own.isStandby || state.confirmed == own.id || standby.mayTakeOver
-                if isFree, isAllowed, !isYielding, let lease = try await self.acquire(after: state, onEnd: onEnd) {
+                let refusal = self.migrationRefusal(in: state)
+                if isFree, isAllowed, !isYielding, refusal == nil,
+                    let lease = try await self.acquire(after: state, onEnd: onEnd)
+                {
                     return lease
                 }
-                observe(.following(view))
+                observe(refusal.map { .awaitingUpgrade(view, advice: $0.message) } ?? .following(view))
                 if !isAllowed, standby.isPrimaryLost {
                     observe(.awaitingConfirmation)
                 }
@@ -129,6 +137,10 @@ package final class Election: Sendable {
         }
     }
 
+    func migrationRefusal(in state: LeaseState) -> StoreError? {
+        state.migrationRefusal(for: self.identity, store: self.table.database.name)
+    }
+
     private func requireUniqueID(in state: LeaseState, after hasReported: Bool) throws(StoreError) {
         let id = self.identity.instance.id
         if hasReported, let place = state.places[id], place != self.identity.place {
@@ -143,6 +155,9 @@ package final class Election: Sendable {
         after state: LeaseState,
         onEnd: @escaping @Sendable (Lease.End) -> Void
     ) async throws(StoreError) -> Lease? {
+        if state.schema < PostgresSchema.version {
+            try await PostgresSchema.prepareLease(self.table.database)
+        }
         let (own, start) = (self.identity.instance, ContinuousClock.now)
         if let etcd = self.etcd {
             let store = ContentDigest(of: (state.peerKey?.reveal() ?? "").utf8).short
@@ -201,7 +216,7 @@ extension StoreError {
     /// Whether the error can end without a change to the configuration, unlike a wrong password, database or grant.
     package var mayPass: Bool {
         switch self.code {
-        case .unreachable, .writeFailed(.unreachable), .writeFailed(.fenced): true
+        case .unreachable, .writeFailed(.unreachable), .writeFailed(.fenced), .schemaTooOld: true
         case .rejected: !self.isRefusedLogin
         default: false
         }

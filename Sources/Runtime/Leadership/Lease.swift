@@ -3,6 +3,7 @@
 
 package import ControlAPI
 import HostCommands
+import PostgresStorage
 package import RunStorage
 import Synchronization
 
@@ -87,6 +88,15 @@ package final class Lease: Sendable {
             try? await Task.sleep(for: self.election.duration)
         }
         self.enforce()
+    }
+
+    /// Migrates the schema of ``grant``, unless an older daemon has started or the lease was lost since.
+    package func migrateStore() async throws(StoreError) {
+        let table = self.election.table
+        if let refusal = self.election.migrationRefusal(in: try await table.read()) {
+            throw refusal
+        }
+        try await PostgresSchema.migrate(table.database, from: self.grant.schema, term: self.grant.term)
     }
 
     /// Records that the work which ``grant`` asks for is durable.

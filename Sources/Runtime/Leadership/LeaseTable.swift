@@ -29,6 +29,27 @@ package struct LeaseState: Sendable {
     /// The ``InstanceIdentity/place`` of each instance.
     var places: [String: String]
     var digests: [String: FileDigests]
+    /// The version of the store's schema.
+    var schema: Int
+
+    /// Returns an error while daemons run that would not know the migrated schema.
+    ///
+    /// The previous process in the place of `identity` has ended, even if it was seen a moment ago.
+    func migrationRefusal(for identity: InstanceIdentity, store: String) -> StoreError? {
+        let older = self.instances.filter { instance in
+            let release = instance.version.split { !$0.isNumber }.compactMap { Int($0) }
+            return instance.isAlive && instance.id != identity.instance.id && self.places[instance.id] != identity.place
+                && release.lexicographicallyPrecedes(PostgresSchema.firstRelease)
+        }
+        guard self.schema < PostgresSchema.version, !older.isEmpty else {
+            return nil
+        }
+        return StoreError(
+            .schemaTooOld(found: self.schema, known: PostgresSchema.version),
+            "the store \(store) must be migrated for this version of Selfheal, but older daemons still use it; stop "
+                + "or upgrade \(older.map { "\($0.id) (version \($0.version))" }.joined(separator: ", "))"
+        )
+    }
 
     /// Returns the view of one instance, in which the holder is the leader unless the lease has expired.
     package func view(of own: String, isExpired: Bool) -> InstanceView {
@@ -57,6 +78,8 @@ package struct LeaseGrant: Sendable {
     package let isTakeover: Bool
     /// The instance whose lease ran out, if it was another one and was not asked to step down.
     package var failedLeader: String?
+    /// The version of the store's schema, which the holder must migrate if it is an older one.
+    package let schema: Int
 }
 
 /// The statements on the tables `selfheal_lease` and `selfheal_instances`.
@@ -68,12 +91,13 @@ package struct LeaseTable: Sendable {
         current_setting('synchronous_standby_names') <> ''
             AND current_setting('synchronous_commit') IN ('on', 'remote_apply')
         """
-    /// Digests are kept among the fingerprints of keys, because older instances would refuse a new schema.
+    /// Digests are kept among the fingerprints of keys, under this prefix and the instance's id.
     private static let digestPrefix = "files of "
     private static let reads: [Statement] = [
         (
             """
-            SELECT lease.*, term, clock_timestamp() > renewed_at + duration_ms * interval '1 ms' AS seems_expired
+            SELECT lease.*, term, version,
+                clock_timestamp() > renewed_at + duration_ms * interval '1 ms' AS seems_expired
             FROM selfheal_lease AS lease, selfheal_store
             """, []
         ),
@@ -156,7 +180,7 @@ package struct LeaseTable: Sendable {
             ), raised AS (
                 UPDATE selfheal_store SET term = CASE WHEN is_promoted
                     THEN greatest(term + 1000000, (extract(epoch FROM now()) * 1000)::bigint) ELSE term + 1 END
-                FROM old RETURNING term
+                FROM old RETURNING term, version
             )
             UPDATE selfheal_lease SET holder = $2, token = $3, place = $4, duration_ms = $5::bigint,
                 revision = revision + 1, renewed_at = clock_timestamp(), step_down = false,
@@ -164,7 +188,7 @@ package struct LeaseTable: Sendable {
                 timeline = \(PostgresTimeline.current), is_synchronous = \(Self.isSynchronous),
                 is_takeover = $6::boolean AND (is_takeover OR holder IS DISTINCT FROM $2),
                 confirmed = CASE WHEN $6::boolean THEN $2 END
-            FROM old, raised RETURNING term, lost_commits, is_takeover
+            FROM old, raised RETURNING term, version, lost_commits, is_takeover
             """
         let instance = identity.instance
         let parameters: [String?] = [
@@ -175,7 +199,12 @@ package struct LeaseTable: Sendable {
         else {
             return nil
         }
-        return LeaseGrant(term: term, mayHaveLostCommits: row.flag("lost_commits"), isTakeover: row.flag("is_takeover"))
+        return LeaseGrant(
+            term: term,
+            mayHaveLostCommits: row.flag("lost_commits"),
+            isTakeover: row.flag("is_takeover"),
+            schema: row.integer("version")
+        )
     }
 
     /// Renews the lease, and returns `nil` if another process has it or the database was promoted.
@@ -257,7 +286,8 @@ package struct LeaseTable: Sendable {
             duration: .milliseconds(lease.integer("duration_ms")),
             peerKey: lease["peer_key"].map { Secret($0) },
             places: results[1].reduce(into: [:]) { $0[$1["id"] ?? ""] = $1["place"] },
-            digests: results[1].reduce(into: [:]) { $0[$1["id"] ?? ""] = FileDigests(text: $1["digests"] ?? "") }
+            digests: results[1].reduce(into: [:]) { $0[$1["id"] ?? ""] = FileDigests(text: $1["digests"] ?? "") },
+            schema: lease.integer("version")
         )
     }
 }

@@ -32,11 +32,17 @@ private struct LongTransaction {
     }
 }
 
+extension StoreTable {
+    fileprivate func exists(inSchema version: Int) -> Bool {
+        self.name != "decision" || version >= PostgresSchema.firstWithDecisions
+    }
+}
+
 /// Reads a PostgreSQL store in one snapshot.
 package struct PostgresCopySource: CopySource {
     package let term: UInt64
     package let destination: String?
-    private let schema: Int
+    package let schema: Int
     private let database: PostgresDatabase
     private let transaction: LongTransaction
 
@@ -54,7 +60,7 @@ package struct PostgresCopySource: CopySource {
     package var name: String { self.database.name }
 
     package func rows(of table: StoreTable, after key: [String?]) async throws(StoreError) -> [[String?]] {
-        guard table.name != "decision" || self.schema >= PostgresSchema.firstWithDecisions else {
+        guard table.exists(inSchema: self.schema) else {
             return []
         }
         return try await self.transaction.query(table.selectBatch(prefix: "selfheal_", isFirst: key.isEmpty), key)
@@ -85,10 +91,17 @@ package struct PostgresCopyTarget: CopyTarget {
         self.name = database.name
         self.transaction = try await LongTransaction(database, "BEGIN")
         // This keeps engines out until the commit, and then fences any that has started already.
-        try await self.transaction.query("UPDATE selfheal_store SET term = term + 1")
-        let anyRow = StoreTable.all.map { "(SELECT 1 FROM selfheal_\($0.name) LIMIT 1)" }.joined(separator: " UNION ")
+        let rows = try await self.transaction.query("UPDATE selfheal_store SET term = term + 1 RETURNING *")
+        let schema = try PostgresSchema.check(rows, of: database).version
+        let anyRow = StoreTable.all.filter { $0.exists(inSchema: schema) }.map {
+            "(SELECT 1 FROM selfheal_\($0.name) LIMIT 1)"
+        }.joined(separator: " UNION ")
         guard try await self.transaction.query(anyRow).isEmpty else {
             throw .notEmpty(database.name)
+        }
+        // An empty store needs no backup.
+        if schema < PostgresSchema.version {
+            try await self.transaction.query(PostgresSchema.migration(from: schema))
         }
     }
 

@@ -21,12 +21,13 @@ package enum PostgresSchema {
     private static let steps = [tables, decisions]
 
     package static var version: Int { self.steps.count }
-    static let firstWithDecisions = 2
+    package static let firstWithDecisions = 2
+    /// The first release of Selfheal that knows ``version``.
+    package static let firstRelease = [0, 6, 0]
 
-    /// Creates or migrates the schema; several instances may call this at once.
+    /// Creates the schema if there is none, and leaves an older one as it is; several instances may call this at once.
     package static func prepare(_ database: PostgresDatabase) async throws(StoreError) {
-        let found = try await self.inspect(database)
-        guard found.version < self.version else {
+        guard try await self.inspect(database).version == 0 else {
             return
         }
         let encoding = try await database.query("SHOW server_encoding").first?.text("server_encoding") ?? ""
@@ -48,17 +49,37 @@ package enum PostgresSchema {
             """,
             "INSERT INTO selfheal_store DEFAULT VALUES ON CONFLICT DO NOTHING",
         ]
-        let steps = self.steps.enumerated().map { version, tables in
-            let sql = tables + (version + 1 == self.version ? WriteFunctions.sql : "")
-            return """
-                DO $step$ BEGIN IF (SELECT version FROM selfheal_store) = \(version) THEN
-                    EXECUTE $sql$\(sql)$sql$;
-                    UPDATE selfheal_store SET version = \(version + 1);
-                END IF; END $step$
-                """
-        }
-        try await database.transaction((start + steps).map { ($0, []) })
+        try await database.transaction((start + [self.migration(from: 0)]).map { ($0, []) })
         _ = try await self.inspect(database)
+    }
+
+    /// Migrates an older schema in one transaction, unless a later term has started.
+    ///
+    /// An engine of an older release that starts its term afterwards finds the new schema, and refuses it.
+    package static func migrate(_ database: PostgresDatabase, from version: Int, term: UInt64) async throws(StoreError)
+    {
+        let fence = """
+            DO $$ BEGIN IF (SELECT term FROM selfheal_store FOR UPDATE) <> \(Int64(bitPattern: term)) THEN
+                RAISE 'another engine has taken it over before its migration' USING ERRCODE = '\(self.fencedState)';
+            END IF; END $$
+            """
+        try await database.transaction([(fence, []), (self.migration(from: version), [])])
+    }
+
+    /// Returns the statement that migrates a store if it has this version.
+    static func migration(from version: Int) -> String {
+        """
+        DO $step$ BEGIN IF (SELECT version FROM selfheal_store) = \(version) THEN
+            EXECUTE $sql$\(self.steps[version...].joined() + WriteFunctions.sql)$sql$;
+            UPDATE selfheal_store SET version = \(self.version);
+        END IF; END $step$
+        """
+    }
+
+    /// Lets an engine take the lease of an older schema, which may lack the function that the lease calls.
+    package static func prepareLease(_ database: PostgresDatabase) async throws(StoreError) {
+        let statements = ["SELECT pg_advisory_xact_lock(\(self.lockKey))", PostgresTimeline.function]
+        try await database.transaction(statements.map { ($0, []) })
     }
 
     /// Returns the schema version, which is 0 without a store, and the term; refuses a newer or migrated store.

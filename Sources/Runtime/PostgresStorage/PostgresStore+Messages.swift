@@ -95,6 +95,11 @@ extension PostgresStore {
             .map { OutboxThread(channel: channel, incident: incident, state: $0["state"]) }
     }
 
+    package func outboxThreads() async throws(StoreError) -> [OutboxThread] {
+        try await self.read("SELECT * FROM selfheal_outbox_thread")
+            .map { OutboxThread(channel: $0.text("channel"), incident: $0.text("incident"), state: $0["state"]) }
+    }
+
     package func channelStatuses() async throws(StoreError) -> [String: ChannelStatus] {
         var statuses: [String: ChannelStatus] = [:]
         for row in try await self.read("SELECT * FROM selfheal_outbox_channel") {

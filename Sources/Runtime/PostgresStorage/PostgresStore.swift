@@ -42,6 +42,9 @@ package final class PostgresStore: QueuedStore {
         guard found.version > 0 else {
             throw StoreError(.noStore, "there is no store in \(database.name); an engine creates it when it starts")
         }
+        guard term == nil || found.version == PostgresSchema.version else {
+            throw .unmigrated(database.name, found: found.version, known: PostgresSchema.version)
+        }
         return PostgresStore(
             database,
             term: term ?? found.term,

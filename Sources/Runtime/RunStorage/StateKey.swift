@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Outbox
-import RunVocabulary
+package import RunVocabulary
 
 /// The name and stored format of one value of the daemon's state.
 package struct StateKey<Value: Sendable>: Sendable {
@@ -24,17 +24,19 @@ extension StateKey where Value == String {
 
 extension StateKey where Value: Codable {
     /// Creates a key for a value that is stored as JSON; reading a damaged value throws.
-    package init(json name: String) {
+    ///
+    /// `migrate` gives the value its current shape in memory, for a store that no engine has migrated yet.
+    package init(json name: String, migrate: @escaping @Sendable (JSON) -> JSON = { $0 }) {
         self.init(
             name: name,
             encode: { try JSONEncoding.encode($0).text },
-            decode: { try JSONDecoding.decode(from: JSON(parsing: $0)) as Value }
+            decode: { try JSONDecoding.decode(from: migrate(JSON(parsing: $0))) as Value }
         )
     }
 
     /// Creates a key for a value that can be rebuilt, and that counts as absent if it is damaged.
-    package init(rebuildableJSON name: String) {
-        let strict = Self(json: name)
+    package init(rebuildableJSON name: String, migrate: @escaping @Sendable (JSON) -> JSON = { $0 }) {
+        let strict = Self(json: name, migrate: migrate)
         self.init(name: name, encode: strict.encode, decode: { try? strict.decode($0) })
     }
 }

@@ -87,6 +87,9 @@ package protocol Store: OutboxStore {
     func setting(_ key: String) async throws(StoreError) -> String?
     func setSetting(_ key: String, to value: String) async throws(StoreError)
 
+    /// Returns all threads of the outbox, whose retention limits their number.
+    func outboxThreads() async throws(StoreError) -> [OutboxThread]
+
     // MARK: Audit log
 
     /// Appends to the audit log and changes a setting, if one is given, in one transaction.

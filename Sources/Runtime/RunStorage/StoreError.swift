@@ -121,6 +121,13 @@ extension StoreError {
         )
     }
 
+    package static func unmigrated(_ store: String, found: Int, known: Int) -> Self {
+        Self(
+            .schemaTooOld(found: found, known: known),
+            "\(store) has the older schema \(found); start the engine once to migrate it"
+        )
+    }
+
     package static func notEmpty(_ store: String) -> Self {
         Self(.notEmpty, "\(store) already holds a store, and was not changed; the target must be empty")
     }

@@ -37,12 +37,16 @@ enum Connection {
             throw StoreError(.noStore, "\(path) is empty; it is initialized when an engine starts")
         }
         guard found >= StoreSchema.oldestReadable else {
-            throw StoreError(
-                .schemaTooOld(found: found, known: StoreSchema.version),
-                "\(path) has the older schema \(found); start the engine once to migrate it"
-            )
+            throw StoreError.unmigrated(path, found: found, known: StoreSchema.version)
         }
         return database
+    }
+
+    /// Opens a connection that neither checks nor migrates the schema.
+    static func plain(_ path: String, isReadOnly: Bool) throws -> DatabaseQueue {
+        var configuration = self.common(label: "selfheal.file")
+        configuration.readonly = isReadOnly
+        return try DatabaseQueue(path: path, configuration: configuration)
     }
 
     private static func common(label: String) -> Configuration {

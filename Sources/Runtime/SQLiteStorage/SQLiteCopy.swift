@@ -78,8 +78,9 @@ package final class SQLiteCopyTarget: CopyTarget {
 
     /// Refuses a directory with a store, unless that was migrated; it is then kept under another name.
     ///
-    /// The caller must keep engines out of the directory.
-    package init(directory path: String) throws(StoreError) {
+    /// The caller must keep engines out of the directory. Without `hasDecisions` the store gets the schema of
+    /// Selfheal 0.5.0, so that a backup of that release's store can be restored by it.
+    package init(directory path: String, hasDecisions: Bool = true) throws(StoreError) {
         let directory = StoreDirectory(path: path)
         try directory.prepare()
         if directory.hasDatabase, try SQLiteCopySource(directory: path).destination == nil {
@@ -101,7 +102,8 @@ package final class SQLiteCopyTarget: CopyTarget {
             try self.database.inDatabase { database in
                 // An incomplete draft is discarded, so it needs no journal on disk.
                 try database.execute(sql: "PRAGMA journal_mode = MEMORY; PRAGMA synchronous = FULL")
-                try StoreSchema.migrate(database, path: directory.database)
+                let version = hasDecisions ? StoreSchema.version : StoreSchema.firstWithDecisions - 1
+                try StoreSchema.migrate(database, path: directory.database, to: version)
                 try database.execute(sql: "BEGIN")
             }
         } catch {

@@ -33,6 +33,13 @@ extension SQLiteStore {
         }
     }
 
+    package func outboxThreads() async throws(StoreError) -> [OutboxThread] {
+        try await self.readOutbox(else: []) { database in
+            try Row.fetchAll(database, sql: "SELECT channel, incident, state FROM outbox_thread")
+                .map { OutboxThread(channel: $0[0], incident: $0[1], state: $0[2]) }
+        }
+    }
+
     package func channelStatuses() async throws(StoreError) -> [String: ChannelStatus] {
         try await self.readOutbox(else: [:]) { database in
             var statuses: [String: ChannelStatus] = [:]

@@ -25,6 +25,42 @@ package enum StoreFile {
         }
     }
 
+    /// Returns the schema of a store that an engine would migrate, or `nil` for any other store, and if there is none.
+    package static func olderSchema(in directory: String) throws(StoreError) -> Int? {
+        let directory = StoreDirectory(path: directory)
+        try directory.inspect()
+        guard directory.hasDatabase else {
+            return nil
+        }
+        do {
+            return try Connection.plain(directory.database, isReadOnly: true).read { database in
+                let found = try StoreSchema.inspect(database, path: directory.database)
+                return try 1..<StoreSchema.version ~= found && StoreSchema.destination(database) == nil ? found : nil
+            }
+        } catch {
+            throw .opening(directory.database, error)
+        }
+    }
+
+    /// Moves the write-ahead log into the file of a store whose lock the caller holds.
+    ///
+    /// - Returns: Whether the file alone now holds the store, which a slow reader can prevent.
+    package static func checkpoint(in directory: String) -> Bool {
+        let database = try? Connection.plain(StoreDirectory(path: directory).database, isReadOnly: false)
+        defer { try? database?.close() }
+        return (try? database?.writeWithoutTransaction { try $0.checkpoint(.truncate) }) != nil
+    }
+
+    /// Migrates a store whose lock the caller holds, in one transaction.
+    package static func migrate(in directory: String) throws(StoreError) {
+        let path = StoreDirectory(path: directory).database
+        do {
+            try Connection.writing(to: path, pageLimit: nil).close()
+        } catch {
+            throw .opening(path, error)
+        }
+    }
+
     /// Checks every page and index of a store that no engine uses.
     package static func check(in directory: String) throws(StoreError) {
         let store = try SQLiteStore.open(directory: directory, mode: .readOnly)

@@ -163,19 +163,21 @@ enum StoreSchema {
         """
 
     /// Brings an empty or older database to the version this engine knows, in one transaction.
-    static func migrate(_ database: Database, path: String) throws {
+    ///
+    /// A store that was moved to another place keeps its version.
+    static func migrate(_ database: Database, path: String, to version: Int = Self.version) throws {
         try database.inTransaction(.immediate) {
             let found = try self.inspect(database, path: path)
-            guard found < self.version else {
+            guard found < version, try self.destination(database) == nil else {
                 try database.execute(sql: self.listingIndexes)
                 return .commit
             }
-            for step in self.steps[found...] {
+            for step in self.steps[found..<version] {
                 try database.execute(sql: step)
             }
             try database.execute(sql: self.listingIndexes)
             try database.execute(sql: "PRAGMA application_id = \(self.applicationID)")
-            try database.execute(sql: "PRAGMA user_version = \(self.version)")
+            try database.execute(sql: "PRAGMA user_version = \(version)")
             return .commit
         }
     }

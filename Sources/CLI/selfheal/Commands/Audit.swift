@@ -196,7 +196,7 @@ struct AuditCommand: ParsableCommand {
     ) async throws -> Value {
         do {
             let store = try await StoreAccess.open(configuration, for: .reading)
-            try await StoreAccess.requireSharedAuditKeys(configuration)
+            try await StoreAccess.requireSharedAuditKeys(configuration, toRead: store)
             return try await body(AuditExporter(store: store, keys: configuration.auditKeys))
         } catch {
             let described = EngineError(describing: error)

@@ -31,7 +31,11 @@ final class DemoDaemon: Sendable {
         _ runbook: Daemon.Runbook
     ) async throws -> DemoDaemon {
         do throws(EngineError) {
-            let control = try await ControlService.open(configuration.withConsole, exit: LiveSession.exitWithoutLease)
+            let control = try await ControlService.open(
+                configuration.withConsole,
+                upgrade: .printing,
+                exit: LiveSession.exitWithoutLease
+            )
             return DemoDaemon(control, runbook)
         } catch {
             Terminal.printMessage(error.message)

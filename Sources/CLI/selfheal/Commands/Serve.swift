@@ -109,7 +109,12 @@ struct Serve: AsyncParsableCommand {
                     manager: manager
                 )
             }
-            control = try await candidate?.becomeLeader(restart: restart) ?? ControlService(Engine.open(first))
+            if let candidate {
+                control = try await candidate.becomeLeader(restart: restart)
+            } else {
+                let upgrade = StoreUpgrade(logger: followerLogger, manager: manager)
+                control = try await ControlService.open(first, upgrade: upgrade, exit: restart)
+            }
         } catch {
             let (reason, instance) = (EngineError(describing: error).message, candidate?.startedInstance)
             log.flush(within: .seconds(1))

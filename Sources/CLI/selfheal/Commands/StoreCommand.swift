@@ -38,8 +38,8 @@ struct StoreCommand: ParsableCommand {
             do {
                 migration =
                     self.target == .postgres
-                    ? try await StoreAccess.migrateToPostgres(configuration)
-                    : try await StoreAccess.migrateToSQLite(configuration)
+                    ? try await StoreAccess.migrateToPostgres(configuration, upgrade: .printing)
+                    : try await StoreAccess.migrateToSQLite(configuration, upgrade: .printing)
             } catch {
                 let described = EngineError(describing: error)
                 Terminal.printMessage(described.message)

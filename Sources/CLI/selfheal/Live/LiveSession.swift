@@ -44,7 +44,7 @@ struct LiveSession {
         orSubmit submit: (() async throws -> Void)? = nil
     ) async throws -> LiveSession {
         do throws(EngineError) {
-            let control = try await ControlService.open(configuration, exit: Self.exitWithoutLease)
+            let control = try await ControlService.open(configuration, upgrade: .printing, exit: Self.exitWithoutLease)
             control.engine.reportTracing { _, message in Terminal.printMessage(message) }
             return LiveSession(
                 control: control,

@@ -270,15 +270,6 @@ package struct MonitorMachine: Hashable, Sendable {
     package mutating func inherit(_ memory: [String: ConditionSnapshot], nodes: StoredNodes?, at moment: Instant) {
         if let nodes {
             self.nodes.restore(nodes)
-        } else {
-            self.nodes.restore(
-                StoredNodes(
-                    conditions: memory,
-                    problems: self.storedProblems?.problems ?? [],
-                    in: self.inventory,
-                    at: moment
-                )
-            )
         }
         let isRecent = self.watchedUntil.map {
             moment.elapsed(since: $0) <= self.settings.staleAfter + Self.livenessInterval

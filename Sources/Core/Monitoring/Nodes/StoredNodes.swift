@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ProblemTracking
 import RunPlan
 import RunVocabulary
 
@@ -31,27 +30,6 @@ package struct StoredNodes: Hashable, Sendable, Codable {
         self.entries = records.indices.sorted { ranks[$0] < ranks[$1] }.prefix(Self.limit).map {
             Entry(name: records[$0].node.name, identity: records[$0].node.identity, record: records[$0].record)
         }
-    }
-
-    /// Derives the records from what versions up to 0.3.0 have stored with their conditions and problems.
-    init(conditions: [String: ConditionSnapshot], problems: [Problem], in inventory: Inventory, at moment: Instant) {
-        var records: [NodeName: NodeState.Stored] = [:]
-        for problem in problems where problem.key.source == .node {
-            var record = NodeState.Stored(
-                health: problem.severity == .critical ? .down : .unknown,
-                failingSince: problem.since,
-                hasOutage: true
-            )
-            record.exits.addOfProcess(problem.outage?.harm == .crashLoop ? Exits.loopLength : 0, at: moment)
-            records[NodeName(problem.key.subject)] = record
-        }
-        for (name, condition) in conditions where name.hasPrefix("flaps: ") {
-            guard let last = condition.since else { continue }
-            let node = NodeName(String(name.trimmingPrefix("flaps: ")))
-            records[node, default: NodeState.Stored()].changes = [last]
-            records[node]?.isFlapping = true
-        }
-        self.init(records.compactMap { name, record in inventory[name].map { ($0, record) } })
     }
 
     /// Drops the less important half of the records.

@@ -14,14 +14,10 @@ extension Problem: Codable {
     }
 }
 
-/// The released format of a problem, in which all kinds share one set of fields.
-///
-/// An older daemon reads it at a takeover, so it keeps the fields that only such a daemon needs.
+/// The stored format of a problem, in which all kinds share one set of fields.
 private struct StoredProblem: Codable {
     struct Clock: Codable {
         var since: Instant
-        var confirmedAt: Instant
-        var harmSince: Instant
         var harm: Harm?
         var reported: Severity?
         var pagedHarm: Harm?
@@ -29,19 +25,12 @@ private struct StoredProblem: Codable {
 
         private enum CodingKeys: String, CodingKey {
             case since = "since"
-            case confirmedAt = "confirmed_at"
-            case harmSince = "harm_since"
             case harm = "harm"
             case reported = "reported"
             case pagedHarm = "paged_harm"
             case isUnplanned = "is_unplanned"
         }
     }
-
-    /// It stands for blindness.
-    ///
-    /// No monitor has this symptom, so an older daemon closes the problem.
-    private static let blindness = Outage.Finding(symptom: "(blind)", isShared: true)
 
     let key: Problem.Key
     let incident: String
@@ -71,8 +60,6 @@ private struct StoredProblem: Codable {
     var targets: [NodeName]?
     var firingSince: Instant?
     var signal: Attempt.Signal?
-    var recoveredNodes: [NodeName] = []
-    var wasCovered = false
 
     init(_ problem: Problem) {
         let (pages, work) = (problem.pages, problem.work)
@@ -97,7 +84,7 @@ private struct StoredProblem: Codable {
     }
 
     private mutating func add(_ outage: Outage, countingFrom start: Instant) {
-        var clock = Clock(since: start, confirmedAt: start, harmSince: start, harm: outage.harm)
+        var clock = Clock(since: start, harm: outage.harm)
         clock.isUnplanned = outage.isUnplanned
         switch outage.report {
         case .unreported: break
@@ -109,7 +96,7 @@ private struct StoredProblem: Codable {
         switch outage.subject {
         case .node(let identity): self.identity = identity
         case .symptom(let finding): self.finding = finding
-        case .blindness: self.finding = Self.blindness
+        case .blindness: break
         }
     }
 
@@ -144,11 +131,7 @@ private struct StoredProblem: Codable {
         )
         switch self.key.source {
         case .node: return .outage(self.outage(of: .node(identity: self.identity)))
-        case .symptom:
-            guard let finding = self.finding, finding.symptom != Self.blindness.symptom else {
-                return .outage(self.outage(of: .blindness))
-            }
-            return .outage(self.outage(of: .symptom(finding)))
+        case .symptom: return .outage(self.outage(of: self.finding.map { .symptom($0) } ?? .blindness))
         case .trigger, .alert, .webhook, .schedule:
             let trigger: Attempt.Trigger =
                 switch (self.signal, self.firingSince) {
@@ -165,11 +148,7 @@ private struct StoredProblem: Codable {
     private func outage(of subject: Outage.Subject) -> Outage {
         var outage = Outage(subject: subject, headline: self.headline ?? self.summary)
         (outage.lostService, outage.failedRuns) = (self.lostService, self.endedRuns)
-        // Version 0.2.0 stored no clock.
-        guard let clock = self.outage else {
-            outage.noteReport(self.obstacle?.reportedAt == nil ? .info : self.severity)
-            return outage
-        }
+        let clock = self.outage ?? Clock(since: self.since)
         (outage.harm, outage.isUnplanned) = (clock.harm, clock.isUnplanned)
         if self.isExcused == true {
             outage.excuse = .active
@@ -213,7 +192,5 @@ private struct StoredProblem: Codable {
         case targets = "targets"
         case firingSince = "firing_since"
         case signal = "signal"
-        case recoveredNodes = "recovered_nodes"
-        case wasCovered = "was_covered"
     }
 }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Backups
 package import ControlAPI
 import ControlSocket
 import RunCore
@@ -20,7 +21,8 @@ package struct OperatorClient: Sendable {
 
     /// Creates a client that waits up to `timeLimit` for the engine.
     ///
-    /// After `notice`, `onDelay` is called once with the engine's description.
+    /// After `notice`, `onDelay` is called once with the engine's description. It also gets the messages about a
+    /// migration of the store.
     package init(
         configuration: SelfhealConfiguration,
         timeLimit: Duration = .seconds(30),
@@ -127,7 +129,7 @@ package struct OperatorClient: Sendable {
         _ body: (AccessLog) async throws -> ControlResult
     ) async throws(EngineError) -> OperatorAnswer {
         do {
-            return try await StoreAccess.using(self.configuration, for: .writing) { store in
+            return try await StoreAccess.using(self.configuration, for: .writing, upgrade: self.upgrade) { store in
                 let log = AccessLog(try AuditTrail(store: store, configuration: self.configuration))
                 return try await OperatorAnswer {
                     try await log.recording(request, by: self.configuration.localPrincipal) { try await body(log) }
@@ -224,6 +226,10 @@ package struct OperatorClient: Sendable {
         }
     }
 
+    private var upgrade: StoreUpgrade {
+        StoreUpgrade { self.onDelay($1) }
+    }
+
     /// A description of the engine for messages.
     private var engine: String {
         let process = StoreStatus.engine(ofStoreIn: self.configuration.storeDirectory)
@@ -232,7 +238,7 @@ package struct OperatorClient: Sendable {
 
     private func sendToStore(_ request: OperatorRequest) async throws(EngineError) -> OperatorAnswer {
         do {
-            return try await StoreAccess.using(self.configuration, for: .writing) { store in
+            return try await StoreAccess.using(self.configuration, for: .writing, upgrade: self.upgrade) { store in
                 let run = RunID(try await store.findRun(request.run).id)
                 let audit = try AuditTrail(store: store, configuration: self.configuration)
                 let log = AccessLog(audit)

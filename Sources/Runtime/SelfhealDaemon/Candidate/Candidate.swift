@@ -57,7 +57,7 @@ package struct Candidate: Sendable {
     ///
     /// `restart` is called with the reason when the instance must stop leading, and must not return.
     package func becomeLeader(restart: @escaping @Sendable (_ reason: String) -> Void) async throws -> ControlService {
-        try await self.lead(under: self.follow { restart($0.description) }, restart: restart)
+        try await self.lead(under: self.follow(restart: restart), restart: restart)
     }
 
     /// The name of this instance, once it has taken part in an election or has restarted itself.
@@ -70,7 +70,12 @@ package struct Candidate: Sendable {
         let fields = [JSONMember("instance", .string(own)), JSONMember("term", .int(Int64(clamping: term)))]
         self.logger.log(.warning, event: "leader_elected", "\(own) is the leader, with term \(term)", fields: fields)
         do {
-            let store = try await StoreAccess.open(self.database, under: lease, holding: self.lock)
+            let store = try await StoreAccess.open(
+                self.database,
+                of: self.configuration(),
+                under: lease,
+                holding: self.lock
+            )
             let engine = try Engine.open(self.configuration(), store: store, lease: lease)
             let control = try ControlService(engine)
             for notice in try await engine.recover() {
@@ -86,7 +91,7 @@ package struct Candidate: Sendable {
         }
     }
 
-    private func follow(onEnd: @escaping @Sendable (Lease.End) -> Void) async throws -> Lease {
+    private func follow(restart: @escaping @Sendable (_ reason: String) -> Void) async throws -> Lease {
         // A follower can still fail its checks against the store.
         let started = Task {
             try await Task.sleep(for: DirectPages.stableTime.duration, clock: .continuous)
@@ -107,7 +112,18 @@ package struct Candidate: Sendable {
                 try await follower.run()
                 return nil
             }
-            group.addTask { try await self.campaign(onEnd: onEnd) }
+            group.addTask {
+                let lease = try await self.campaign { restart($0.description) }
+                // The other tasks answer health checks for as long as the backup takes.
+                do {
+                    try await StoreUpgrade(logger: self.logger, manager: self.manager)
+                        .perform(self.configuration(), under: lease)
+                } catch let error as StoreError where error.mayPass {
+                    restart(error.message)
+                    throw error
+                }
+                return lease
+            }
             group.addTask {
                 while (try? await Task.sleep(for: .milliseconds(500), clock: .continuous)) != nil {
                     self.reloadIfChanged()

@@ -21,6 +21,9 @@ struct ElectionReporter {
     private let logger: Logger
     private var leader: String?
     private var failingSince: ContinuousClock.Instant?
+    private var upgradeAdvice: String?
+    /// The last time at which no older daemon kept the store without a leader.
+    private var unblockedAt = ContinuousClock.now
     private var nextRefresh = ContinuousClock.now
 
     init(
@@ -34,7 +37,10 @@ struct ElectionReporter {
 
     mutating func report(_ round: Election.Round) {
         switch round {
-        case .following(let view): self.follow(view)
+        case .following(let view):
+            self.unblockedAt = .now
+            self.follow(view)
+        case .awaitingUpgrade(let view, let advice): self.awaitUpgrade(view, advice)
         case .failed(let problem): self.fail(problem)
         case .awaitingConfirmation:
             let text =
@@ -44,6 +50,21 @@ struct ElectionReporter {
                 self.log(.error, "takeover_proposed", text)
             }
         }
+    }
+
+    /// Pages if there is no leader for longer than a stopped daemon seems to be alive.
+    private mutating func awaitUpgrade(_ view: InstanceView, _ advice: String) {
+        if advice != self.upgradeAdvice {
+            self.upgradeAdvice = advice
+            self.log(.warning, "migration_waiting", "\(self.own) cannot become the leader yet: \(advice)")
+        }
+        self.unblockedAt = view.leader == nil ? self.unblockedAt : .now
+        guard ContinuousClock.now - self.unblockedAt >= self.configuration().highAvailability.lease.duration * 2 else {
+            return self.follow(view)
+        }
+        let text =
+            "There is no leader, so nothing is monitored or healed. Instance \(self.own) cannot take over: \(advice)."
+        self.pages.open(.store, text)
     }
 
     private mutating func follow(_ view: InstanceView) {

@@ -20,9 +20,7 @@ extension Engine {
         guard known != homes else {
             return
         }
-        // Versions up to 0.3.0 stored no list.
-        let paged = try await (self.store.outbox(.latest) + self.store.pendingRows()).compactMap(\.cluster)
-        var former: [String?] = Set(known ?? paged).subtracting(homes).sorted()
+        var former: [String?] = Set(known ?? []).subtracting(homes).sorted()
         if self.configuration.clusters[0].nodes.isEmpty {
             former.insert(nil, at: 0)
         }

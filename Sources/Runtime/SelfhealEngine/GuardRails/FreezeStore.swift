@@ -43,7 +43,7 @@ package final class FreezeStore: Sendable {
     package func current() async throws -> Freezes {
         if self.knowledge.withLock({ $0 == nil }) {
             var stored = Freezes(
-                all: try await self.store.value(for: StateKeys.freeze)?.freezes ?? [],
+                all: try await self.store.value(for: StateKeys.freeze) ?? [],
                 single: try await self.store.value(for: StateKeys.clusterFreezes) ?? [:]
             )
             if let clusters = self.clusters {
@@ -197,7 +197,7 @@ package final class FreezeStore: Sendable {
         let audit =
             try old.filter { !all.contains($0) }.flatMap { try self.rows(from: $0, to: nil, by: person) }
             + all.filter { !old.contains($0) }.flatMap { try self.rows(from: nil, to: $0, by: person) }
-        try await self.store.set(StateKeys.freeze, to: StoredFreezes(all), audit: audit)
+        try await self.store.set(StateKeys.freeze, to: all.isEmpty ? nil : all, audit: audit)
         self.knowledge.withLock { $0?.all = all }
     }
 

@@ -55,36 +55,3 @@ extension Freeze {
         self.isPausing == true || self.isOfDaemon
     }
 }
-
-/// The stored freezes of all clusters.
-///
-/// The oldest one has the fields of a single freeze, which is all that version 0.1.0 stores and reads.
-struct StoredFreezes: Hashable, Sendable, Codable {
-    private let by: PersonName
-    private let because: String
-    private let since: Instant
-    private let isPausing: Bool?
-    private let later: [Freeze]?
-
-    init?(_ freezes: [Freeze]) {
-        guard let first = freezes.first else {
-            return nil
-        }
-        (self.by, self.because, self.since, self.isPausing) = (first.by, first.because, first.since, first.isPausing)
-        self.later = freezes.count > 1 ? Array(freezes.dropFirst()) : nil
-    }
-
-    var freezes: [Freeze] {
-        var first = Freeze(by: self.by, because: self.because, since: self.since)
-        first.isPausing = self.isPausing
-        return [first] + (self.later ?? [])
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case by = "by"
-        case because = "because"
-        case since = "since"
-        case isPausing = "isPausing"
-        case later = "later"
-    }
-}

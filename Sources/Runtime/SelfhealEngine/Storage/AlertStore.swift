@@ -64,33 +64,20 @@ extension Engine {
 
     /// Returns the unanswered alerts.
     ///
-    /// Those that an earlier version wrote and this one cannot read are answered.
+    /// Those that cannot be read are answered.
     package func waitingAlerts(in scope: MonitorScope = .main) async throws -> [AcceptedAlert] {
         var accepted: [AcceptedAlert] = []
-        var upgraded: [AlertRow] = []
-        let now = self.clock.now
         let configuration = self.configuration
         for waiting in try await self.store.waitingAlerts() {
             let owner = configuration.owner(ofStored: waiting.row.runbook)
             guard owner.scope == scope else {
                 continue
             }
-            guard var alert = AcceptedAlert(waiting, for: owner.name) else {
+            guard let alert = AcceptedAlert(waiting, for: owner.name) else {
                 try await self.answer([waiting.number], "it cannot be read")
                 continue
             }
-            // The first release did not record repeats, so the expiry of its alerts counts from the upgrade.
-            if alert.alert.kind == .alert, (try? JSON(parsing: waiting.row.body))?["last_seen"] == nil {
-                alert.lastSeen = now
-                upgraded.append(alert.alert.row(for: waiting.row.runbook, at: now))
-            }
             accepted.append(alert)
-        }
-        for start in stride(from: 0, to: upgraded.count, by: JournalLimits.recordsPerAppend) {
-            _ = try await self.store.acceptAlerts(
-                Array(upgraded[start...].prefix(JournalLimits.recordsPerAppend)),
-                beforeFlush: nil
-            )
         }
         return accepted
     }

@@ -11,9 +11,13 @@ import RunVocabulary
 
 /// Everything that the engine stores besides runs and alerts; the control service adds its own keys.
 ///
-/// The names and formats are part of the store's format, and never change.
+/// The names and formats are part of the store's format, and change only with a ``StateMigration``.
 package enum StateKeys {
-    static let freeze = StateKey<StoredFreezes>(json: "freeze")
+    /// The version of the state's shapes; it is absent until the first ``StateMigration``.
+    static let format = StateKey<Int>(rebuildableJSON: "state format")
+
+    /// The freezes of all clusters, oldest first.
+    static let freeze = StateKey<[Freeze]>(json: "freeze", migrate: OldState.freezes)
     /// The freezes of single clusters, by the cluster's home; that of the default cluster has the empty key.
     static let clusterFreezes = StateKey<[String: Freeze]>(json: "cluster freezes")
     /// The homes of the clusters that the last daemon monitored, without the default one.
@@ -83,7 +87,7 @@ package enum StateKeys {
     }
 
     static func problems(_ scope: MonitorScope) -> StateKey<ProblemSnapshot> {
-        StateKey(rebuildableJSON: scope.stored("problems"))
+        StateKey(rebuildableJSON: scope.stored("problems"), migrate: OldState.problems)
     }
 
     static func closedProblems(_ scope: MonitorScope) -> StateKey<ProblemLog> {

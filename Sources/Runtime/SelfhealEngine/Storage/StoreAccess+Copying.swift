@@ -17,15 +17,13 @@ package struct StoreMigration: Sendable {
 
 /// Copies and moves whole stores.
 extension StoreAccess {
-    /// Writes a consistent copy of the configured store to `selfheal.db` in a directory, even while an engine runs.
+    /// Writes a consistent copy of the PostgreSQL store to `selfheal.db` in a directory, even while an engine runs.
+    ///
+    /// The copy of an older schema has the SQLite schema of the same release.
     package static func snapshot(_ configuration: SelfhealConfiguration, into directory: String) async throws {
-        if let url = configuration.storePostgres {
-            let source = try await PostgresCopySource(PostgresDatabase(url: url))
-            try await StoreCopy.copy(from: source, to: SQLiteCopyTarget(directory: directory))
-        } else {
-            let source = try SQLiteCopySource(directory: configuration.storeDirectory)
-            try await StoreCopy.copy(from: source, to: SQLiteCopyTarget(directory: directory))
-        }
+        let source = try await PostgresCopySource(self.database(of: configuration))
+        let hasDecisions = source.schema >= PostgresSchema.firstWithDecisions
+        try await StoreCopy.copy(from: source, to: SQLiteCopyTarget(directory: directory, hasDecisions: hasDecisions))
     }
 
     /// Copies the SQLite store in a directory into the configured PostgreSQL database, which must be empty.
@@ -43,11 +41,14 @@ extension StoreAccess {
     }
 
     /// Moves the SQLite store in the configured directory to the configured database.
-    package static func migrateToPostgres(_ configuration: SelfhealConfiguration) async throws -> StoreMigration {
+    package static func migrateToPostgres(
+        _ configuration: SelfhealConfiguration,
+        upgrade: StoreUpgrade
+    ) async throws -> StoreMigration {
         let database = try self.database(of: configuration)
         var local = configuration
         local.storePostgres = nil
-        return try await self.holding(local) { _ in
+        return try await self.holding(local, upgrade) { _ in
             let source = try SQLiteCopySource(directory: local.storeDirectory.absolutePath)
             let target = try await PostgresCopyTarget(database)
             try await SharedAuditKeys(configuration, database).require(signing: true)
@@ -61,14 +62,17 @@ extension StoreAccess {
     }
 
     /// Moves the store in the configured database to SQLite in the configured directory.
-    package static func migrateToSQLite(_ configuration: SelfhealConfiguration) async throws -> StoreMigration {
+    package static func migrateToSQLite(
+        _ configuration: SelfhealConfiguration,
+        upgrade: StoreUpgrade
+    ) async throws -> StoreMigration {
         let database = try self.database(of: configuration)
         var local = configuration
         local.storePostgres = nil
         guard self.unmigratedStore(configuration) == nil else {
             throw StoreError.notEmpty(local.storeDirectory)
         }
-        return try await self.holding(configuration) { store in
+        return try await self.holding(configuration, upgrade) { store in
             // The lease is not copied, so its record of a promotion would be lost, and commands could run twice.
             if let store, try await !database.query("SELECT 1 FROM selfheal_lease WHERE lost_commits").isEmpty {
                 try await HistoryLoss.record(in: store, of: configuration, reason: Engine.promotionLoss)
@@ -89,10 +93,11 @@ extension StoreAccess {
     /// `body` gets the open store, unless it is marked.
     private static func holding(
         _ configuration: SelfhealConfiguration,
+        _ upgrade: StoreUpgrade,
         _ body: ((any Store)?) async throws -> StoreMigration
     ) async throws -> StoreMigration {
         guard try await self.isMigrated(configuration) else {
-            return try await self.using(configuration, for: .writing) { try await body($0) }
+            return try await self.using(configuration, for: .writing, upgrade: upgrade) { try await body($0) }
         }
         let lock = try EngineLock(directory: configuration.storeDirectory)
         defer { lock.release() }

@@ -14,33 +14,43 @@ package enum StoreAccess {
     package enum Purpose: Sendable {
         /// Changes nothing, and is safe beside a running engine.
         case reading
-        /// Creates or migrates the store, and starts a new term.
+        /// Creates the store if there is none, and starts a new term.
         case writing
     }
 
     /// The caller must close the store.
+    ///
+    /// Without `upgrade`, a store of an older schema can only be read.
     package static func open(
         _ configuration: SelfhealConfiguration,
-        for purpose: Purpose
+        for purpose: Purpose,
+        upgrade: StoreUpgrade? = nil
     ) async throws(StoreError) -> any Store {
         guard let url = configuration.storePostgres else {
-            return try self.openSQLite(configuration, for: purpose)
+            guard purpose == .writing else {
+                return try self.openSQLite(configuration, for: .reading)
+            }
+            try await upgrade?.perform(inDirectoryOf: configuration)
+            let store = try self.openSQLite(configuration, for: .writing)
+            try await StateMigration.perform(in: store, of: configuration)
+            return store
         }
         let database = try PostgresDatabase(url: url)
         guard purpose == .writing else {
             return try await PostgresStore.open(database, term: nil, onClose: { await database.close() })
         }
         // Without an engine nothing is sent, so it is enough that the store refuses writes once the lease has ended.
-        return try await self.claim(database, of: configuration) { _ in }.store
+        return try await self.claim(database, of: configuration, upgrade: upgrade) { _ in }.store
     }
 
     /// Opens a shared store for writing; closing it releases the lease and the lock.
     package static func open(
         _ database: PostgresDatabase,
+        of configuration: SelfhealConfiguration,
         under lease: Lease,
         holding lock: EngineLock
     ) async throws(StoreError) -> any Store {
-        try await PostgresStore.open(
+        let store = try await PostgresStore.open(
             database,
             term: lease.grant.term,
             onClose: {
@@ -49,12 +59,15 @@ package enum StoreAccess {
                 lock.release()
             }
         )
+        try await StateMigration.perform(in: store, of: configuration)
+        return store
     }
 
     /// Takes the lease of a shared store for a command, and opens the store.
     fileprivate static func claim(
         _ database: PostgresDatabase,
         of configuration: SelfhealConfiguration,
+        upgrade: StoreUpgrade?,
         onEnd: @escaping @Sendable (Lease.End) -> Void
     ) async throws(StoreError) -> (store: any Store, lease: Lease) {
         // This comes first, because after a migration to SQLite the database's refusal names the right fix.
@@ -63,8 +76,9 @@ package enum StoreAccess {
         try await SharedAuditKeys(configuration, database).require(signing: false)
         let identity = InstanceIdentity(commandOf: configuration)
         let lease = try await Election(configuration, as: identity, in: database, isDaemon: false).claim(onEnd: onEnd)
+        try await upgrade?.perform(configuration, under: lease)
         do {
-            return (try await self.open(database, under: lease, holding: lock), lease)
+            return (try await self.open(database, of: configuration, under: lease, holding: lock), lease)
         } catch {
             await lease.release()
             throw error
@@ -90,9 +104,10 @@ package enum StoreAccess {
     package static func using<Value>(
         _ configuration: SelfhealConfiguration,
         for purpose: Purpose,
+        upgrade: StoreUpgrade? = nil,
         _ body: (any Store) async throws -> Value
     ) async throws -> Value {
-        let store = try await self.open(configuration, for: purpose)
+        let store = try await self.open(configuration, for: purpose, upgrade: upgrade)
         do {
             let value = try await body(store)
             await store.close()
@@ -123,6 +138,18 @@ package enum StoreAccess {
         }
     }
 
+    /// Does the same for a reader of an existing store, and records no key in one of an older schema.
+    package static func requireSharedAuditKeys(
+        _ configuration: SelfhealConfiguration,
+        toRead store: any Store
+    ) async throws(StoreError) {
+        guard let schema = (store as? PostgresStore)?.schema else {
+            return
+        }
+        let keys = SharedAuditKeys(configuration, try self.database(of: configuration))
+        try await schema < PostgresSchema.version ? keys.check() : keys.require(signing: true)
+    }
+
     /// Returns the instance that holds the lease of a PostgreSQL store, if that can be determined.
     static func leader(_ configuration: SelfhealConfiguration) async -> String? {
         try? await ClusterControl(self.database(of: configuration)).status().leader?.id
@@ -132,6 +159,13 @@ package enum StoreAccess {
     {
         guard configuration.storePostgres == nil else {
             throw StoreError(.cannotOpen, "this command does not support 'store.postgres'")
+        }
+        if purpose == .writing, let found = try StoreFile.olderSchema(in: configuration.storeDirectory) {
+            throw .unmigrated(
+                "the store in \(configuration.storeDirectory)",
+                found: found,
+                known: SQLiteStore.schemaVersion
+            )
         }
         return try SQLiteStore.open(
             directory: configuration.storeDirectory,
@@ -159,15 +193,19 @@ extension Engine {
     /// `exit` is called with the reason if the lease of a shared store ends, and must end the process.
     package static func openConfigured(
         _ configuration: SelfhealConfiguration,
+        upgrade: StoreUpgrade,
         exit: @escaping @Sendable (_ reason: String) -> Void
     ) async throws(EngineError) -> Engine {
-        guard configuration.storePostgres != nil else {
-            return try Engine.open(configuration)
-        }
         var opened: (any Store)?
         do {
+            guard configuration.storePostgres != nil else {
+                opened = try await StoreAccess.open(configuration, for: .writing, upgrade: upgrade)
+                return try Engine.open(configuration, store: opened)
+            }
             let database = try StoreAccess.database(of: configuration)
-            let (store, lease) = try await StoreAccess.claim(database, of: configuration) { exit($0.description) }
+            let (store, lease) = try await StoreAccess.claim(database, of: configuration, upgrade: upgrade) {
+                exit($0.description)
+            }
             opened = store
             let engine = try Engine.open(configuration, store: store, lease: lease)
             _ = try await engine.recover()
