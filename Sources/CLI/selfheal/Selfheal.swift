@@ -4,7 +4,7 @@
 import ArgumentParser
 
 struct Selfheal: AsyncParsableCommand {
-    static let version = "0.5.0"
+    static let version = "0.6.0"
 
     static let configuration = CommandConfiguration(
         commandName: "selfheal",

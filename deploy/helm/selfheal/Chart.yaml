@@ -2,5 +2,5 @@ apiVersion: v2
 name: selfheal
 description: A runbook engine that monitors and heals Kafka and other services
 type: application
-version: 0.5.0
-appVersion: "0.5.0"
+version: 0.6.0
+appVersion: "0.6.0"
