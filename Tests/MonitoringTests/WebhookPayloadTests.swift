@@ -78,7 +78,7 @@ import Testing
     func `a trigger says what identifies an event and its recovery`(fields: String, isRecovery: Bool) throws {
         let runbook = try Self.runbook("identified_by: ref.id, resolved_when: { phase: [done, muted] }")
         let firing = try Self.read(#"{"ref":{"id":7},"phase":"new","host":"a","state":"up"}"#, for: runbook)
-        #expect(firing.isFiring && runbook.plan.oldestFormat == 2)
+        #expect(firing.isFiring)
         #expect(runbook.isRecovery(try Self.read("{\(fields)}", for: runbook), of: firing) == isRecovery)
     }
 

@@ -43,7 +43,6 @@ import Testing
         let copies = run.acts.compactMap { Self.variable("FILE_COPY", of: $0) }
         #expect(copies == copies.reversed() && Set(copies).count == 2)
         #expect(Self.variable("FILE_SIZE", of: run.acts[0]) == "2" && run.acts[0].setting.file?.mode == "0640")
-        #expect(run.binding.plan.format == 2)
     }
 
     @Test(arguments: [true, false])

@@ -112,10 +112,10 @@ import Testing
         #expect(run.acts.map(\.effectClass) == [.changes])
     }
 
-    @Test func `a reload is a plain change, and needs the third plan format`() throws {
+    @Test func `a reload is a plain change`() throws {
         let run = try self.run("service: web, do: reload") { $0.inventory.services[0].usesSudo = true }
         #expect(run.acts.map(\.command) == [.arguments(["sudo", "-n", "systemctl", "reload", "nginx"])])
-        #expect(run.acts.map(\.effectClass) == [.changes] && run.binding.plan.oldestFormat == 3)
+        #expect(run.acts.map(\.effectClass) == [.changes])
     }
 
     @Test(arguments: [true, false])

@@ -147,7 +147,6 @@ import Testing
         try run.execute()
         try run.execute(.exited(status: 1))
         #expect(run.acts.map(\.step) == ["inner/drain", "cleanup/inner/drain"] && run.finish?.outcome == .escalated)
-        #expect(run.binding.plan.format == 2)
     }
 
     @Test func `approvers see the cleanups of earlier and later steps`() throws {

@@ -52,10 +52,11 @@ import Testing
         expectProblems([481], in: Self.text(Self.running("command: [\(words)]")))
     }
 
-    @Test func `a message may show a list, and only separate arguments need the third format`() throws {
-        #expect(try plan(of: Self.text("notify: { channels: [log], message: '${{ LIST }}' }")).format == 2)
-        #expect(try plan(of: Self.text(Self.running("command: [purge, '${{ ...LIST }}']"))).format == 3)
-        let probe = "probe: { targets: brokers, ssh: { command: [ls, '${{...LIST}}'] } }"
-        #expect(try plan(of: Self.text(probe)).format == 3)
+    @Test(arguments: [
+        "notify: { channels: [log], message: '${{ LIST }}' }", Self.running("command: [purge, '${{ ...LIST }}']"),
+        "probe: { targets: brokers, ssh: { command: [ls, '${{...LIST}}'] } }",
+    ])
+    func `a message may show a list, and a command or a probe may take it as arguments`(action: String) {
+        expectProblems([], in: Self.text(action))
     }
 }

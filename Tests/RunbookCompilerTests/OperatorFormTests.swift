@@ -34,13 +34,8 @@ import Testing
         #expect(checked.plan == nil && checked.diagnostics.map { Int($0.code.number) } == [code])
     }
 
-    @Test(arguments: [
-        ("{ id: a, \(command) }, { id: cleanup, call: { runbook: ./b.yaml } }", 1),
-        ("{ id: a, confirm: { message: m } }", 2),
-        ("{ id: a, \(command), if_failed: { ask: anyone } }", 2), ("{ id: a, \(command), cleanup: { \(command) } }", 2),
-    ])
-    func `only a plan with a new form has the new format`(steps: String, format: Int) {
-        #expect(Self.checked(steps).plan?.format == format)
+    @Test func `a call may be named cleanup if no step has a cleanup`() {
+        #expect(Self.checked("{ id: a, \(Self.command) }, { id: cleanup, call: { runbook: ./b.yaml } }").plan != nil)
     }
 
     @Test func `a manual step is no gate before data loss, and a cleanup needs one too`() {

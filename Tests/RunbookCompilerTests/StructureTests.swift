@@ -48,7 +48,7 @@ import Testing
             """
         let plan = try #require(Self.checked(steps).plan)
         let states = plan[Plan.main].states
-        #expect(plan.regions.count == 1 && plan.format == 2 && plan.stateCount == 5)
+        #expect(plan.regions.count == 1 && plan.format == Plan.formatVersion && plan.stateCount == 5)
         #expect(states.map(\.step.text) == ["ask", "a", "b", "c", "d", "escalate"])
         #expect(states.dropFirst().dropLast().map(\.routes.succeeded) == [.state(3), .state(3), .end, .end])
         #expect(states[2].phases == ["Outer", "Inner"] && states[3].routes.timedOut == .state(4))
@@ -57,7 +57,7 @@ import Testing
     @Test func `a step that has the name of a route keeps its meaning`() throws {
         let steps = "{ id: a, pause: 1s, if_failed: fail }, { id: b, pause: 1s }, { id: fail, pause: 1s }"
         let plan = try #require(Self.checked(steps).plan)
-        #expect(plan[Plan.main].states[0].routes.failed == .state(2) && plan.format == 1)
+        #expect(plan[Plan.main].states[0].routes.failed == .state(2))
     }
 
     @Test func `a name comes from the title or the command`() throws {

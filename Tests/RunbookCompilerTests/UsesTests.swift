@@ -12,7 +12,6 @@ import Testing
         let made = try plan(of: runbook("  - { id: list, uses: [kafka-topics], \(Self.probe) }", head: head))
         #expect(made.settings?.map(\.name) == ["bootstrap", "command_config", "kafka_tools_local", "kafka_bin"])
         #expect(KafkaTools(uses: [], settings: made.settings ?? []).directory == "/usr/bin")
-        #expect(made.format == 3)
     }
 
     @Test(arguments: ["kafka-topics.sh", "/usr/bin/kafka-topics", "file"])

@@ -76,7 +76,6 @@ import Testing
               - { id: act, run: { local: true, command: ["true"], effect: \(effect) }, timeout: 2m }
             """
         )
-        #expect((plan.format == 4) == (sharing != nil))
         plan = isAsked ? plan.asking([.role("sre")], for: .minutes(30), notifying: [], because: "May it?") : plan
         let inventory = self.fixture.configuration.inventory
         let binding = RunBinding(run: run, plan: plan, parameters: [:], inventory: inventory, requestedBy: "ada")

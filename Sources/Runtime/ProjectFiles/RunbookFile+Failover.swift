@@ -67,7 +67,6 @@ extension RunbookFile {
         for index in plan.triggers.indices {
             plan.triggers[index].computedHoldsFor = plan.triggers[index].parameters?.first?.value
         }
-        plan.format = plan.oldestFormat
         var file = self
         file.plan = plan
         return file

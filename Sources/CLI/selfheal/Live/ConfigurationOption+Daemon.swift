@@ -71,9 +71,6 @@ extension ConfigurationOption {
 }
 
 extension DaemonSetup {
-    /// The plan format of the last release whose daemon does not report its setup.
-    private static let unreportedFormat = 3
-
     /// Asks the store's daemon.
     fileprivate init(ofStoreOf configuration: SelfhealConfiguration) async throws {
         let text = try await OperatorClient(configuration: configuration).read(.setup).text
@@ -82,12 +79,9 @@ extension DaemonSetup {
 
     /// Exits if the store's daemon is too old for the plan, because it would ignore the parts that it does not know.
     static func requireSupport(for plan: Plan, byDaemonOf configuration: SelfhealConfiguration) async throws {
-        guard plan.oldestFormat > self.unreportedFormat else {
-            return
-        }
         let reason: String
         do {
-            guard try await Self(ofStoreOf: configuration).planFormat < plan.oldestFormat else {
+            guard try await Self(ofStoreOf: configuration).planFormat < plan.format else {
                 return
             }
             reason = "the daemon is too old for this runbook"

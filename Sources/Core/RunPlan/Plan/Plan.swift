@@ -12,13 +12,11 @@ package import RunVocabulary
 /// A plan contains exactly what determines a run's behaviour. Runs are pinned to the digest of its canonical JSON, and
 /// approvals are bound to it.
 package struct Plan: Hashable, Sendable, Codable {
-    /// The newest plan format, which is incremented when older engines could not read a plan or would misread it.
-    ///
-    /// ``oldestFormat`` defines what each format adds.
+    /// The format of new plans, which is incremented when older engines could not read a plan or would misread it.
     package static let formatVersion = 5
 
-    /// The oldest format that can express the plan, so that a new format changes no existing digest.
-    package var format = 1
+    /// The format of the version that compiled the plan; an engine refuses a newer one than its own.
+    package var format = Plan.formatVersion
     package var runbook: String
     package var title: String
     package var severity: Severity

@@ -194,7 +194,6 @@ package struct RunbookCompiler {
         var regions = plan.runbookRegions
         regions.main = main
         if role == .main {
-            plan.format = plan.oldestFormat
             self.checkCallsNamedCleanup(in: plan)
             self.checkLocksOfCalls(in: plan)
             if !plan.triggers.isEmpty || plan.alerts != nil, !self.diagnostics.hasErrors, !self.earlier.hasErrors {
