@@ -79,9 +79,9 @@ import Testing
     }
 
     @Test(arguments: [402, 423, 445, 449, 471, 499])
-    func `a waiver that an earlier version needed is not reported as unused`(code: Int) {
+    func `a waiver of a warning that is not given is reported as unused`(code: Int) {
         let found = compile(MarkedSource(Self.stop("", "  # selfheal: allow RB0\(code) because of it"))).diagnostics
-        #expect(found.map(\.code.number) == [440], "\(found)")
+        #expect(found.map(\.code.number).sorted() == [440, 459], "\(found)")
     }
 
     @Test func `an error cannot be suppressed`() {

@@ -28,7 +28,6 @@ package enum Suppressions {
         // Do not report unused suppressions if errors prevented some checks, or for warnings that need another file.
         let unused = found.silences.filter { silence in
             !diagnostics.hasErrors && !used.contains(silence.span) && !self.mismatches.contains(silence.code)
-                && !self.relaxed.contains(silence.code.number)
                 && !silence.mayApplyToVerification
         }
         return (left + found.mistakes + unused.map { .idleSilence($0.code, at: $0.span) }).inSourceOrder()
@@ -47,9 +46,6 @@ package enum Suppressions {
     static func allowed(in file: SourceFile, _ root: YAMLNode?) -> [(code: Diagnostic.Code, line: Int)] {
         self.find(in: file, root).silences.map { ($0.code, $0.line) }
     }
-
-    /// The warnings that released versions report in more places, so that their comments must stay valid.
-    private static let relaxed: Set<UInt16> = [402, 414, 423, 442, 445, 449, 471, 499]
 
     /// The warnings that appear only when the runbook is compared with a configuration.
     private static let mismatches = [Diagnostic.Code(530), Diagnostic.Code(592)]
