@@ -43,7 +43,7 @@ import Testing
                 environment: ["SELFHEAL_TOKEN": token]
             )
             #expect(try Self.ids(remote) == runs, "\(words)")
-            let names = ["search": "runbook", "runbook": "only", "outcome": "state"]
+            let names = ["search": "q", "runbook": "only"]
             let query = filters.map { "\(names[$0] ?? $0)=\($1)" }.joined(separator: "&")
             let html = try await site.page("/runs?\(query)", as: visitor).html
             #expect([last, waiting, first].filter { html.contains("runs/\($0)") } == runs, "\(query)")

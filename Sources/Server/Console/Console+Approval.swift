@@ -125,13 +125,13 @@ extension Console {
     /// Returns the form that asks the start page for a dry run with the run's values, if the daemon has its runbook.
     private func dryRunForm(for run: RunDetail, at gate: GateDetail, as principal: Principal) async -> Fields? {
         let (name, clusters) = (run.summary.runbook, run.summary.clusters)
-        guard gate.preview != nil, clusters.count <= 1, let request = gate.request,
+        guard gate.preview != nil, clusters.count <= 1,
             let runbook = try? await self.control.runbook(name, as: principal),
             runbook.summary.mayStart || !principal.may(.start, on: name, inEach: clusters)
         else {
             return nil
         }
-        let values = request.parameters.sorted { $0.key < $1.key }.map { pair -> Fields in
+        let values = gate.request.parameters.sorted { $0.key < $1.key }.map { pair -> Fields in
             ["name": Form.valuePrefix + pair.key, "value": pair.value]
         }
         return [
@@ -151,15 +151,13 @@ extension Console {
             fields["isConditional"] = step.prospect == "conditional"
             return fields
         }
-        let request = gate.request.map { request -> Fields in
-            // No person has requested a triggered run, so only its values need a card.
-            let values: String? = request.parameters.isEmpty ? nil : "Parameters of this run"
-            let caption: String? = isTriggered ? values : "Requested by \(request.requestedBy.printable)"
-            return [
-                "isManual": !isTriggered, "caption": caption, "parameters": Fields.pairs(request.parameters),
-                "overrides": request.overrides.map(\.printable),
-            ]
-        }
+        // No person has requested a triggered run, so only its values need a card.
+        let values: String? = gate.request.parameters.isEmpty ? nil : "Parameters of this run"
+        let caption: String? = isTriggered ? values : "Requested by \(gate.request.requestedBy.printable)"
+        let request: Fields = [
+            "isManual": !isTriggered, "caption": caption, "parameters": Fields.pairs(gate.request.parameters),
+            "overrides": gate.request.overrides.map(\.printable),
+        ]
         let idle = gate.steps.count - steps.count
         let question = Fields.prose(parts: gate.question ?? [MessagePart(text: gate.message, isLiteral: false)])
         return [

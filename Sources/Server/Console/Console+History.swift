@@ -15,11 +15,10 @@ extension Console {
 
     func runList(_ visit: Visit) async throws -> HTTPAnswer {
         let zone = LocalZone(visit.request.cookie(LocalZone.cookie))
-        // `runbook` and `state` are the released names.
-        let text = visit[search: "q"] ?? visit[search: "search"] ?? visit[query: "runbook"]
+        let text = visit[search: "q"]
         var query = RunQuery(
             runbook: visit[query: "only"],
-            state: visit[query: "outcome"] ?? visit[query: "state"],
+            state: visit[query: "outcome"],
             before: visit[query: "before"]
         )
         (query.search, query.node) = (text, visit[search: "node"])

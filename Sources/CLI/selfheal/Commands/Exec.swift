@@ -95,7 +95,7 @@ struct Exec: AsyncParsableCommand {
         order.labels = try self.labels.namedValues(of: "--label")
         (order.batch, order.pause, order.maxFailures) = (self.batch, self.pause, self.maxFailures)
         (order.timeout, order.force) = (self.timeout, self.force)
-        (order.skipHeld, order.exclude) = self.leftOut.fields
+        (order.skipHeld, order.exclude) = (self.leftOut.skipHeld, self.leftOut.exclude)
         if let client = try self.remote.client() {
             return try await client.exec(order)
         }

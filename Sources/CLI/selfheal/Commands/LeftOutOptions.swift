@@ -17,11 +17,6 @@ struct LeftOutOptions: ParsableArguments {
     )
     var exclude: [String] = []
 
-    /// The options as a request has them: `nil` unless given, because older daemons refuse the fields.
-    var fields: (skipHeld: Bool?, exclude: [String]?) {
-        (self.skipHeld ? true : nil, self.exclude.isEmpty ? nil : self.exclude)
-    }
-
     func choices(force: Bool) -> HoldChoices {
         HoldChoices(overrides: force, skipsHeld: self.skipHeld, excluded: self.exclude)
     }

@@ -16,7 +16,7 @@ extension PlanOutline {
         }
         var lines = self.description.map { [$0.asParagraphs, ""] } ?? []
         lines += (self.job ?? []).map(\.shown) + (self.ending.map { [$0] } ?? [])
-        // A daemon of an earlier version sends no job.
+        // The API does not send the job.
         let listsAllSteps = listsAllSteps || self.job == nil
         let steps = listsAllSteps ? self.steps : self.failureSteps
         lines += steps.isEmpty ? [] : ["", listsAllSteps ? "All steps:" : "If the run fails:"]

@@ -97,7 +97,7 @@ struct Run: AsyncParsableCommand {
             let parameters = try self.parameters.namedValues(of: "--param")
             var options = RunOptions(cluster: self.cluster.name, parameters: parameters, force: self.anyway)
             options.step = self.step ? true : nil
-            (options.skipHeld, options.exclude) = self.leftOut.fields
+            (options.skipHeld, options.exclude) = (self.leftOut.skipHeld, self.leftOut.exclude)
             if self.dryRun {
                 return try await client.printDryRun(
                     of: self.file,
@@ -264,8 +264,8 @@ struct Run: AsyncParsableCommand {
             case .job, .progress: break
             }
         }
-        var result = DryRunResult(lines: [], summary: report.summary, json: report.json.prettyText)
-        result.preview = RunPreview(report, at: now)
+        let preview = RunPreview(report, at: now)
+        let result = DryRunResult(lines: [], summary: report.summary, json: report.json.prettyText, preview: preview)
         result.print(isQuiet: self.quiet, self.format, showsExpressions: self.expressions.isSet)
     }
 

@@ -159,7 +159,7 @@ extension GateDetail {
         let agreed = self.inputs.compactMap { input in input.agreed.map { " \(input.name)=\($0)" } }.joined()
         let earlier =
             "\nApproved by \(self.approvedBy.joined(separator: " and "))\(agreed.isEmpty ? "" : " with\(agreed)")"
-        let details = [self.request?.text, self.forecast].compactMap { $0 }.map { "\n\($0)" }.joined()
+        let details = [self.request.text, self.forecast].compactMap { $0 }.map { "\n\($0)" }.joined()
         let awaited = self.kind.flatMap(Gate.Kind.init) ?? .approval
         return
             "The run is waiting for \(awaited.noun) at '\(self.step)':\n\(self.message)\(details)\(self.approvedBy.isEmpty ? "" : earlier)"

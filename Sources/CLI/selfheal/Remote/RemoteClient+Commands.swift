@@ -241,9 +241,8 @@ extension RemoteClient {
 
 extension DryRunResult {
     func print(isQuiet: Bool, _ format: DryRunFormat, showsExpressions: Bool) {
-        // A daemon of an earlier version sends no preview.
-        if let preview = self.preview, format.isCondensed(showingExpressions: showsExpressions) {
-            return Terminal.output((format == .markdown ? preview.markdown : preview.text).printableLines)
+        if format.isCondensed(showingExpressions: showsExpressions) {
+            return Terminal.output((format == .markdown ? self.preview.markdown : self.preview.text).printableLines)
         }
         for line in self.lines where line.progress ? !isQuiet : format != .json {
             (line.progress ? Terminal.printMessage : Terminal.printText)(line.text.printableLines)

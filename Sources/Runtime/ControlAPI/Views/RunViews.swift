@@ -431,8 +431,7 @@ package struct GateDetail: Hashable, Sendable, Codable {
     package var forecast: String?
     /// The dry run from an approval to the next question, as of the time of the request; the digest does not cover it.
     package var preview: RunPreview?
-    /// `nil` only from an older daemon.
-    package var request: RequestDetail?
+    package var request: RequestDetail
 
     package init(
         step: String,
@@ -445,6 +444,7 @@ package struct GateDetail: Hashable, Sendable, Codable {
         deadline: Int64,
         inputs: [ValueField],
         steps: [StepOutline],
+        request: RequestDetail,
         laterSteps: [String]? = nil,
         worstMilliseconds: Int64? = nil,
         obstacle: String? = nil
@@ -459,6 +459,7 @@ package struct GateDetail: Hashable, Sendable, Codable {
         self.deadline = deadline
         self.inputs = inputs
         self.steps = steps
+        self.request = request
         self.laterSteps = laterSteps
         self.worstMilliseconds = worstMilliseconds
         self.obstacle = obstacle

@@ -299,9 +299,9 @@ package struct DryRunResult: Hashable, Sendable, Codable {
     package var summary: [String]
     /// The text of the document that `selfheal run --dry-run --format json` prints.
     package var json: String
-    package var preview: RunPreview?
+    package var preview: RunPreview
 
-    package init(lines: [Line], summary: [String], json: String) {
-        (self.lines, self.summary, self.json) = (lines, summary, json)
+    package init(lines: [Line], summary: [String], json: String, preview: RunPreview) {
+        (self.lines, self.summary, self.json, self.preview) = (lines, summary, json, preview)
     }
 }

@@ -90,9 +90,8 @@ extension ControlService {
             }
             var offered = report
             offered.hasSkippedRead = report.hasSkippedRead && offersReads
-            var result = DryRunResult(lines: lines, summary: offered.summary, json: report.json.prettyText)
-            result.preview = RunPreview(offered, at: self.engine.clock.now)
-            return result
+            let preview = RunPreview(offered, at: self.engine.clock.now)
+            return DryRunResult(lines: lines, summary: offered.summary, json: report.json.prettyText, preview: preview)
         }
     }
 

@@ -221,6 +221,7 @@ struct RunView: Sendable {
                 deadline: gate.deadline.milliseconds,
                 inputs: gate.inputs.map { ValueField($0, agreed: agreed[$0.name]) },
                 steps: zip(steps, changes).map { StepOutline($0, making: $1, in: plan) },
+                request: RequestDetail(RequestSummary(of: self.machine.binding)),
                 laterSteps: self.laterSteps(after: gate, besides: steps),
                 worstMilliseconds: preview.worstMilliseconds,
                 obstacle: self.obstacle(for: principal, at: open, in: clusters)
@@ -232,7 +233,6 @@ struct RunView: Sendable {
             detail.question = MessagePart.parts(of: asking?.text ?? gate.message, from: template)
             (detail.changes, detail.isStart) = (changes.compactMap { $0 }, isStart)
             (detail.forecast, detail.preview) = (gate.forecast, self.gatePreviews.previews[gate.step])
-            detail.request = RequestDetail(RequestSummary(of: self.machine.binding))
             detail.kind = gate.kind.rawValue
             detail.answers = gate.kind == .approval ? nil : gate.answers.map(\.rawValue)
             return detail
