@@ -39,9 +39,8 @@ import Testing
         let pager = try VendorMock.pagerDuty()
         defer { pager.stop() }
         func serve(port: UInt16) throws -> Running {
-            let nodes = ["kafka1", "kafka2"].map { "{ name: \($0), host: 127.0.0.1, port: \(port), roles: [\($0)] }" }
             let text = """
-                cluster: { name: fixture, nodes: [\(nodes.joined(separator: ", "))] }
+                cluster: { name: fixture, nodes: [{ name: kafka2, host: 127.0.0.1, port: \(port), roles: [web] }] }
                 notifications:
                   channels:
                     pager: { kind: pagerduty, routing_key: R0123456789abcdef0123456789abcde, url: "\(pager.url)/v2/enqueue" }
