@@ -60,6 +60,10 @@ import Testing
         defer { first.signal(SIGKILL) }
         try await waitUntil("the page about the node") { !events().isEmpty }
         try #require(Self.openKeys(after: events()) == [incident])
+        // The incident also has the problem of an alert from Alertmanager.
+        let closing = try await fixture.start(["close", "1a72d71b", "--config", "\(fixture.directory)/pager.yaml"])
+            .end()
+        try #require(closing.status == 0, "\(closing)")
         first.signal(SIGKILL)
         _ = try await first.end()
 

@@ -21,7 +21,7 @@ struct StateMigration {
     /// Closes the store if it fails.
     static func perform(in store: any Store, of configuration: SelfhealConfiguration) async throws(StoreError) {
         do {
-            if try await store.value(for: StateKeys.format) == nil {
+            if try await store.value(for: StateKeys.format) ?? 0 < self.format {
                 try await Self(store: store).perform(configuration)
             }
         } catch {
