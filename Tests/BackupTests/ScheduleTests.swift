@@ -102,9 +102,5 @@ import Testing
             }
         }
         #expect(try await project.output("backup", "verify").contains("inner.yaml"))
-
-        try FileManager.default.removeItem(atPath: project.path("key"))
-        let refused = try await project.run("serve")
-        #expect(refused.status == 2 && refused.complaint.contains(project.path("key")), "\(refused)")
     }
 }

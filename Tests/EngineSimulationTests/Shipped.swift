@@ -16,8 +16,7 @@ enum Shipped {
     static let stages = [
         "broker_disk_full": "disk_full_reserve", "cascade_failure": "cascade",
         "consumer_lag": "consumers_stuck", "kraft_quorum_loss": "controllers_down",
-        "superseded/site_failback": "failback",
-        "superseded/site_failover": "failover_isolated", "restart_service": "member_down",
+        "restart_service": "member_down",
         "rolling_restart_kafka": "roll_brokers", "rolling_restart_zookeeper": "roll",
         "under_replicated_partitions": "broker_lags", "zookeeper_member_lost": "member_wiped",
         "zookeeper_quorum_loss": "quorum_data_lost", "zookeeper_hosts_lost": "hosts_lost",

@@ -8,7 +8,6 @@ enum EmbeddedFileList {
     private static let directories = [
         ("console", ""), ("console/style", ".css"),
         ("docs/language", ".md"), ("examples/incidents", ".yaml"), ("runbooks", ".yaml"),
-        ("runbooks/superseded", ".yaml"),
     ]
 
     static func text(root: URL) throws -> String {

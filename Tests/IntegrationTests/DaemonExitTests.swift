@@ -9,14 +9,13 @@ import Testing
 
 /// Tests what a pager gets when `serve` ends, and under which keys.
 @Suite struct DaemonExitTests {
-    private static func project(_ pager: VendorMock, _ more: String = "") throws -> Project {
+    private static func project(_ pager: VendorMock) throws -> Project {
         try Project([
             "selfheal.yaml": """
             cluster: { name: shop }
             store: { folder: store }
             notifications: { channels: { pager: { kind: pagerduty, routing_key: \(VendorMock.routingKey), url: "\(pager.url)" } } }
             watch: { channels: [pager] }
-            \(more)
             """
         ])
     }
@@ -36,12 +35,12 @@ import Testing
         return daemon
     }
 
-    @Test(arguments: ["port", "database", "directory"])
+    @Test(arguments: ["database", "directory"])
     func `a start that keeps failing pages once, and the next good one resolves that alert`(fault: String) async throws
     {
-        let (pager, taken) = (try VendorMock.pagerDuty(), try ScriptedServer { _, _ in })
+        let pager = try VendorMock.pagerDuty()
         defer { pager.stop() }
-        let project = try Self.project(pager, fault == "port" ? "http: { listen: '127.0.0.1:\(taken.port)' }" : "")
+        let project = try Self.project(pager)
         let store = "\(project.directory)/store"
         if fault == "database" {
             try FileManager.default.createDirectory(
@@ -50,14 +49,11 @@ import Testing
                 attributes: [.posixPermissions: 0o700]
             )
         }
-        let broken =
-            fault == "port"
-            ? nil
-            : try Selfheal.write(
-                String(repeating: "damaged ", count: 1_000),
-                fault == "database" ? "store/selfheal.db" : "store",
-                in: project.directory
-            )
+        let broken = try Selfheal.write(
+            String(repeating: "damaged ", count: 1_000),
+            fault == "database" ? "store/selfheal.db" : "store",
+            in: project.directory
+        )
         for _ in 1...3 {
             #expect(try await project.run("serve").status != 0)
         }
@@ -65,8 +61,7 @@ import Testing
             Self.events(pager).map(\.action) == ["trigger"] && Self.events(pager)[0].text.contains("cannot start"),
             "\(Self.events(pager))"
         )
-        taken.stop()
-        try broken.map(FileManager.default.removeItem(atPath:))
+        try FileManager.default.removeItem(atPath: broken)
         let daemon = try await Self.serve(project)
         defer { daemon.signal(SIGKILL) }
         try await waitUntil("the alert is resolved") { pager.accepted.count == 2 }

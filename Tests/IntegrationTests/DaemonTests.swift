@@ -138,10 +138,10 @@ extension IntegrationTests {
         @Test func `a runbook that cannot be watched is reported at startup`() async throws {
             let configuration = try self.lab.configuration("misfit")
             let runbook = try self.lab.runbook("untriggered", Self.steps)
-            let serve = try await Selfheal.run("serve", runbook, "--config", configuration)
-            #expect(serve.status == 2, "\(serve)")
-            #expect(serve.complaint.contains("it has no 'triggers:'"), "\(serve)")
-            #expect(serve.complaint.contains("the daemon cannot start until this is fixed"))
+            let daemon = try Running(["serve", runbook, "--config", configuration])
+            defer { daemon.signal(SIGKILL) }
+            try await daemon.says("it has no 'triggers:'")
+            try await daemon.says("watched runbooks: none")
         }
     }
 }

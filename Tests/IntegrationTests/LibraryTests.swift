@@ -38,11 +38,10 @@ import Testing
     @Test func `the list has every shipped runbook with its title`() async throws {
         let outcome = try await Self.run("library", "list", "--format", "json", in: Project([:]))
         let entries = try #require(JSONSerialization.jsonObject(with: Data(outcome.output.utf8)) as? [[String: Any]])
-        let files = try ["runbooks", "runbooks/superseded"].flatMap {
-            try FileManager.default.contentsOfDirectory(atPath: "\(Selfheal.repository)/\($0)")
-        }.filter { $0.hasSuffix(".yaml") }
+        let files = try FileManager.default.contentsOfDirectory(atPath: "\(Selfheal.repository)/runbooks")
+            .filter { $0.hasSuffix(".yaml") }
         let names = entries.map { "\($0["name"] as? String ?? "").yaml" }
-        let otherNames = ["cluster_failback.yaml", "cluster_failover.yaml", "multi_dc_switchover.yaml"]
+        let otherNames = ["multi_dc_switchover.yaml"]
         #expect(names == (files.filter { !$0.hasSuffix(".test.yaml") } + otherNames).sorted())
         #expect(entries.allSatisfy { ($0["title"] as? String)?.isEmpty == false })
         #expect(entries.first { $0["name"] as? String == "restart_service" }?["has_triggers"] as? Bool == true)

@@ -33,7 +33,7 @@ import Testing
     func `a shipped runbook has no diagnostics, and its plan round-trips through JSON`(name: String) throws {
         let text = try String(contentsOf: Self.directory.appending(path: name), encoding: .utf8)
         let plan = try plan(of: text, path: name)
-        #expect(plan.runbook == name.trimmingPrefix("superseded/").dropLast(".yaml".count))
+        #expect(plan.runbook == name.dropLast(".yaml".count))
         let read = try JSONDecoding.decode(Plan.self, from: try JSONEncoding.encode(plan))
         #expect(read == plan)
         #expect(read.digest == plan.digest)

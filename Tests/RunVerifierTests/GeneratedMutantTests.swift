@@ -18,8 +18,7 @@ import Testing
         !Prover.isExhaustive
         ? ["cascade_failure", "rolling_restart_zookeeper", "zookeeper_member_lost"]
         : [
-            "broker_disk_full", "cascade_failure", "kraft_quorum_loss", "superseded/site_failback",
-            "superseded/site_failover",
+            "broker_disk_full", "cascade_failure", "kraft_quorum_loss",
             "rolling_restart_kafka", "rolling_restart_zookeeper", "under_replicated_partitions",
             "zookeeper_member_lost",
             "zookeeper_quorum_loss",

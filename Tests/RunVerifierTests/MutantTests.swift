@@ -19,13 +19,11 @@ import Testing
     }
 
     private static let zookeeper = "zookeeper_quorum_loss"
-    private static let failover = "superseded/site_failover"
     private static let cascade = "cascade_failure"
     private static let roll = "rolling_restart_kafka"
     private static let controllers = "kraft_quorum_loss"
     private static let missed = "under_replicated_partitions"
     private static let disk = "broker_disk_full"
-    private static let failback = "superseded/site_failback"
 
     static let mutants: [Mutant] = [
         Mutant(
@@ -106,27 +104,6 @@ import Testing
             breaks: "never 'start_broker'"
         ),
         Mutant(
-            name: "promoted without a look at the secondary",
-            runbook: failover,
-            old: "    require: secondary_brokers.all(n, n.serving)\n",
-            new: "",
-            breaks: "never 'promote_secondary'"
-        ),
-        Mutant(
-            name: "promoted before it is fenced",
-            runbook: failover,
-            old: "  - id: fence_primary\n",
-            new: "  - id: fence_primary\n    when: 1 > 2\n",
-            breaks: "'fence_primary' before 'stop_mirroring'"
-        ),
-        Mutant(
-            name: "nobody is asked when records would be lost",
-            runbook: failover,
-            old: "        next: ask_cto\n",
-            new: "        next: agreed\n",
-            breaks: "every step that can lose data is approved first"
-        ),
-        Mutant(
             name: "a broker is restarted while another is away",
             runbook: roll,
             old: "require: brokers.all(b, b.serving) && quorum_is_up",
@@ -161,20 +138,6 @@ import Testing
             new: "when: 1 > 2",
             breaks: "'tell_what_is_full' before 'give_up_reserve'"
         ),
-        Mutant(
-            name: "the primary is promoted while the secondary takes writes",
-            runbook: failback,
-            old: "  - id: writers_are_refused\n",
-            new: "  - id: writers_are_refused\n    when: 1 > 2\n",
-            breaks: "'writers_are_refused' before 'promote_primary'"
-        ),
-        Mutant(
-            name: "the mirror runs in a circle",
-            runbook: failback,
-            old: "  - id: stop_copying_back\n",
-            new: "  - id: stop_copying_back\n    when: 1 > 2\n",
-            breaks: "'stop_copying_back' before 'promote_primary'"
-        ),
     ]
 
     static func prover(_ runbook: String) -> Prover {
@@ -184,7 +147,7 @@ import Testing
             Prover(nodes: ["brokers": 4, "ensemble": 1, "controllers": 1], begin: ["brokers": [.up, .down]])
         case self.controllers: Prover(nodes: ["brokers": 1])
         case self.roll, self.missed, self.disk: Prover(nodes: ["ensemble": 1, "controllers": 1])
-        default: Prover(nodes: ["primary_brokers": 1, "secondary_brokers": 1])
+        default: Prover()
         }
     }
 
@@ -197,7 +160,7 @@ import Testing
         #expect(report.areTracesReal)
     }
 
-    @Test(arguments: [zookeeper, cascade, failover, roll, controllers, missed, disk, failback])
+    @Test(arguments: [zookeeper, cascade, roll, controllers, missed, disk])
     func `the original runbooks have no violations`(runbook: String) throws {
         let report = try Self.prover(runbook).report(on: Prover.shipped(runbook))
         // Some failure handlers are unreachable without faults. `verify` checks reachability with its default

@@ -19,8 +19,8 @@ import Testing
     ]
 
     @Test(arguments: [
-        "broker_disk_full", "cascade_failure", "consumer_lag", "kraft_quorum_loss", "superseded/site_failback",
-        "superseded/site_failover", "restart_service", "rolling_restart_kafka", "rolling_restart_zookeeper",
+        "broker_disk_full", "cascade_failure", "consumer_lag", "kraft_quorum_loss",
+        "restart_service", "rolling_restart_kafka", "rolling_restart_zookeeper",
         "under_replicated_partitions", "zookeeper_member_lost", "zookeeper_quorum_loss",
         "zookeeper_hosts_lost", "zookeeper_fence_retired",
     ])

@@ -287,11 +287,11 @@ import Testing
 // a fresh abstract cluster and in the simulator's, and compares at every step.
 @Suite struct PackedStepTests {
     @Test(arguments: [
-        ("zookeeper_quorum_loss", 97), ("superseded/site_failover", 23), ("rolling_restart_kafka", 5),
+        ("zookeeper_quorum_loss", 97), ("rolling_restart_kafka", 5),
         ("cascade_failure", 71),
         ("restart_service", 29), ("rolling_restart_zookeeper", 3), ("zookeeper_member_lost", 3),
         ("kraft_quorum_loss", 29),
-        ("under_replicated_partitions", 7), ("broker_disk_full", 71), ("superseded/site_failback", 23),
+        ("under_replicated_partitions", 7), ("broker_disk_full", 71),
     ])
     func `replaying a path on a fresh machine matches the search at every step`(runbook: String, stride: Int) throws {
         var prover = MutantTests.prover(runbook)

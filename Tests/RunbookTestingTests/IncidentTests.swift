@@ -38,9 +38,7 @@ import Testing
             return Incident.Account(runbook: plan.runbook, result: try #require(result), warnings: [])
         }
         let unguarded = try account("\(self.directory)/\(name).yaml", in: scenario.withoutGuardRails)
-        // The failover incidents are at sites with their own programs.
-        let shipped = unguarded.runbook == "multi_dc_failover" ? "superseded/site_failover" : unguarded.runbook
-        let guarded = try account("runbooks/\(shipped).yaml", in: scenario)
+        let guarded = try account("runbooks/\(unguarded.runbook).yaml", in: scenario)
         return Incident(name: name, title: scenario.title ?? "", unguarded: unguarded, guarded: guarded)
     }
 

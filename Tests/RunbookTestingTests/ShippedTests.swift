@@ -77,9 +77,9 @@ import Testing
         ),
         Mutant(runbook: "restart_service", original: "    if_in_doubt: continue\n", planted: ""),
         Mutant(
-            runbook: "superseded/site_failover",
-            original: "exit_status != 0\n        next: ask_cto",
-            planted: "exit_status == 3\n        next: ask_cto"
+            runbook: "multi_dc_failover",
+            original: "!found.tolerated || is_overruled",
+            planted: "!found.tolerated && is_overruled"
         ),
     ])
     func `a planted bug makes a case fail`(mutant: Mutant) throws {

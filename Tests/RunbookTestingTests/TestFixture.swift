@@ -21,7 +21,7 @@ enum TestFixture {
 
     /// Returns the path of every shipped test file, relative to the repository root.
     static func shipped() throws -> [String] {
-        try ["runbooks", "runbooks/superseded", "examples"].flatMap { directory in
+        try ["runbooks", "examples"].flatMap { directory in
             try FileManager.default.contentsOfDirectory(atPath: self.repository.appending(path: directory).path())
                 .filter { $0.hasSuffix(".test.yaml") }.sorted().map { "\(directory)/\($0)" }
         }

@@ -12,7 +12,7 @@ import Testing
 @Suite struct SchemaTests {
     @Test func `every runbook that is shipped is valid by its schema`() throws {
         let schema = try Schema("runbook")
-        let files = try ["runbooks", "runbooks/superseded", "examples", "examples/incidents"].flatMap {
+        let files = try ["runbooks", "examples", "examples/incidents"].flatMap {
             try Repository.files(in: $0)
         }
         let runbooks = try files.compactMap { file in

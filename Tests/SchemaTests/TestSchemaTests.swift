@@ -13,7 +13,7 @@ import Testing
     @Test func `every shipped test file is valid by its schema`() throws {
         let schema = try Schema("test")
         var count = 0
-        for directory in ["runbooks", "runbooks/superseded", "examples"] {
+        for directory in ["runbooks", "examples"] {
             let names = try FileManager.default.contentsOfDirectory(
                 atPath: Repository.root.appending(path: directory).path()
             )

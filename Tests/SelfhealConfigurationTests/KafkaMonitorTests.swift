@@ -50,12 +50,12 @@ import Testing
         #expect(node.symptoms.contains { $0.name == "empty_disk" })
     }
 
-    @Test(arguments: [
-        "settings: { one_runbook_per_incident: true }",
-        "monitoring: { monitors: [{ roles: [kafka_broker], kafka: { ask: [process] }, symptoms: { hung: result.hung } }] }",
-    ])
-    func `a project of an earlier release gets the assessment`(text: String) throws {
-        let configuration = try Self.configuration(text)
+    @Test func `one_runbook_per_incident turns the assessment on, and a site's own monitor does not`() throws {
+        let own = "{ name: own, roles: [kafka_broker], kafka: { ask: [process] }, symptoms: { hung: result.hung } }"
+        #expect(
+            Self.monitors(try Self.configuration("monitoring: { monitors: [\(own)] }")) == [["own"], ["own"], [], []]
+        )
+        let configuration = try Self.configuration("settings: { one_runbook_per_incident: true }")
         #expect(Self.monitors(configuration).map { $0.contains("assessment") } == [true, true, false, true])
         #expect(configuration.hasCopiedKafkaMonitors)
     }

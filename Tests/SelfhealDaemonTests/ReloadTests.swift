@@ -216,9 +216,8 @@ import Testing
         await #expect(throws: LoadFailure.self) { try await self.start() }
     }
 
-    @Test(arguments: ["monitorin: {}", "monitoring: [", ""])
-    func `an invalid configuration, or a broken runbook at a first start, pages once`(edit: String) async throws {
-        try self.write("inner.yaml", "[")
+    @Test(arguments: ["monitorin: {}", "monitoring: ["])
+    func `an invalid configuration pages once`(edit: String) async throws {
         try self.write(
             "selfheal.yaml",
             """
@@ -238,7 +237,7 @@ import Testing
         let pages = try String(contentsOfFile: "\(self.directory)/pages.jsonl", encoding: .utf8).split(separator: "\n")
         #expect(
             pages.count == 1 && pages[0].contains("cannot start")
-                && pages[0].contains(edit.isEmpty ? "inner.yaml" : edit.hasSuffix("[") ? "selfheal.yaml" : "monitorin")
+                && pages[0].contains(edit.hasSuffix("[") ? "selfheal.yaml" : "monitorin")
         )
     }
 

@@ -9,7 +9,7 @@ import Testing
 /// Tests that every shipped runbook has a page that documents its parameters, roles and services.
 @Suite struct RunbookPageTests {
     static let names =
-        (try? Repository.names(in: "runbooks") + Repository.names(in: "runbooks/superseded"))?.filter {
+        (try? Repository.names(in: "runbooks"))?.filter {
             $0.hasSuffix(".yaml") && !$0.hasSuffix(".test.yaml")
         }.map { String($0.dropLast(".yaml".count)) } ?? []
 
@@ -24,8 +24,7 @@ import Testing
         for part in Self.parts {
             #expect(page.contains("\n## \(part)\n"), "\(name) has no part '\(part)'")
         }
-        let file =
-            try (try? Repository.file("runbooks/\(name).yaml")) ?? Repository.file("runbooks/superseded/\(name).yaml")
+        let file = try Repository.file("runbooks/\(name).yaml")
         let document = YAMLDocument.parse(SourceFile(path: file.path, text: file.text), features: .runbook)
         let root = try #require(document.root)
         let (parsed, _) = RunbookParser.parse(root)

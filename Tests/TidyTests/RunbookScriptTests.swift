@@ -23,7 +23,7 @@ import Testing
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: directory) }
         var files: [String] = []
-        for parent in ["runbooks", "runbooks/superseded", "examples"] {
+        for parent in ["runbooks", "examples"] {
             for name in try Repository.names(in: parent) where name.hasSuffix(".yaml") && !name.hasPrefix("failover_") {
                 let file = try Repository.file("\(parent)/\(name)")
                 let root = YAMLDocument.parse(SourceFile(path: file.path, text: file.text), features: .runbook).root

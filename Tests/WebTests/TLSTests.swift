@@ -124,7 +124,9 @@ import Testing
         #expect(accesses.contains("certificate lin@example.com"))
     }
 
-    @Test func `doctor reports an expiring certificate, and the daemon does not start without its key`() async throws {
+    @Test func `doctor reports an expiring certificate, and the listener stays closed until its key is back`()
+        async throws
+    {
         let site = try await Self.site(Site.people)
         try await site.certify("server", by: "ca", days: 3)
         // In the second of its issue, the certificate still has three whole days.
@@ -132,8 +134,11 @@ import Testing
         try await waitUntil("the next second") { Int(Date.now.timeIntervalSince1970) > issued }
         let report = try await site.project.run("doctor", "--timeout", "1s", "--format", "json")
         #expect(report.status == 1 && report.output.contains("server.pem' expires in 2 days"), "\(report)")
-        try FileManager.default.removeItem(atPath: site.file("server.key"))
-        let refused = try await site.project.run("serve")
-        #expect(refused.status != 0 && (refused.output + refused.complaint).contains("server.key"), "\(refused)")
+        try FileManager.default.moveItem(atPath: site.file("server.key"), toPath: site.file("moved.key"))
+        let daemon = try Running(site.project.arguments(["serve"]))
+        defer { daemon.signal(SIGKILL) }
+        try await daemon.writes("server.key")
+        try FileManager.default.moveItem(atPath: site.file("moved.key"), toPath: site.file("server.key"))
+        try await daemon.writes("with TLS")
     }
 }

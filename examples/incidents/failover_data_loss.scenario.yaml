@@ -14,22 +14,22 @@ cluster:
     mirror1: { roles: [mirror], service: mirror_maker, datacenter: us-west-2 }
     witness1: { roles: [witness], datacenter: us-west-2 }
     witness2: { roles: [witness], datacenter: us-central-1 }
+    router1: { roles: [fence], datacenter: us-central-1 }
     control1: { roles: [failover_control], datacenter: us-central-1 }
 
 timeline:
   - { at: 30s, cut: [kafka1, kafka2] }
 
 answers:
-  - { ssh: can-reach, exit_status: 0 }
+  - { ssh: "true" }
+  - { ssh: can-fence }
+  - { ssh: can-switch }
+  - { ssh: can-reach }
   - { ssh: can-reach, from: 30s, exit_status: 1 }
-  - { ssh: would-lose, exit_status: 1, stdout: "about 18000 records of 3 topics" }
-  - { kafka: { under_replicated: 0, offline: 0, lag_seconds: 12 }, on: [kafka3, kafka4] }
-  - { ssh: [lock, held] }                  # exit status 0
-  - { ssh: is-fenced }
-  - { ssh: mirroring-stopped }
-  - { ssh: is-promoted }
-  - { ssh: [offsets, applied] }
-  - { ssh: canary }
+  - { ssh: [is-fenced, us-east-1] }
+  - { ssh: [is-fenced, us-west-2], exit_status: 1 }
+  - { failover: us-east-1, source_serving: false, tolerated: false, mirrored: true }
+  - { takeover: us-west-2, resumed: true }
 
 people:
   ada: { roles: [sre, on_call], answer: grant, after: 10s }

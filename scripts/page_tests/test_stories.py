@@ -3,6 +3,7 @@
 The transcripts are written to the directory in SELFHEAL_PAGES, by default `pages` in the build directory.
 """
 
+import json
 import socket
 import time
 import unittest
@@ -248,20 +249,22 @@ class Stories(Story):
     def test_daemon_cannot_start(self) -> None:
         self.configure(Shop(self).configuration(), [RESTART])
         with self.play(pages=1):
-            self.narrate("The daemon is stopped, and another program takes its port")
+            self.narrate("The daemon is stopped, and its configuration gets a misspelled section")
             self.daemon.terminate()
             self.daemon.wait(TIME_LIMIT)
-            with socket.create_server(("127.0.0.1", self.port)):
-                for _ in range(3):
-                    self.narrate("The service manager starts the daemon")
-                    daemon = self.start("daemon.log", SELFHEAL, "serve", env=self.environment)
-                    self.assertNotEqual(daemon.wait(TIME_LIMIT), 0, self.read("daemon.log"))
+            configuration = json.loads(self.read("selfheal.yaml"))
+            self.write("selfheal.yaml", configuration | {"monitorin": {}})
+            for _ in range(3):
+                self.narrate("The service manager starts the daemon")
+                daemon = self.start("daemon.log", SELFHEAL, "serve", env=self.environment)
+                self.assertNotEqual(daemon.wait(TIME_LIMIT), 0, self.read("daemon.log"))
             counts = {channel: len(self.phone.received(channel)) for channel in CHANNELS}
             self.expect("three starts send one message", set(counts.values()) == {1}, counts)
-            self.narrate("Ada stops the other program, and the service manager starts the daemon")
+            self.narrate("Ada corrects the file, and the service manager starts the daemon")
+            self.write("selfheal.yaml", configuration)
             self.phone.recovery = lambda: True
             self.serve()
-        self.check_first_messages(f"cannot start.*{self.port}.*in use", "For details: (selfheal|journalctl) ")
+        self.check_first_messages("cannot start.*monitorin", "For details: (selfheal|journalctl) ")
 
 
 def leads(member: str) -> bool:

@@ -6,7 +6,6 @@ import ProjectFiles
 import RunPlan
 import RunVocabulary
 import RunbookSource
-import SelfhealConfiguration
 
 extension RunbookFile {
     /// The exit status of a command that needs a plan and has none.
@@ -19,22 +18,6 @@ extension RunbookFile {
     /// They go to standard error, or are the JSON output.
     static func loadOrExit(_ path: String, _ format: OutputFormat = .text) throws -> Plan {
         try self.load(path).planOrExit(format)
-    }
-
-    /// Loads the steps that run for a path in a configuration, by default the local one, and says if they are others.
-    static func load(_ path: String, asIn given: SelfhealConfiguration?) -> RunbookFile {
-        let written = self.load(path)
-        guard written.hasVariants, let configuration = given ?? LocalSite.configuration else {
-            return written
-        }
-        let variant = written.variant(for: configuration)
-        if variant.plan?.regions != written.plan?.regions {
-            LocalSite.announce(
-                configuration.usesSitePrograms ? "the site's programs" : variant.file.path,
-                inPlaceOf: path
-            )
-        }
-        return variant
     }
 
     func planOrExit(_ format: OutputFormat = .text) throws -> Plan {

@@ -68,6 +68,16 @@ extension SelfhealConfiguration {
         self.valuesByCluster.mapValues(\.channels)
     }
 
+    /// The channels for the daemon's own problems: `watch.channels`, or without them those of all clusters.
+    package var daemonChannels: [String] {
+        self.watch.channels.isEmpty ? Set(self.channelsByCluster.values.joined()).sorted() : self.watch.channels
+    }
+
+    /// Returns the place under `watch` that names a runbook, or `nil` if there is none.
+    package func listing(of path: String) -> SourceSpan? {
+        (self.watchedRunbooks + self.manualRunbooks).first { $0.value == path }?.span
+    }
+
     /// Returns the clusters whose own lists name a runbook, or `nil` if a top-level list does, or none.
     ///
     /// With `isWatched`, only the lists of that kind count.

@@ -80,6 +80,9 @@ package struct SelfhealConfiguration: Hashable, Settings {
     package var memoryLimitBytes: Int?
     /// The HTTP settings, or `nil` if the daemon does not listen.
     package var http: HTTPSettings?
+    /// The error that keeps the daemon's listener closed; ``http`` is then incomplete.
+    package var listenerRefusal: String?
+    package var places = SectionPlaces()
     /// The referenced environment variables, whose values only the engine may see.
     package var variables: Set<String> = []
     /// The values behind the references in the inventory, the settings and the defaults.

@@ -128,6 +128,19 @@ extension BackupSettings {
         }
     }
 
+    /// Returns the settings for backups in the store's directory, which are encrypted if the key can be read.
+    package func keptLocally(in storeDirectory: String) -> BackupSettings {
+        var local = self
+        local.storage = .directory("\(storeDirectory)/local-backups")
+        local.keyFile = (try? self.keys()) == nil ? nil : self.keyFile
+        return local
+    }
+
+    /// The clause of a notice about the result of ``keptLocally(in:)``.
+    package var localDescription: String {
+        "backups are kept on this machine\(self.keyFile == nil ? ", unencrypted," : "") in \(self.location ?? "")"
+    }
+
     /// Reads the keys from `file` or from the configured file, or returns `nil` if backups are not encrypted.
     package func keys(file: String? = nil) throws(BackupError) -> BackupKeys? {
         guard let path = file ?? self.keyFile else {

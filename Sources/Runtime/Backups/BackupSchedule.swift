@@ -65,14 +65,20 @@ package struct BackupSchedule: Sendable {
         }
         var events: [Event] = []
         do {
-            state.lastSuccess = try await self.backUp(due: due, at: now, &events)
+            state.lastSuccess = try await self.backUp(due: due, at: now, with: settings, &events)
             events += state.isFailing ? [.recovered] : []
             (state.handledThrough, state.isFailing) = (due, false)
         } catch {
             try Task.checkCancellation()
             let failures = (retry?.failures ?? 0) + 1
             self.retry = (due, failures, now + Self.retryPause)
-            events.append(.failed(reason: EngineError(describing: error).message, isFirst: failures == 1))
+            var reason = EngineError(describing: error).message
+            let local = settings.keptLocally(in: self.engine.configuration.storeDirectory)
+            var unreported: [Event] = []
+            if local != settings, (try? await self.backUp(due: due, at: now, with: local, &unreported)) != nil {
+                reason += ". Instead, \(local.localDescription)"
+            }
+            events.append(.failed(reason: reason, isFirst: failures == 1))
             state.isFailing = true
             state.handledThrough = failures < Self.attempts ? state.handledThrough : due
         }
@@ -86,8 +92,14 @@ package struct BackupSchedule: Sendable {
     }
 
     /// Returns the time of the backup for an occurrence, which it creates unless the storage has it.
-    private func backUp(due: Instant, at now: Instant, _ events: inout [Event]) async throws -> Instant {
-        let configuration = self.engine.configuration
+    private func backUp(
+        due: Instant,
+        at now: Instant,
+        with settings: BackupSettings,
+        _ events: inout [Event]
+    ) async throws -> Instant {
+        var configuration = self.engine.configuration
+        configuration.backup = settings
         let location = try BackupLocation(nil, settings: configuration.backup, environment: self.environment)
         let backup: StoredBackup
         // If the storage cannot be listed, writing to it reports the reason or creates the missing directory.

@@ -14,7 +14,7 @@ enum ApproverCheck {
     static func findings(in configuration: SelfhealConfiguration, _ incomplete: [IncompleteChannel]) -> [Finding] {
         var runbooks: [Finding: Set<String>] = [:]
         for path in configuration.watchedRunbooks + configuration.manualRunbooks {
-            let file = RunbookFile.load(path.value).variant(for: configuration)
+            let file = RunbookFile.load(path.value)
             guard let written = file.plan else {
                 continue
             }

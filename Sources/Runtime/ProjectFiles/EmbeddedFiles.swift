@@ -4,7 +4,6 @@
 import CPages
 import RunbookLanguage
 import RunbookSource
-import SelfhealConfiguration
 
 /// The repository's files that are embedded in the program: runbooks, their tests, incidents and language pages.
 package enum EmbeddedFiles {
@@ -16,14 +15,16 @@ package enum EmbeddedFiles {
         return Dictionary(files) { first, _ in first }
     }()
 
+    /// The built-in runbook behind each other name: a switchover is a failback in either direction.
+    private static let aliases = ["multi_dc_switchover": "multi_dc_failback"]
+
     /// The path under which the incident pack can be read.
     package static let incidents = BuiltinPath.prefix + "incidents"
 
     /// The names of the shipped runbooks, sorted.
     package static var runbookNames: [String] {
         let files = self.names(in: "runbooks").filter { !$0.hasSuffix(TestFiles.ending) }
-            .map { $0.trimmingPrefix("superseded/") }
-        return (files.map { String($0.dropLast(".yaml".count)) } + FailoverNames.aliases.keys).sorted()
+        return (files.map { String($0.dropLast(".yaml".count)) } + self.aliases.keys).sorted()
     }
 
     /// Returns a file by its path in the repository.
@@ -39,12 +40,14 @@ package enum EmbeddedFiles {
 
     /// Reads the file behind `builtin:NAME`.
     static func read(builtin name: String) -> Result<[UInt8], TextFile.Problem> {
-        if let (alias, own) = FailoverNames.aliases.first(where: { [$0.key, "\($0.key).test"].contains(name) }) {
+        if let (alias, own) = self.aliases.first(where: { [$0.key, "\($0.key).test"].contains(name) }) {
             return self.read(builtin: own + name.dropFirst(alias.count), as: alias)
         }
-        let directories = name.hasPrefix("incidents/") ? ["examples"] : ["runbooks", "runbooks/superseded"]
-        if let bytes = directories.compactMap({ self.all["\($0)/\(name).yaml"] }).first {
+        if let bytes = self.all["\(name.hasPrefix("incidents/") ? "examples" : "runbooks")/\(name).yaml"] {
             return .success(bytes)
+        }
+        if let step = RemovedRunbooks.step(for: BuiltinPath.prefix + name) {
+            return .failure(TextFile.Problem(reason: "it is no longer built in; \(step)", isMissing: true))
         }
         let advice =
             DidYouMean.suggestion(for: name, among: self.runbookNames).map { "did you mean '\($0)'?" }
@@ -53,7 +56,7 @@ package enum EmbeddedFiles {
     }
 
     /// Reads a runbook or its tests, with another name for the runbook.
-    static func read(builtin file: String, as name: String) -> Result<[UInt8], TextFile.Problem> {
+    private static func read(builtin file: String, as name: String) -> Result<[UInt8], TextFile.Problem> {
         let own = file.prefix { $0 != "." }
         return self.read(builtin: file).map { bytes in
             ["runbook", "tests"].reduce(bytes) { $0.replacing("\n\($1): \(own)".utf8, with: "\n\($1): \(name)".utf8) }

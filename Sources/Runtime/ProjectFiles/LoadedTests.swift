@@ -37,15 +37,14 @@ package struct LoadedTests {
             BuiltinPath.resolve(name.value, from: document.file.path)
                 ?? (name.value.hasPrefix("/") || directory == "." ? name.value : "\(directory)/\(name.value)")
         }
-        let written = path.map { RunbookFile.load($0) }
-        let (draft, mistakes) = TestFileReader.draft(root, for: written?.plan)
+        let file = path.map { RunbookFile.load($0) }
+        let (draft, mistakes) = TestFileReader.draft(root, for: file?.plan)
         loaded.diagnostics = (loaded.diagnostics + mistakes).inSourceOrder()
         loaded.tests = loaded.diagnostics.hasErrors ? nil : draft
-        guard let name = draft?.runbook, let runbook = path, let written else {
+        guard let name = draft?.runbook, let runbook = path, let file else {
             return loaded
         }
         loaded.runbook = runbook
-        let file = written.variant(for: draft?.cases.map(\.scenario) ?? [])
         loaded.plan = file.plan
         loaded.called = file.files.map(\.path).filter { $0 != runbook }
         if let plan = file.plan, loaded.tests == nil, let draft {

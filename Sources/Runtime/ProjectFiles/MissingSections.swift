@@ -48,7 +48,7 @@ package struct MissingSections {
             return
         }
         for path in configuration.watchedRunbooks {
-            let file = RunbookFile.load(path.value).variant(for: configuration)
+            let file = RunbookFile.load(path.value)
             guard let plan = file.plan else {
                 continue
             }

@@ -140,7 +140,7 @@ package struct RunbookFile {
     ///
     /// The lint rules run again if the configuration's roles can change their result.
     package func compared(with loaded: LoadedConfiguration) -> RunbookFile {
-        var compared = loaded.configuration.map(self.variant) ?? self
+        var compared = self
         guard let plan = compared.plan, let configuration = loaded.configuration else {
             return self
         }
@@ -148,7 +148,7 @@ package struct RunbookFile {
         roles.brake = (configuration.watch.startsBeforeRefusing, configuration.watch.breakerWindow)
         if roles.affects(plan) {
             let again = Self.compile(YAMLDocument.parse(self.file), roles: roles, reading: self.readKnownFile)
-            compared.diagnostics = again.variant(for: configuration).diagnostics
+            compared.diagnostics = again.diagnostics
         }
         // With several clusters, it is enough that it fits the ones that list it, or else one.
         for cluster in ServedClusters(
@@ -205,7 +205,7 @@ package struct RunbookFile {
     }
 
     /// Reads a file as this runbook has seen it, which in an editor may not be saved yet.
-    var readKnownFile: TextFile.Reader {
+    private var readKnownFile: TextFile.Reader {
         { [files = self.files] path in
             files.first { $0.path == path }.map { .success(Array($0.text.utf8)) } ?? TextFile.readStored(path)
         }
@@ -231,7 +231,9 @@ package struct RunbookFile {
             called: called.files,
             checked: checked
         )
-        file.diagnostics = file.supersededCopy.map { ([$0] + file.diagnostics).inSourceOrder() } ?? file.diagnostics
+        if let error = SupersededFailover.copy(checked.root) {
+            (file.diagnostics, file.plan) = ([error], nil)
+        }
         return file
     }
 }
@@ -264,13 +266,16 @@ private final class CalledFiles: Sendable {
 
 extension Diagnostic {
     package static func unreadableFile(_ path: String, _ reason: String) -> Self {
-        Self(
+        let isLibraryName = (try? RunbookLibrary.bytes(of: path)) != nil
+        let help =
+            isLibraryName ? "write 'builtin:\(path)' for the built-in runbook" : "give the path of a runbook file"
+        return Self(
             code: Code(100),
             severity: .error,
             message: "'\(path)' cannot be read: \(reason)",
             span: .wholeFile(path),
-            help: (try? RunbookLibrary.bytes(of: path)) == nil
-                ? "give the path of a runbook file" : "write 'builtin:\(path)' for the built-in runbook"
+            // For a removed runbook, the reason has the step.
+            help: RemovedRunbooks.step(for: path) == nil ? help : nil
         )
     }
 }

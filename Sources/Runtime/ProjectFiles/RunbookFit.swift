@@ -77,7 +77,8 @@ package enum RunbookFit {
         // A trigger plays no part in a run that was started manually.
         let needs = (binding.run == Self.noRun ? preview.triggerNeeds : []) + preview.steps.flatMap(\.needs)
         let diagnostics =
-            (self.missingCoordinator(binding.plan, configuration) + mismatches).map { Diagnostic($0, in: runbook) }
+            self.failoverProblems(of: binding.plan, in: runbook, configuration)
+            + mismatches.map { Diagnostic($0, in: runbook) }
             + needs.map { Diagnostic($0, in: runbook) }
             + self.lateEscalations(of: binding.plan, in: runbook, configuration.escalation)
         var reported: Set<String> = []
@@ -86,17 +87,19 @@ package enum RunbookFit {
         }
     }
 
-    private static func missingCoordinator(_ plan: Plan, _ configuration: SelfhealConfiguration) -> [PreflightProblem] {
-        guard plan.assessesFailover, !configuration.hasBuiltInFailover else {
-            return []
+    private static func failoverProblems(
+        of plan: Plan,
+        in runbook: RunbookFile,
+        _ configuration: SelfhealConfiguration
+    ) -> [Diagnostic] {
+        if let error = SupersededFailover.problem(of: plan, in: configuration, at: .wholeFile(runbook.file.path)) {
+            return [error]
         }
-        return [
-            PreflightProblem(
-                message: "the probe 'failover' needs the brokers of two clusters, and a coordinator",
-                help:
-                    "add 'clusters' and 'multi_datacenter.coordination'; with your own programs, use builtin:site_failover"
-            )
-        ]
+        let problem = PreflightProblem(
+            message: "the probe 'failover' needs the brokers of two clusters, and a coordinator",
+            help: "add 'clusters' and 'multi_datacenter.coordination'"
+        )
+        return plan.assessesFailover && !configuration.hasBuiltInFailover ? [Diagnostic(problem, in: runbook)] : []
     }
 
     /// Returns a warning for each gate that times out before the last level of a policy is paged.

@@ -4,7 +4,6 @@
 import RunbookLanguage
 import RunbookSource
 import RunbookYAML
-import SelfhealConfiguration
 
 /// Lists, reads and copies the shipped runbooks.
 package enum RunbookLibrary {
@@ -13,8 +12,6 @@ package enum RunbookLibrary {
         package let title: String
         /// Whether the runbook has triggers, which the daemon needs to watch it.
         package let hasTriggers: Bool
-        /// The runbook that new sites should use instead, if there is one.
-        package let successor: String?
     }
 
     /// The result of copying one file.
@@ -31,13 +28,6 @@ package enum RunbookLibrary {
         case notWritten(path: String, reason: String)
     }
 
-    private static let successors = Dictionary(
-        uniqueKeysWithValues: FailoverNames.all.flatMap {
-            [($0.former, $0.current), ($0.withSitePrograms, $0.current)]
-        }
-            + ["failover_coordinator", "failover_readiness"].map { ($0, FailoverNames.failover.current) }
-    )
-
     package static var entries: [Entry] {
         EmbeddedFiles.runbookNames.map { name in
             // The text is parsed but not compiled, which would take most of a second for all runbooks.
@@ -45,8 +35,7 @@ package enum RunbookLibrary {
             return Entry(
                 name: name,
                 title: root?["title"]?.scalar?.text ?? "",
-                hasTriggers: root?["triggers"] != nil,
-                successor: self.successors[name]
+                hasTriggers: root?["triggers"] != nil
             )
         }
     }

@@ -30,6 +30,10 @@ package enum WatchRules {
         at path: String,
         _ configuration: SelfhealConfiguration
     ) -> [Diagnostic] {
+        let listing = configuration.listing(of: path) ?? .wholeFile(path)
+        if let error = SupersededFailover.problem(of: plan, in: configuration, at: listing) {
+            return [error]
+        }
         let names = configuration.clusters(listing: path)
         let clusters = configuration.differsByCluster ? configuration.perCluster : [configuration]
         var seen: Set<Diagnostic> = []
@@ -51,7 +55,10 @@ package enum WatchRules {
                 "'\(own.name)' selects from the default cluster, and there is none; select its nodes under 'targets' "
                 + "with 'cluster': \"*\", or one of \(configuration.declaredClusters.joined(separator: ", "))"
         }
-        guard let deaf = plan.alerts?.first(where: { !self.hears($0, configuration) }) else {
+        // A refused listener is reported on its own, and the runbook's other triggers still work.
+        guard configuration.listenerRefusal == nil,
+            let deaf = plan.alerts?.first(where: { !self.hears($0, configuration) })
+        else {
             return nil
         }
         return deaf.kind == .alert
@@ -95,7 +102,7 @@ package enum WatchRules {
         let watched =
             plans
             ?? configuration.watchedRunbooks.compactMap {
-                RunbookFile.load($0.value).variant(for: configuration).plan
+                RunbookFile.load($0.value).plan
             }
         let isComplete = plans != nil || watched.count == configuration.watchedRunbooks.count
         return configuration.autonomyNames.flatMap { names -> [Diagnostic] in
@@ -226,8 +233,10 @@ package enum WatchRules {
         let watched = configuration.watchedRunbooks.flatMap {
             self.diagnostics(ofWatching: $0, configuration, incomplete)
         }
-        let manual = configuration.manualRunbooks.flatMap {
-            self.firstError(of: RunbookFile.load($0.value).diagnostics, in: $0)
+        let manual = configuration.manualRunbooks.flatMap { path in
+            let file = RunbookFile.load(path.value)
+            return file.plan.map { self.valueProblems(of: $0, at: path.value, configuration) }
+                ?? self.firstError(of: file.diagnostics, in: path)
         }
         let problems = (watched + manual + self.ineffectiveAutonomy(configuration)).filter {
             $0.severity == .error || $0.code == .unmetNeed
@@ -241,7 +250,7 @@ package enum WatchRules {
     private static func omissions(_ configuration: SelfhealConfiguration, _ incomplete: [IncompleteChannel]) -> [String]
     {
         (configuration.hasSeveralClusters ? configuration.watchedRunbooks : []).flatMap { path -> [String] in
-            let file = RunbookFile.load(path.value).variant(for: configuration)
+            let file = RunbookFile.load(path.value)
             guard let written = file.plan else {
                 return []
             }
@@ -254,7 +263,7 @@ package enum WatchRules {
         _ configuration: SelfhealConfiguration,
         _ incomplete: [IncompleteChannel]
     ) -> [Diagnostic] {
-        let file = RunbookFile.load(path.value).variant(for: configuration)
+        let file = RunbookFile.load(path.value)
         guard let written = file.plan else {
             return self.firstError(of: file.diagnostics, in: path)
         }
@@ -291,9 +300,9 @@ package enum WatchRules {
             return lacksApprovers || mismatch.code == .unmetNeed || mismatch.code == .lateEscalation
         }
         .map { $0.moved(to: path) }
-        let superseded = file.diagnostics.filter { $0.code == .supersededCopy }.map { $0.moved(to: path) }
-        return settled.diagnostics + self.firstError(of: mismatches, in: path) + needs + superseded
-            + [Diagnostic.ignoredThreshold(of: settled.plan, at: path.span)].compactMap { $0 }
+        let silent = SilentTriggers.error(of: written, at: path.value, in: served.configurations)
+        return settled.diagnostics + self.firstError(of: mismatches, in: path) + needs
+            + [silent, SupersededFailover.ignoredThreshold(of: settled.plan, at: path.span)].compactMap { $0 }
             + Diagnostic.misspelledSymptoms(of: settled.plan, in: configuration.spanningInventory, at: path.span)
     }
 

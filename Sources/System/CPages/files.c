@@ -635,30 +635,6 @@ static const cpages_file files[] = {
 {"runbooks/zookeeper_quorum_loss.yaml", (const unsigned char[]){
 #embed "../../../runbooks/zookeeper_quorum_loss.yaml" suffix(,)
 0}},
-{"runbooks/superseded/failover_coordinator.test.yaml", (const unsigned char[]){
-#embed "../../../runbooks/superseded/failover_coordinator.test.yaml" suffix(,)
-0}},
-{"runbooks/superseded/failover_coordinator.yaml", (const unsigned char[]){
-#embed "../../../runbooks/superseded/failover_coordinator.yaml" suffix(,)
-0}},
-{"runbooks/superseded/failover_readiness.test.yaml", (const unsigned char[]){
-#embed "../../../runbooks/superseded/failover_readiness.test.yaml" suffix(,)
-0}},
-{"runbooks/superseded/failover_readiness.yaml", (const unsigned char[]){
-#embed "../../../runbooks/superseded/failover_readiness.yaml" suffix(,)
-0}},
-{"runbooks/superseded/site_failback.test.yaml", (const unsigned char[]){
-#embed "../../../runbooks/superseded/site_failback.test.yaml" suffix(,)
-0}},
-{"runbooks/superseded/site_failback.yaml", (const unsigned char[]){
-#embed "../../../runbooks/superseded/site_failback.yaml" suffix(,)
-0}},
-{"runbooks/superseded/site_failover.test.yaml", (const unsigned char[]){
-#embed "../../../runbooks/superseded/site_failover.test.yaml" suffix(,)
-0}},
-{"runbooks/superseded/site_failover.yaml", (const unsigned char[]){
-#embed "../../../runbooks/superseded/site_failover.yaml" suffix(,)
-0}},
 };
 
 const cpages_file *cpages_files(size_t *count) {

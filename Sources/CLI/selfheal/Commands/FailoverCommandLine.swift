@@ -69,7 +69,7 @@ struct FailoverCommandLine: AsyncParsableCommand {
             throw ExitCode.askedWrongly
         }
         let watched = configuration.watchedRunbooks.compactMap {
-            RunbookFile.load($0.value).variant(for: configuration).plan
+            RunbookFile.load($0.value).plan
         }
         let written =
             try watched.first(where: \.assessesFailover)

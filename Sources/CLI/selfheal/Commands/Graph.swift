@@ -41,7 +41,7 @@ struct Graph: AsyncParsableCommand {
     private static let sizeLimit = 64 << 20
 
     func run() async throws {
-        let plan = try RunbookFile.load(self.file, asIn: nil).planOrExit()
+        let plan = try RunbookFile.load(self.file).planOrExit()
         let drawing = PlanDrawing(of: plan, showsExpressions: self.expressions)
         switch self.format {
         case .mermaid: Terminal.output(MermaidDrawing(of: drawing).text)

@@ -56,12 +56,8 @@ struct Incidents: ParsableCommand {
 
     /// Returns the path of a guarded runbook, which is the built-in one unless the user has a copy.
     private func guardedPath(_ name: String) -> String {
-        // The incidents are simulated with a site's own failover programs.
-        let runbook =
-            self.runbookFolder == nil && name == FailoverNames.failover.current
-            ? FailoverNames.failover.withSitePrograms : name
-        let path = "\(self.runbookFolder ?? "runbooks")/\(runbook).yaml"
-        return self.runbookFolder != nil || TextFile.exists(path) ? path : BuiltinPath.prefix + runbook
+        let path = "\(self.runbookFolder ?? "runbooks")/\(name).yaml"
+        return self.runbookFolder != nil || TextFile.exists(path) ? path : BuiltinPath.prefix + name
     }
 
     /// Returns the contents of an incident's two files, or `nil` if one is missing.

@@ -28,7 +28,7 @@ struct LibraryList: AsyncParsableCommand {
         commandName: "list",
         abstract: "List the built-in runbooks, or those of your project.",
         discussion:
-            "The daemon can watch a runbook that has triggers. The others are started manually. Superseded runbooks come last, and keep working."
+            "The daemon can watch a runbook that has triggers. The others are started manually."
     )
 
     @Flag(help: "List the runbooks under 'watch' instead, with their last result and next run.")
@@ -75,10 +75,8 @@ struct LibraryList: AsyncParsableCommand {
         switch self.format {
         case .text:
             var table = TextTable(["NAME", "TRIGGERS", "TITLE"])
-            let superseded = words.isEmpty ? [] : entries.filter { $0.successor != nil }
-            for entry in entries.filter({ $0.successor == nil }) + superseded {
-                let mark = entry.successor.map { "(superseded by \($0)) " } ?? ""
-                table.add([entry.name, entry.hasTriggers ? "yes" : "no", mark + entry.title])
+            for entry in entries {
+                table.add([entry.name, entry.hasTriggers ? "yes" : "no", entry.title])
             }
             Terminal.output(table.text(width: Terminal.wrapWidth(of: STDOUT_FILENO)))
         case .json:
@@ -86,7 +84,6 @@ struct LibraryList: AsyncParsableCommand {
                 JSON.object([
                     JSONMember("name", .string(entry.name)), JSONMember("title", .string(entry.title)),
                     JSONMember("has_triggers", .bool(entry.hasTriggers)),
-                    JSONMember("superseded_by", entry.successor.map { .string($0) } ?? .null),
                 ])
             }
             Terminal.output(JSON.array(objects).prettyText)
@@ -107,7 +104,7 @@ struct LibraryShow: ParsableCommand {
     func run() throws {
         do {
             Terminal.write(
-                try RunbookLibrary.bytes(of: LocalSite.path(RunbookLibrary.path(of: self.name))),
+                try RunbookLibrary.bytes(of: self.name),
                 to: STDOUT_FILENO
             )
         } catch {
@@ -142,8 +139,7 @@ struct LibraryCopy: ParsableCommand {
 
     func run() throws {
         do {
-            for file in try RunbookLibrary.copy(LocalSite.path(RunbookLibrary.path(of: self.name)), to: self.directory)
-            {
+            for file in try RunbookLibrary.copy(self.name, to: self.directory) {
                 if file.isNew {
                     Terminal.output(file.path)
                 } else {

@@ -135,7 +135,7 @@ struct RetryCommand: AsyncParsableCommand {
     }
 
     private func load(_ path: String, _ configuration: SelfhealConfiguration) throws -> RunbookVersion {
-        let loaded = RunbookFile.load(path).variant(for: configuration)
+        let loaded = RunbookFile.load(path)
         guard let plan = loaded.plan else {
             Terminal.printDiagnostics(loaded.diagnostics, in: loaded.files)
             throw loaded.failure

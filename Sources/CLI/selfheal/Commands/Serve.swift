@@ -198,7 +198,11 @@ struct Serve: AsyncParsableCommand {
             return Reloader(files, files: restored)
         }
         do {
-            return Reloader(files, files: try await files.loadFirst())
+            let first = try await files.loadFirst()
+            if first.rejectionNotice != nil {
+                self.printMissingSections()
+            }
+            return Reloader(files, files: first)
         } catch let failure as LoadFailure {
             var exit = DaemonExit(because: failure.reason, hasStarted: false)
             exit.command = "selfheal config check"

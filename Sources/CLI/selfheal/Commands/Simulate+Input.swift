@@ -48,7 +48,7 @@ extension Simulate {
                 document.root.map { ScenarioCompletion.read($0, for: written, given: given) } ?? (nil, [])
             scenario = try Self.report(document.diagnostics + mistakes, renderer, keeping: read)
         }
-        let plan = try SettingValues.settle(file.variant(for: [scenario]).planOrExit(), self.settings)
+        let plan = try SettingValues.settle(file.planOrExit(), self.settings)
         scenario.escalation = try self.namedConfiguration()?.escalation
         // '--setting' overrides the scenario.
         scenario.settings.removeAll { setting in self.settings.contains { $0.hasPrefix("\(setting.name)=") } }
@@ -65,7 +65,7 @@ extension Simulate {
         let option = try ConfigurationOption.parse(self.config.map { ["--config=\($0)"] } ?? [])
         let isConfigured = option.isNamed || self.cluster.name != nil || TextFile.exists(option.resolvedPath)
         let configuration = isConfigured ? try option.loadForReading().selectingOrExit(self.cluster.name) : nil
-        var plan = try RunbookFile.load(self.file, asIn: configuration).planOrExit()
+        var plan = try RunbookFile.load(self.file).planOrExit()
         if let configuration {
             plan = try PreparedRun.settle(plan, by: configuration)
         }

@@ -78,7 +78,7 @@ struct TestCommand: ParsableCommand {
     private func files() throws -> [String] {
         var files: [String] = []
         for path in self.paths.isEmpty ? ["."] : self.paths {
-            switch TestFiles.find(LocalSite.path(path)) {
+            switch TestFiles.find(path) {
             case .success(let found): files += found.filter { !files.contains($0) }
             case .failure(let problem):
                 Terminal.printMessage("'\(path)' has no tests: \(problem.reason)")

@@ -123,7 +123,7 @@ struct Verify: ParsableCommand {
 
     func run() throws {
         let configuration = try self.configuration()
-        let runbook = RunbookFile.load(self.file, asIn: configuration)
+        let runbook = RunbookFile.load(self.file)
         var written = try runbook.planOrExit(self.format)
         if let configuration {
             try configuration.requireClusterOrExit(for: written)

@@ -91,7 +91,7 @@ struct WatchedRunbookChecks {
         var needs = RunbookNeeds()
         let homes = self.clusters.map(\.inventory.home)
         for path in self.configuration.watchedRunbooks + self.configuration.manualRunbooks {
-            let file = RunbookFile.load(path.value).variant(for: self.configuration)
+            let file = RunbookFile.load(path.value)
             guard let plan = file.plan else {
                 continue
             }

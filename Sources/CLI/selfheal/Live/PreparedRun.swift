@@ -60,7 +60,7 @@ struct PreparedRun {
             let own = configuration.inventory.clusterName
             Terminal.printMessage("the runbook does not fit cluster \(own); --cluster selects one of \(names)")
         }
-        try self.expectNone(loaded.diagnostics.filter { $0.code == .supersededCopy } + mismatches, in: loaded)
+        try self.expectNone(mismatches, in: loaded)
         return PreparedRun(binding: binding, preview: preview)
     }
 
@@ -69,7 +69,7 @@ struct PreparedRun {
         _ path: String,
         _ configuration: SelfhealConfiguration
     ) throws -> (file: RunbookFile, plan: Plan) {
-        let loaded = RunbookFile.load(path).variant(for: configuration)
+        let loaded = RunbookFile.load(path)
         guard let plan = loaded.plan else {
             Terminal.printDiagnostics(loaded.diagnostics, in: loaded.files)
             throw loaded.failure

@@ -228,7 +228,8 @@ extension Diagnostic {
             241,
             "there is no runbook '\(name)'",
             at: span,
-            help: "expected it at '\(path)'; write a name, or a path relative to this file"
+            help: RemovedRunbooks.step(for: path)
+                ?? "expected it at '\(path)'; write a name, or a path relative to this file"
         )
     }
 

@@ -31,6 +31,9 @@ package struct BackupSettings: Hashable, Sendable {
     /// The file with the encryption key, or `nil` for unencrypted backups.
     package var keyFile: String?
 
+    /// The error because of which the daemon keeps its backups in the store's directory.
+    package var refusal: String?
+
     package init() {}
 }
 

@@ -27,7 +27,8 @@ extension ConfigurationReader {
         var settings = BackupSettings()
         let isEnabled = backup.flag("enabled")
         settings.retentionDays = backup.int("retention_days")?.value ?? settings.retentionDays
-        let schedule = backup.text("schedule") ?? Spanned("0 2 * * *", at: key.span)
+        let nightly = "0 2 * * *"
+        let schedule = backup.text("schedule") ?? Spanned(nightly, at: key.span)
         do throws(CronSchedule.ParseError) {
             let parsed = try CronSchedule(schedule.value)
             if try parsed.timezone(beside: nil) != nil {
@@ -37,6 +38,7 @@ extension ConfigurationReader {
             settings.schedule = isEnabled ? parsed : nil
         } catch {
             self.sink.report(.badWindowTime(error.message, error.help, at: schedule.span))
+            settings.schedule = isEnabled ? try? CronSchedule(nightly) : nil
         }
         backup.section("storage") { storage, key in
             settings.storage = self.storage(&storage)

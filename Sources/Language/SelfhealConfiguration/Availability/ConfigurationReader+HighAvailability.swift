@@ -38,6 +38,8 @@ extension ConfigurationReader {
 
     func highAvailability(_ root: inout MappingReader, _ site: SelfhealConfiguration) -> HighAvailabilitySettings {
         var settings = HighAvailabilitySettings()
+        // A section 'http' with errors has been reported.
+        let hasListener = site.http != nil || root.keySpan("http") != nil
         self.enabledSection("high_availability", &root) { section, key in
             settings.isEnabled = true
             if site.storePostgres == nil {
@@ -48,7 +50,7 @@ extension ConfigurationReader {
             settings.lease = self.span("lease", &section)?.value ?? settings.lease
             section.section("cluster") { cluster, key in
                 settings.nodes = self.instances(&cluster)
-                if site.http == nil {
+                if !hasListener {
                     let help = "add 'http: { listen: ADDRESS:PORT }', on which the instances reach each other"
                     self.additions.add(
                         "http.listen",

@@ -100,7 +100,7 @@ extension Diagnostic {
             582,
             "'\(path.value)' cannot be watched: \(reason)",
             at: path.span,
-            help: remedy ?? "'selfheal serve' does not start until this is fixed"
+            help: remedy ?? "until this is fixed, the daemon pages and does not load the file"
         )
     }
 

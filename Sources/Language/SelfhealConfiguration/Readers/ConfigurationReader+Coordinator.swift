@@ -37,7 +37,7 @@ extension ConfigurationReader {
         if site.watches("multi_dc_failover"), !site.hasBuiltInFailover {
             self.addClusters(reader, site)
             let help =
-                "it uses the site's program 'lock'; for the built-in actions, list both clusters' brokers under 'clusters'"
+                "the built-in failover also needs both clusters' brokers under 'clusters'"
             self.sink.report(.unusedCoordinator(by: "'multi_dc_failover'", at: service.span, help: help))
         }
     }

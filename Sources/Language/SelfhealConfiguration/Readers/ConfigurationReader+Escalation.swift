@@ -186,7 +186,7 @@ extension ConfigurationReader {
             self.sink.report(.lacking("a recipient", for: key, help: "add 'immediate', 'sms' or 'pagerduty'"))
         }
         var policy = EscalationPolicy(name: key.value, levels: [level])
-        policy.runbooks = FailoverNames.failover.names
+        policy.runbooks = ["multi_dc_failover"]
         return policy
     }
 

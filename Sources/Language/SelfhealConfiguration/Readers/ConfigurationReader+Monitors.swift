@@ -71,14 +71,11 @@ extension ConfigurationReader {
         }
     }
 
-    /// Adds the assessment to monitors that were written before it existed, because the Kafka runbooks rely on it.
-    func addingAssessment(to general: [MonitorEntry]?, orFor setting: YAMLNode?) -> [MonitorEntry]? {
+    /// Adds the assessment if the setting `one_runbook_per_incident` is on, because the assessment chooses that runbook.
+    func addingAssessment(to general: [MonitorEntry]?, for setting: YAMLNode?) -> [MonitorEntry]? {
         let entries = general ?? []
-        let written = entries.first { entry in
-            entry.isAboutKafka && entry.symptomNames.contains(where: KafkaMonitors.writtenSymptoms.contains)
-        }
         guard !entries.contains(where: { $0.name.value == KafkaMonitors.assessment }),
-            let span = written?.name.span ?? (setting?.scalar?.text == "true" ? setting?.span : nil)
+            setting?.scalar?.text == "true", let span = setting?.span
         else {
             return general
         }
@@ -189,7 +186,7 @@ extension ConfigurationReader {
         // Each assignment to the inventory's nodes sorts them.
         var nodes = inventory.nodes
         for (index, node) in inventory.nodes.enumerated() {
-            let own = self.addingAssessment(to: self.ownMonitors.entries[node.name], orFor: nil)
+            let own = self.ownMonitors.entries[node.name]
             guard let entries = own ?? general else {
                 continue
             }
@@ -377,15 +374,6 @@ extension MonitorEntry {
 
     fileprivate var reportsSymptoms: Bool {
         if case .probe(let checked) = self.way { checked.symptoms != nil } else { false }
-    }
-
-    fileprivate var isAboutKafka: Bool {
-        if case .probe(let checked) = self.way,
-            ["kafka", ProbeDescriptor.kafkaStorage.name].contains(checked.probe.method)
-        {
-            return true
-        }
-        return self.roles.contains { $0.value == RoleTraits.kafkaBroker.name }
     }
 
     fileprivate var symptomNames: [String] {

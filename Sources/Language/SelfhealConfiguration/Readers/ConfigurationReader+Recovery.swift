@@ -115,7 +115,8 @@ extension ConfigurationReader {
         let runbook = "multi_dc_failover"
         root.section("multi_datacenter") { section, _ in
             section.section("failover") { failover, key in
-                if !FailoverNames.failover.names.contains(where: site.watches) {
+                // A runbook with a removed name is refused on its own, which does not stop the daemon.
+                if !RemovedRunbooks.successors.contains(where: { $0.value == runbook && site.watches($0.key) }) {
                     self.expect(runbook, isWatched: true, for: key, site)
                 }
                 self.expect(
@@ -170,14 +171,8 @@ extension ConfigurationReader {
         site.defaults.append(
             GivenDefault(runbook: Spanned(runbook, at: value.span), name: Spanned(name, at: value.span), value: value)
         )
-        guard let names = FailoverNames.all.first(where: { $0.current == runbook }) else {
-            return
-        }
-        for alias in FailoverNames.aliases.filter({ $0.value == runbook }).keys.sorted() where site.clusters.count > 1 {
-            self.give(value, to: name, of: alias, &site)
-        }
-        if site.clusters.contains(where: { $0.nodes.contains { $0.roles.contains(FailoverNames.controlRole) } }) {
-            self.give(value, to: name, of: names.withSitePrograms, &site)
+        if runbook == "multi_dc_failback", site.clusters.count > 1 {
+            self.give(value, to: name, of: "multi_dc_switchover", &site)
         }
     }
 }

@@ -97,7 +97,7 @@ struct ConfigurationReader {
         cluster?.vantage = vantage
         let monitors = self.addingAssessment(
             to: monitoring.monitors,
-            orFor: root["settings"]?["one_runbook_per_incident"]
+            for: root["settings"]?["one_runbook_per_incident"]
         )
         site.hasCopiedKafkaMonitors = monitors?.count != monitoring.monitors?.count
         let all = self.withRoles(reader, cluster ?? site.inventory, monitors, site.watch)
@@ -127,6 +127,7 @@ struct ConfigurationReader {
         for cluster in site.clusters where site.hasSeveralClusters {
             site.loadRules[cluster.clusterName] = self.loadRule(load, cluster.nodes.isEmpty ? all : cluster)
         }
+        site.places = SectionPlaces(in: root)
         self.addClusterValues(root, shared: listings, to: &site, reachable)
         reader.finish()
         return site

@@ -1,17 +1,19 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunbookSource
+import RunbookYAML
+
 /// The monitors behind the words `kafka_cluster` and `kafka_canary`, whose symptoms start the built-in Kafka runbooks.
 package enum KafkaMonitors {
     /// The name of the monitor that decides which runbook an incident belongs to.
     package static let assessment = "assessment"
 
-    /// The symptoms of the monitors that earlier releases wrote into projects.
-    package static let writtenSymptoms: Set<String> = [
-        "starting", "unregistered", "hung", "lagging_follower", "offline_directory", "offline_partitions",
-        "displaced_leaders", "reassigning", "stalled_reassignment", "throttled", "hanging_transaction", "lagging_group",
-        "disk_full", "empty_disk",
-    ]
+    /// The names of the assessment's symptoms.
+    package static let assessedSymptoms: Set<String> = {
+        let monitors = YAMLDocument.parse(SourceFile(path: assessment, text: cluster)).root?.sequence
+        return Set(monitors?.first?["symptoms"]?.mapping?.map(\.key.text) ?? [])
+    }()
 
     /// The assessment's timeout exceeds its interval, because most of its rounds only check the ports.
     static let cluster = #"""

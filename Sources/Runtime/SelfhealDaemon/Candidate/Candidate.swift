@@ -17,6 +17,9 @@ import SelfhealEngine
 ///
 /// A process leads at most once. When its lease ends, it starts again as a new candidate, which is as safe as a crash.
 package struct Candidate: Sendable {
+    /// The time in which an instance that finds no leader becomes one, and then reports its own problems.
+    private static let electionTime = Duration.seconds(5)
+
     private let reloader: Reloader
     private let hasRestarted: Bool
     private let pages: DirectPages
@@ -99,7 +102,13 @@ package struct Candidate: Sendable {
         }
         defer { started.cancel() }
         let election = self.election
-        let follower = Follower(configuration: self.configuration, view: { election.view }, logger: self.logger)
+        let follower = Follower(configuration: self.configuration, view: { election.view }, logger: self.logger) {
+            notice in
+            self.reloader.listenerProblem = notice
+            if notice == nil {
+                self.pages.resolve(.listener, "The listener is open.")
+            }
+        }
         let own = election.view.own
         self.logger.log(
             .info,
@@ -107,6 +116,7 @@ package struct Candidate: Sendable {
             "\(own) starts as a follower, with the store \(self.database.name)",
             fields: [JSONMember("instance", .string(own))]
         )
+        let quietUntil = ContinuousClock.now + Self.electionTime
         return try await withThrowingTaskGroup(of: Lease?.self) { group in
             group.addTask {
                 try await follower.run()
@@ -127,6 +137,9 @@ package struct Candidate: Sendable {
             group.addTask {
                 while (try? await Task.sleep(for: .milliseconds(500), clock: .continuous)) != nil {
                     self.reloadIfChanged()
+                    if ContinuousClock.now > quietUntil, let notice = self.reloader.listenerProblem {
+                        self.pages.open(.listener, "Instance \(own): \(notice)")
+                    }
                 }
                 return nil
             }

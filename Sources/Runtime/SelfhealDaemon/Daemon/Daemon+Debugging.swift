@@ -38,6 +38,7 @@ extension Daemon {
                 let files = self.dependencies.reloader?.current
                 return [
                     self.healthProblem, self.health.now.listenerProblem, files?.refusalNotice, files?.rejectionNotice,
+                    files?.backupNotice,
                 ]
                 .compactMap { $0?.printable }.joined(separator: "\n")
             case .metrics: return Self.fitting(await routes.metricsPage().body)

@@ -20,24 +20,20 @@ extension Daemon {
         var server: HTTPServer
     }
 
-    func openListener(_ httpRoutes: HTTPRoutes) async throws(EngineError) -> Listener? {
-        guard let settings = self.engine.configuration.http else {
-            return nil
-        }
-        let tls = try ListenerTLS.load(self.engine.configuration)
-        self.listenerTLS.current.withLock { $0 = tls }
-        do {
-            let server = try await self.listen(settings.address, settings.port, httpRoutes)
-            let security = tls == nil ? "" : ", with TLS"
-            self.log(
-                .info,
-                "listening",
-                "listening on \(settings.address), port \(server.port)\(security)",
-                [JSONMember("port", .int(Int64(server.port)))]
-            )
-            return Listener(httpRoutes: httpRoutes, address: settings.address, server: server)
-        } catch {
-            throw EngineError("the HTTP server cannot start: \(error)")
+    func listenerOpening(_ httpRoutes: HTTPRoutes) -> ListenerOpening {
+        ListenerOpening(configuration: { self.engine.configuration }, logger: self.logger) { notice in
+            self.dependencies.reloader?.listenerProblem = notice
+            self.health.update { $0.listenerProblem = notice }
+            if let notice {
+                self.raise(DaemonProblem.listener, .critical, notice)
+            } else {
+                self.clear(DaemonProblem.listener, "The daemon receives alerts again.")
+            }
+            // This instance may have paged as a follower.
+            self.pages.resolve(.listener, "The instance is now the leader, which reports its listener as a problem.")
+        } start: { _, settings, tls in
+            self.listenerTLS.current.withLock { $0 = tls }
+            return try await self.listen(settings.address, settings.port, httpRoutes)
         }
     }
 
@@ -84,8 +80,9 @@ extension Daemon {
     private static let steadyAfter = Duration.seconds(600)
 
     /// Reopens the port whenever it closes unexpectedly, until the daemon ends.
-    func keepListening(_ listener: Listener) async {
-        var listener = listener
+    func keepListening(with server: HTTPServer, _ httpRoutes: HTTPRoutes) async {
+        let address = self.engine.configuration.http?.address ?? ""
+        var listener = Listener(httpRoutes: httpRoutes, address: address, server: server)
         var pause = Self.firstPause
         var opened = ContinuousClock.now
         while true {

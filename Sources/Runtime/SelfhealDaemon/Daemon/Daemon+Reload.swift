@@ -40,6 +40,7 @@ extension Daemon {
             isOneProblem ? nil : files.rejectionNotice,
             else: "All runbooks are loaded."
         )
+        await self.report(DaemonProblem.backupSettings, files.backupNotice, else: "The backup settings are in use.")
     }
 
     private func report(_ problem: String, _ notice: String?, else recovery: String) async {
@@ -51,6 +52,9 @@ extension Daemon {
     }
 
     private func reconfigureEngine(_ configuration: SelfhealConfiguration) throws {
+        guard self.dependencies.reloader?.listenerProblem == nil else {
+            return try self.engine.reconfigure(configuration)
+        }
         let tls = try ListenerTLS.load(configuration)
         try self.engine.reconfigure(configuration)
         self.listenerTLS.current.withLock { $0 = tls }

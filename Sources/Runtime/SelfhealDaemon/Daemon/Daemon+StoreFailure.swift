@@ -42,7 +42,7 @@ extension Daemon {
                 + "Check the disk or the database of the store."
             if self.pages.open(.stall, text) {
                 self.log(.error, "store_stalled", text)
-                let paged = self.engine.configuration.watch.channels
+                let paged = self.engine.configuration.daemonChannels
                 self.problemReports.add(.raise(DaemonProblem.storeStall, .critical, text, avoiding: paged))
             }
         }

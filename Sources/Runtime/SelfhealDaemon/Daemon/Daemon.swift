@@ -206,7 +206,8 @@ package struct Daemon: Sendable {
         self.attachDebugging(routes)
         // The responder holds the engine, which would never be released.
         defer { self.control.attachDebugResponder(nil) }
-        let listener = try await self.openListener(routes)
+        let opening = self.listenerOpening(routes)
+        let firstAttempt = await opening.attempt()
         self.engine.startDelivery { self.observe($0) }
         await withDiscardingTaskGroup { work in
             if let loss {
@@ -231,8 +232,10 @@ package struct Daemon: Sendable {
             work.addTask { await self.resumeAfterTakeover() }
             work.addTask { await self.followers?.probes.run() }
             work.addTask { await self.engine.prepareLocalCommands() }
-            if let listener {
-                work.addTask { await self.keepListening(listener) }
+            work.addTask {
+                if let server = await opening.server(after: firstAttempt) {
+                    await self.keepListening(with: server, routes)
+                }
             }
             for state in states.dropFirst() {
                 work.addTask { await state.monitor.run(state.machine, resuming: state.unfinished) }

@@ -34,17 +34,21 @@ package final class Follower: Sendable {
     private let configuration: @Sendable () -> SelfhealConfiguration
     private let view: @Sendable () -> InstanceView
     private let logger: Logger
+    private let reportListener: @Sendable (String?) -> Void
     private let gate: PeerGate
     private let service = ProbeService()
     private let answers = SharedAnswers()
     private let network = NetworkGuard()
     private let forwarding = Mutex(Forwarding())
 
+    /// `reportListener` gets the notice of an HTTP listener that cannot be opened, and `nil` once it is open.
     package init(
         configuration: @escaping @Sendable () -> SelfhealConfiguration,
         view: @escaping @Sendable () -> InstanceView,
-        logger: Logger
+        logger: Logger,
+        reportListener: @escaping @Sendable (String?) -> Void = { _ in }
     ) {
+        self.reportListener = reportListener
         self.configuration = configuration
         self.view = view
         self.logger = logger
@@ -55,7 +59,7 @@ package final class Follower: Sendable {
     ///
     /// The caller must hold the lock of `store.directory`, because any control socket in it is replaced.
     ///
-    /// - Throws: ``EngineError`` if a listener cannot be opened, or if the HTTP listener closes.
+    /// - Throws: ``EngineError`` if the control socket cannot be opened, or if the HTTP listener closes.
     package func run() async throws {
         let configuration = self.configuration()
         let forwarder = Forwarder(configuration: self.configuration, view: self.view) { self.forwarded(problem: $0) }
@@ -68,7 +72,14 @@ package final class Follower: Sendable {
             if let group = configuration.storeGroup {
                 try OperatorGroup.admit(group, to: configuration.storeDirectory, socket: ControlService.socketName)
             }
-            server = try await self.listen(configuration, forwarder, own)
+            let opening = ListenerOpening(
+                configuration: self.configuration,
+                logger: self.logger,
+                report: self.reportListener
+            ) {
+                try await self.listen($0, on: $1, with: $2, forwarder, own)
+            }
+            server = await opening.server(after: opening.attempt())
             await server?.untilClosed()
             while server == nil, (try? await Task.sleep(for: .seconds(3_600), clock: .continuous)) != nil {}
             failure = Task.isCancelled ? nil : EngineError("the HTTP server stopped listening")
@@ -111,14 +122,13 @@ package final class Follower: Sendable {
 
     private func listen(
         _ configuration: SelfhealConfiguration,
+        on settings: HTTPSettings,
+        with firstTLS: ServerTLS?,
         _ forwarder: Forwarder,
         _ probes: FollowerProbes
-    ) async throws -> HTTPServer? {
-        guard let settings = configuration.http else {
-            return nil
-        }
+    ) async throws -> HTTPServer {
         var tls: (@Sendable () -> ServerTLS)?
-        if let first = try ListenerTLS.load(configuration) {
+        if let first = firstTLS {
             let cache = TLSFileCache<ServerTLS>()
             _ = try cache.value(for: configuration) { first }
             tls = {
@@ -146,7 +156,7 @@ package final class Follower: Sendable {
             self.route("/ready") { Self.readiness(forwarder) },
             self.route("/metrics") { self.metrics() },
         ]
-        let server = try await HTTPServer.start(
+        return try await HTTPServer.start(
             address: settings.address,
             port: settings.port,
             limits: limits,
@@ -161,9 +171,6 @@ package final class Follower: Sendable {
                 return Self.formatted(request, Forwarder.unavailable(error.text))
             }
         }
-        let text = "listening on \(settings.address), port \(server.port)\(tls == nil ? "" : ", with TLS")"
-        self.logger.log(.info, event: "listening", text, fields: [JSONMember("port", .int(Int64(server.port)))])
-        return server
     }
 
     @Sendable private static func formatted(_ request: HTTPRequest, _ refusal: HTTPAnswer) -> HTTPAnswer {

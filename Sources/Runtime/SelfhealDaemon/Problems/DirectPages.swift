@@ -26,6 +26,8 @@ final class DirectPages: Sendable {
         case takeover
         /// A write to the store hangs.
         case stall = "store-stall"
+        /// A follower cannot open its HTTP listener.
+        case listener
         case exit
         /// A daemon has ended before it monitored anything.
         case start
@@ -107,7 +109,7 @@ final class DirectPages: Sendable {
     ///
     /// The same cause pages once until a daemon has run again. A process beside a running daemon pages no one.
     static func page(_ exit: DaemonExit, under configuration: SelfhealConfiguration) async -> [String] {
-        let channels = configuration.watch.channels.filter(configuration.channels.map(\.name).contains)
+        let channels = configuration.daemonChannels.filter(configuration.channels.map(\.name).contains)
         let store = StoreState(configuration: configuration)
         guard !channels.isEmpty, !store.isHeldByDaemon || store.engine == exit.process else {
             return []
@@ -196,7 +198,7 @@ final class DirectPages: Sendable {
     private func send(_ notice: IncidentNotice, as kind: Kind, resolving opener: String?) {
         let isResolution = opener != nil
         let configuration = self.configuration()
-        let channels = kind == .takeover ? configuration.takeoverChannels : configuration.watch.channels
+        let channels = kind == .takeover ? configuration.takeoverChannels : configuration.daemonChannels
         self.state.withLock { state in
             state.deliveries[kind] = Task { [earlier = state.deliveries[kind]] in
                 await earlier?.value

@@ -91,9 +91,7 @@ extension Daemon {
 
     /// Clears the problems that a successful start has ended, and later those that have stopped recurring.
     func clearPastProblems() async {
-        for problem in [DaemonProblem.listener, DaemonProblem.memory] {
-            self.clear(problem, "The daemon has restarted.")
-        }
+        self.clear(DaemonProblem.memory, "The daemon has restarted.")
         self.clearRemovedChannels(among: (try? await self.engine.channelHealth().map(\.name)) ?? [])
         let start = self.now
         let recurring = [

@@ -38,6 +38,7 @@ extension FileDigests {
             people: digest(people),
             permissions: digest(permissions),
             hasRejectedFiles: files.snapshot.refusal != nil || !files.snapshot.rejections.isEmpty
+                || configuration.listenerRefusal != nil || configuration.backup.refusal != nil
         )
     }
 }

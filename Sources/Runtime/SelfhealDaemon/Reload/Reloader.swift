@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Backups
 import ControlAPI
 import ExternalSources
 import SelfhealConfiguration
@@ -26,6 +27,7 @@ package final class Reloader: Sendable {
         var change: String?
         /// Whether the source has stored the runbooks that are in effect.
         var isKept = false
+        var listenerProblem: String?
     }
 
     private let source: any ReloadSource
@@ -34,7 +36,9 @@ package final class Reloader: Sendable {
     /// Puts `files` into effect.
     package init(_ source: any ReloadSource, files: LoadedFiles) {
         self.source = source
-        self.state = Mutex(State(files: files, digests: FileDigests(of: files)))
+        self.state = Mutex(
+            State(files: files, digests: FileDigests(of: files), listenerProblem: files.configuration.listenerRefusal)
+        )
         source.adopt(files)
     }
 
@@ -44,6 +48,12 @@ package final class Reloader: Sendable {
 
     var digests: FileDigests {
         self.state.withLock { $0.digests }
+    }
+
+    /// The notice of a listener that has not opened yet; until it has, a reload may change all of its settings.
+    var listenerProblem: String? {
+        get { self.state.withLock { $0.listenerProblem } }
+        set { self.state.withLock { $0.listenerProblem = newValue } }
     }
 
     /// Reloads if two checks in a row have found the same change, because editors write a file in several steps.
@@ -74,6 +84,9 @@ package final class Reloader: Sendable {
             return self.refuse(because: failure.reason, access: failure.access, from: failure.inputs)
         }
         do {
+            if self.listenerProblem == nil {
+                try Self.checkListener(from: previous.configuration, to: files.configuration)
+            }
             try Self.checkChange(from: previous.configuration, to: files.configuration)
             try apply(files.configuration)
         } catch {
@@ -85,17 +98,20 @@ package final class Reloader: Sendable {
         return .applied(previous: previous)
     }
 
-    private static func checkChange(from old: SelfhealConfiguration, to new: SelfhealConfiguration) throws {
+    private static func checkListener(from old: SelfhealConfiguration, to new: SelfhealConfiguration) throws {
         guard old.http?.address == new.http?.address, old.http?.port == new.http?.port else {
             throw EngineError("changing 'http: { listen: … }' needs a restart")
         }
         guard (old.http?.tls == nil) == (new.http?.tls == nil) else {
             throw EngineError("adding or removing 'http: { tls: … }' needs a restart")
         }
+        _ = try ListenerTLS.load(new)
+    }
+
+    private static func checkChange(from old: SelfhealConfiguration, to new: SelfhealConfiguration) throws {
         guard old.monitorScopes.map(old.label) == new.monitorScopes.map(new.label) else {
             throw EngineError("adding, removing or renaming one of several clusters needs a restart")
         }
-        _ = try ListenerTLS.load(new)
         try Engine.checkChange(from: old, to: new)
     }
 
@@ -128,15 +144,23 @@ extension LoadedFiles {
         }
     }
 
+    /// The notice of a refused destination of backups, until it is fixed.
+    var backupNotice: String? {
+        let backup = self.configuration.backup
+        return backup.refusal.map {
+            "The backup settings are refused\(backup.schedule == nil ? "" : ", so \(backup.localDescription)"): \($0)"
+        }
+    }
+
     /// The notice of the runbooks that were rejected, until they are fixed.
-    var rejectionNotice: String? {
+    package var rejectionNotice: String? {
         let all = self.snapshot.rejections
         guard !all.isEmpty else {
             return nil
         }
         let more = all.count > Self.rejectionsShown ? "; and \(all.count - Self.rejectionsShown) more" : ""
         return
-            "The daemon rejected \(all.count == 1 ? "a runbook" : "\(all.count) runbooks"), and applied the other changes: "
+            "The daemon found errors in \(all.count == 1 ? "a runbook" : "\(all.count) runbooks"), and uses everything else: "
             + "\(all.prefix(Self.rejectionsShown).joined(separator: "; "))\(more). \(Self.remedy)"
     }
 }

@@ -5,6 +5,7 @@ import Monitoring
 import ProjectFiles
 import RunPlan
 import RunVocabulary
+import RunbookLanguage
 import RunbookSource
 import SelfhealConfiguration
 import SelfhealEngine
@@ -16,7 +17,7 @@ struct ServedRunbooks {
     typealias Trials = [String: String?]
 
     private struct Rejection: Error {
-        /// The first error, with its file.
+        /// The first error, with the line to change and the fix.
         let reason: String
     }
 
@@ -35,8 +36,8 @@ struct ServedRunbooks {
     var revisions: Revisions?
     /// The trials that this load has used.
     private(set) var trials: Trials = [:]
-    /// One description for each runbook that keeps its previous version or is left out.
-    private(set) var rejections: [String] = []
+    /// One description for each runbook that keeps its previous version, is left out, or has a trigger that never fires.
+    var rejections: [String] = []
     private(set) var hasBrokenCheckout = false
 
     init(for configuration: SelfhealConfiguration, trials: Trials = [:], report: @escaping (String) -> Void) {
@@ -106,18 +107,21 @@ struct ServedRunbooks {
 
     /// Loads the configured runbooks and those in `more` from their files, and reports their errors.
     ///
-    /// Without `previous` versions, every error is fatal. With them, a runbook that has an error keeps its previous
-    /// version or is left out, unless the configuration cannot be used with that version either. The files of a git
-    /// checkout change together, so an error in one of those is fatal too.
-    /// A starting daemon has no earlier configuration to keep, so it goes on in both cases.
+    /// A runbook that has an error keeps its `previous` version or is left out. At a reload, the error is fatal if the
+    /// configuration cannot be used with that version either, or if the file is in a git checkout, whose files change
+    /// together. `rejected` has the rejections that are in effect, which are not fatal again. It is `nil` at a start,
+    /// where no runbook's error is fatal, because there is no earlier configuration to keep.
     mutating func load(
         adding more: [String],
         previous: [FileSnapshot.Runbook]?,
-        isStart: Bool,
+        rejected: [String]?,
         willRead: @escaping @Sendable (String) -> Void
     ) throws(LoadFailure) {
+        let isStart = rejected == nil
         let watched = Set(self.configuration.watchedRunbooks.map(\.value) + more)
-        let paths = (self.configuration.watchedRunbooks + self.configuration.manualRunbooks).map(\.value) + more
+        var seen: Set<String> = []
+        let listed = (self.configuration.watchedRunbooks + self.configuration.manualRunbooks).map(\.value)
+        let paths = (listed + more).filter { seen.insert($0).inserted }
         var results: [(path: String, result: Result<Entry, Rejection>)] = []
         for path in paths {
             do {
@@ -129,33 +133,37 @@ struct ServedRunbooks {
         // A runbook that is in effect keeps its name, so a copy or an edit that takes the name is the one to reject.
         let names = Dictionary(results.map { ($0.path, try? $0.result.get().version.name) }) { first, _ in first }
         let kept = (previous ?? []).filter { old in names[old.path].map { ($0 ?? old.name) == old.name } ?? false }
-        let owners = Dictionary(kept.map { ($0.name, $0) }) { first, _ in first }
+        var owners = Dictionary(kept.map { ($0.name, $0.path) }) { first, _ in first }
         var errors: [String] = []
-        var isComplete = true
+        var isComplete = self.rejections.isEmpty
         for (path, result) in results {
             let reason: String
             switch result {
             case .failure(let rejection): reason = rejection.reason
             case .success(let entry):
-                guard let owner = owners[entry.version.name], owner.path != path else {
+                let name = entry.version.name
+                guard let owner = owners[name], owner != path else {
                     self.entries.append(entry)
+                    owners[name] = isStart ? path : owners[name]
                     continue
                 }
-                reason = self.rejection(of: path, "the runbook in \(owner.path) is also called '\(owner.name)'").reason
+                reason =
+                    self.rejection(of: path, "the runbook in \(owner) is also called '\(name)'; rename one of them")
+                    .reason
             }
             let isInCheckout = self.revisions?.checkout(ofRunbook: path) != nil
             let old = previous?.first { $0.path == path && $0.isManual != watched.contains(path) }
             let isKept = old.map { isStart ? self.resume($0) : self.restore($0) } == true
-            // A file that is new on the command line is a mistake in that command.
-            let isFatal =
-                isStart ? previous == nil || old == nil && more.contains(path) : isInCheckout || old != nil && !isKept
-            errors += isFatal ? [reason] : []
-            isComplete = isComplete && isKept
+            let rejection = "\(reason) (\(isKept ? "the previous one stays in use" : "it is not loaded"))"
+            if rejected?.contains(rejection) == false, isInCheckout || old != nil && !isKept {
+                errors.append(reason)
+            }
+            isComplete = isComplete && isKept && !isStart
             self.hasBrokenCheckout = self.hasBrokenCheckout || isInCheckout
-            self.rejections.append("\(reason) (\(isKept ? "the previous one stays in use" : "it is not loaded"))")
+            self.rejections.append(rejection)
         }
-        // A maintenance window or `watch.autonomy` may name a runbook that is left out.
-        for text in self.conflicts(checkingNames: isComplete || previous == nil) {
+        self.reportSilentTriggers()
+        for text in self.conflicts(checkingNames: isComplete) {
             self.report(text)
             errors.append(text)
         }
@@ -168,7 +176,7 @@ struct ServedRunbooks {
     ///
     /// It is not compared with the nodes and approvers again.
     mutating func restore(_ version: FileSnapshot.Runbook) -> Bool {
-        let file = InputReader(replaying: version.inputs).runbook(at: version.path).variant(for: self.configuration)
+        let file = InputReader(replaying: version.inputs).runbook(at: version.path)
         guard let plan = file.plan, !WatchRules.valueProblems(of: plan, at: version.path, self.configuration).hasErrors,
             WatchRules.obstacle(toWatching: plan, in: version.placements.map(self.cluster)) == nil
         else {
@@ -178,33 +186,47 @@ struct ServedRunbooks {
         return true
     }
 
-    /// Adds a version that an earlier daemon has served, in the clusters that there are now.
+    /// Adds a version that an earlier daemon has served, if it passes today's checks, in the clusters that there are now.
     private mutating func resume(_ version: FileSnapshot.Runbook) -> Bool {
         var version = version
-        let homes = self.configuration.clusters.map(\.home)
-        if !version.placements.allSatisfy({ homes.contains($0.clusterKey) }) {
-            let file = InputReader(replaying: version.inputs).runbook(at: version.path).variant(for: self.configuration)
-            guard let plan = file.plan, let placements = try? self.placements(of: plan, in: file, at: version.path)
+        if !version.isManual {
+            let file = InputReader(replaying: version.inputs).runbook(at: version.path)
+            var quiet = ServedRunbooks(for: self.configuration, trials: self.trials) { _ in }
+            guard let plan = file.plan, let placements = try? quiet.placements(of: plan, in: file, at: version.path)
             else {
                 return false
             }
-            version.placements = placements
+            // The stored placements have the results of this version's own tests.
+            let homes = self.configuration.clusters.map(\.home)
+            if !version.placements.allSatisfy({ homes.contains($0.clusterKey) }) {
+                version.placements = placements
+            }
         }
         return self.restore(version)
     }
 
+    /// A runbook stays loaded despite a trigger that never fires, so that its other triggers still work.
+    private mutating func reportSilentTriggers() {
+        for entry in self.entries {
+            let clusters = entry.version.placements.map(self.cluster)
+            if let error = SilentTriggers.error(of: entry.plan, at: entry.version.path, in: clusters) {
+                self.report(error.locatedTextWithHelp)
+                self.rejections.append(error.locatedTextWithHelp)
+            }
+        }
+    }
+
+    /// Without `checkingNames`, a maintenance window or `watch.autonomy` may name a runbook that is left out.
     private func conflicts(checkingNames: Bool) -> [String] {
-        let names = self.entries.map(\.version.name)
+        let (names, windows) = (self.entries.map(\.version.name), self.configuration.watch.maintenance)
         let repeated = Dictionary(grouping: names) { $0 }.filter { $0.value.count > 1 }.keys.sorted()
         let duplicates = repeated.map { "two of the watched runbooks are called '\($0)'" }
         guard checkingNames else {
-            return duplicates
+            return duplicates + WatchRules.problems(in: windows, runbooks: windows.flatMap { $0.runbooks ?? [] })
         }
         let watched = self.entries.filter { !$0.version.isManual }.map(\.plan)
-        return duplicates + WatchRules.problems(in: self.configuration.watch.maintenance, runbooks: names)
-            + WatchRules.ineffectiveAutonomy(self.configuration, among: watched).map { error in
-                error.locatedText + (error.help.map { "; \($0)" } ?? "")
-            }
+        return duplicates + WatchRules.problems(in: windows, runbooks: names)
+            + WatchRules.ineffectiveAutonomy(self.configuration, among: watched).map(\.locatedTextWithHelp)
     }
 
     private mutating func read(
@@ -216,7 +238,7 @@ struct ServedRunbooks {
         TestFiles.beside(path).map(willRead)
         (self.revisions?.directory(ofRunbook: path)).map { willRead(ChangeMark.checkout(containing: $0)) }
         let reader = InputReader(willRead: willRead)
-        let file = reader.runbook(at: path).variant(for: self.configuration)
+        let file = reader.runbook(at: path)
         guard let written = file.plan else {
             try self.requireNoErrors(file.diagnostics, in: file.files, of: path)
             throw self.rejection(of: path, "it is not a runbook")
@@ -291,7 +313,12 @@ struct ServedRunbooks {
 
     private func rejection(of path: String, _ problem: String) -> Rejection {
         self.report("\(path): \(problem)")
-        return Rejection(reason: "\(path): \(problem)")
+        return Rejection(reason: "\(self.listing(of: path))\(path): \(problem)")
+    }
+
+    /// Returns the line that lists a runbook, as a prefix for an error that has no line which the user can change.
+    private func listing(of path: String) -> String {
+        self.configuration.listing(of: path).map { "\($0.fileAndLine): " } ?? ""
     }
 
     /// Reports the diagnostics of the runbook at `path`, and throws if one is an error.
@@ -301,14 +328,9 @@ struct ServedRunbooks {
             self.report(DiagnosticRenderer(files: files).render(diagnostics))
         }
         if let error = diagnostics.first(where: { $0.severity == .error }) {
-            throw Rejection(reason: error.span.path == path ? error.locatedText : "\(path): \(error.locatedText)")
+            let hasLine = !error.span.isWholeFile && BuiltinPath.name(in: error.span.path) == nil
+            let runbook = error.span.path == path ? "" : "\(path): "
+            throw Rejection(reason: (hasLine ? "" : self.listing(of: path)) + runbook + error.locatedTextWithHelp)
         }
-    }
-}
-
-extension Diagnostic {
-    /// The message with its file, line and code, on one line.
-    var locatedText: String {
-        "\(self.span.path)\(self.span.isWholeFile ? "" : ", line \(self.span.start.line)"): \(self.message) [\(self.code)]"
     }
 }

@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Backups
 import ExternalSources
 import Glibc
 import NodeDiscovery
@@ -118,7 +117,9 @@ package final class ServiceFiles: ReloadSource {
             var loader = self.loader
             let external = ExternalLoad(waits: false)
             loader.sources.readExternal = external.reader
-            loader.load(leavingOutIncompleteChannels: true)?.configuration.map(external.prefetch)
+            loader.load(leavingOutIncompleteChannels: true).flatMap { $0.configuration ?? $0.partial }.map(
+                external.prefetch
+            )
             guard external.isPostponed else {
                 break
             }
@@ -201,11 +202,12 @@ package final class ServiceFiles: ReloadSource {
         guard let loaded = reader.configuration(from: loader) else {
             throw LoadFailure(.unusable, "\(self.loader.path) cannot be read")
         }
-        loaded.configuration.map(external.prefetch)
+        let configuration = loaded.configuration ?? loaded.partial
+        configuration.map(external.prefetch)
         guard !external.isPostponed else {
             throw ExternalLoad.Postponed()
         }
-        for path in loaded.configuration?.http?.tls?.files ?? [] {
+        for path in configuration?.http?.tls?.files ?? [] {
             _ = reader.read(path)
         }
         do {
@@ -229,21 +231,27 @@ package final class ServiceFiles: ReloadSource {
         willRead: @escaping @Sendable (String) -> Void
     ) throws(LoadFailure) -> LoadedFiles {
         self.report(loaded.diagnostics, in: loaded.files)
-        guard let configuration = loaded.configuration else {
-            let error = loaded.diagnostics.first { $0.severity == .error }
-            throw LoadFailure(.invalid, error?.locatedText ?? "\(self.loader.path) has errors")
-        }
+        let usable = try UsableConfiguration(loaded, after: previous, from: self.loader)
+        let configuration = usable.configuration
         self.remember(loaded, configuration)
-        try self.checkSchedule(configuration.backup)
+        if configuration.backup.refusal != nil {
+            (loaded.configuration ?? loaded.partial)?.backup.keyFile.map(willRead)
+        }
         var served = ServedRunbooks(
             for: configuration,
             trials: self.state.withLock { $0.trials },
             report: self.loader.report
         )
         served.revisions = Revisions(configuration: loaded.files, at: self.loader.path)
+        served.rejections = usable.rejections
         do {
             let versions = previous?.snapshot.runbooks ?? LastServed(of: configuration).read()
-            try served.load(adding: self.runbooks, previous: versions, isStart: previous == nil, willRead: willRead)
+            try served.load(
+                adding: self.runbooks,
+                previous: versions,
+                rejected: previous?.snapshot.rejections,
+                willRead: willRead
+            )
         } catch {
             if previous == nil {
                 self.loader.report("the daemon cannot start until this is fixed")
@@ -271,7 +279,7 @@ package final class ServiceFiles: ReloadSource {
             InputReader(replaying: $0).configuration(from: self.loader)?.access
         }
         guard let loaded = InputReader(replaying: snapshot.configuration).configuration(from: self.loader),
-            var configuration = loaded.configuration
+            var configuration = try? UsableConfiguration(loaded, after: nil, from: self.loader).configuration
         else {
             return nil
         }
@@ -323,7 +331,7 @@ package final class ServiceFiles: ReloadSource {
         ) { _ in }
         let reader = failure.map { InputReader(replaying: $0.inputs) } ?? InputReader { _ in }
         func usable(_ loaded: LoadedConfiguration?) -> SelfhealConfiguration? {
-            (loaded?.configuration ?? loaded?.partial).flatMap { $0.watch.channels.isEmpty ? nil : $0 }
+            (loaded?.configuration ?? loaded?.partial).flatMap { $0.daemonChannels.isEmpty ? nil : $0 }
         }
         let whole = reader.configuration(from: loader, isForPaging: true)
         guard whole?.configuration == nil, usable(whole) == nil else {
@@ -341,21 +349,6 @@ package final class ServiceFiles: ReloadSource {
         self.state.withLock { state in
             state.discovery = loaded.discovery
             state.loaded = (configuration, loaded.files.map(\.path))
-        }
-    }
-
-    /// Refuses a schedule whose key or credentials are missing, which would otherwise fail only when it is due.
-    private func checkSchedule(_ settings: BackupSettings) throws(LoadFailure) {
-        guard settings.schedule != nil else {
-            return
-        }
-        do throws(BackupError) {
-            _ = try settings.keys()
-            _ = try BackupLocation(nil, settings: settings, environment: self.loader.sources.environment)
-        } catch {
-            let problem = "'disaster_recovery.backup' cannot be used: \(error)"
-            self.loader.report(problem)
-            throw LoadFailure(.unusable, "\(self.loader.path): \(problem)")
         }
     }
 

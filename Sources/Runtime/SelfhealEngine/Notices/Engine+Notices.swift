@@ -87,7 +87,7 @@ extension SelfhealConfiguration {
     package var noticeRoutes: NoticeRoutes {
         var routes = NoticeRoutes(
             title: "Selfheal daemon for \(self.declaredClusters.joined(separator: ", "))",
-            channels: self.watch.channels,
+            channels: self.daemonChannels,
             escalation: self.escalation,
             publicURL: self.http?.publicURL
         )

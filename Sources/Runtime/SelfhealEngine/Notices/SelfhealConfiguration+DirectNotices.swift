@@ -19,7 +19,7 @@ extension SelfhealConfiguration {
 
     /// The channels that are notified of a takeover by a standby.
     package var takeoverChannels: [String] {
-        self.takeover.channels.isEmpty ? self.watch.channels : self.takeover.channels
+        self.takeover.channels.isEmpty ? self.daemonChannels : self.takeover.channels
     }
 
     /// Sends a notice on each channel, and returns a description of each failure.
