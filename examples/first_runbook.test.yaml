@@ -76,7 +76,7 @@ cases:
     expect:
       outcome: failed
       commands: [{ zk3: start zookeeper }]
-      notices: [{ severity: critical, says: Failed at 'Start each member' }]
+      notices: [{ severity: critical, says: "Failed: zk" }]
 
   - case: it is unknown which members are down
     timeline: [{ at: 1s, kill: zk2 }, { at: 1s, cut: zk3 }]

@@ -61,13 +61,13 @@ cases:
     table:
       - row: the server is down
         timeline: [{ at: 1s, kill: web1 }]
-        expect: { reason: "the cleanup of 'each[0]/drain' was refused" }
+        expect: { reason: "the cleanup of 'Drain the server' for web1 (1 of 2) was refused" }
       - row: the command fails
         commands: [{ step: cleanup/drain, fails: always }]
-        expect: { reason: "the cleanup of 'each[0]/drain' failed" }
+        expect: { reason: "the cleanup of 'Drain the server' for web1 (1 of 2) failed" }
       - row: the command hangs
         commands: [{ step: cleanup/drain, hangs: always }]
-        expect: { reason: "the cleanup of 'each[0]/drain' timed out" }
+        expect: { reason: "the cleanup of 'Drain the server' for web1 (1 of 2) timed out" }
     expect: { outcome: escalated, path: [..., "cleanup/each[0]/drain"] }
 
 cannot_be_walked:

@@ -46,11 +46,11 @@ cases:
         answers: [{ ssh: etcdctl, exit_status: 1, from: 1s }]
       - row: another member fails during the pause
         timeline: [{ at: 30s, kill: etcd2 }]
-        expect: { reason: "members.all(n, n.serving)" }
+        expect: { reason: "its requirement is not met: 2 of 3 nodes serving" }
     expect:
       outcome: failed
       commands: [{ etcd1: restart etcd }]
-      notices: [..., { severity: critical, says: Failed at }]
+      notices: [..., { severity: critical, says: "Failed: etcd" }]
 
   - case: a cluster of two is not touched
     cluster: { nodes: { etcd3: { roles: web } } }

@@ -95,7 +95,7 @@ cases:
     expect:
       outcome: escalated
       commands: [{ kafka2: restart kafka }, { kafka3: restart kafka }]
-      notices: [..., { severity: critical, says: Stopped at }]
+      notices: [..., { severity: critical, says: "Stopped: kafka" }]
 
   - case: all replicas must be in sync before the next restart
     answers: [{ kafka: { under_replicated: 7, offline: 0 }, from: 30s }]

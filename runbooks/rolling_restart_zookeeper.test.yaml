@@ -42,7 +42,7 @@ cases:
     expect:
       outcome: escalated
       commands: [{ zk1: restart zookeeper }, { zk2: restart zookeeper }]
-      notices: [..., { severity: critical, says: Stopped at }]
+      notices: [..., { severity: critical, says: "Stopped: zk2" }]
 
   - case: no member is restarted while another one is down
     timeline: [{ at: 30s, kill: zk3 }]
@@ -50,7 +50,7 @@ cases:
       outcome: escalated
       path: [..., "roll[1]/restart_member", escalate]
       commands: [{ zk1: restart zookeeper }]
-      reason: ensemble.all(n, n.serving)   # the runbook's own 'require' refuses before a guard rail does
+      reason: "its requirement is not met: 2 of 3 members serving"   # the runbook's own 'require' refuses before a guard rail does
 
   - case: a member that fails after the last restart is reported
     timeline: [{ at: 2m5s, kill: zk1 }]

@@ -149,7 +149,7 @@ cases:
       - row: the survivor exits while the rest starts
         cluster: *five
         timeline: [{ at: 4m47s200ms, kill: zk1 }]
-        expect: { path: [..., start_rest, ...], reason: does not hold, commands: [..., { zk6: start zookeeper }] }
+        expect: { path: [..., start_rest, ...], reason: its requirement is not met, commands: [..., { zk6: start zookeeper }] }
       - row: no leader is elected
         durations: { election: 20m }
         expect: { path: [..., survivor_leads, ...], reason: "[zk1, not serving]" }

@@ -315,7 +315,7 @@ cases:
         expect: { path: [..., start_brokers, start_broker, escalate] }
     expect:
       outcome: escalated
-      notices: [..., { to: oncall, severity: critical, says: Stopped at }]
+      notices: [..., { to: oncall, severity: critical, says: Stopped }]
 
   - case: a member with data is not started while an empty member is running
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 3m, kill: zk1 }, { at: 4m15s, start: zk2 }]

@@ -27,7 +27,7 @@ import Testing
 
     // MARK: Cascades
 
-    @Test(arguments: [(", has_data: false", false), (", has_data: true", true), ("", false)])
+    @Test(arguments: [(", has_data: false", false), (", has_data: true", true), (", silent: true", false)])
     func `a broker starts only if its disk is known to have data`(answer: String, starts: Bool) throws {
         let text = """
             scenario: disks
@@ -268,7 +268,7 @@ import Testing
         ("answer: grant, after: 2m", "answer: never", "The recovery has stopped"),
         (
             "people:",
-            "  - { kraft_log: metadata_dir, on: controller1, silent: true }\n  - { kraft_log: metadata_dir, on: controller2 }\npeople:",
+            "  - { kraft_log: metadata_dir, on: [controller1, controller2], silent: true }\npeople:",
             "some controllers is unknown"
         ),
     ])

@@ -38,6 +38,7 @@ import Testing
         )
         let tests = """
             tests: runbook.yaml
+            given: { cluster: { zookeeper: { zk1: {} } }, start: { at: 1s } }
             cases: [{ case: too few, expect: { outcome: escalated, reason: "\(reason)" } }]
             """
         let report = try #require(try TestFixture.run(tests, of: plan).cases.first)
