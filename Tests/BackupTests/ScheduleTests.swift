@@ -79,6 +79,7 @@ import Testing
             }
         }
         #expect(failures == [0: true, 10: false, 20: false, 30: false, 40: false, 50: false])
+        #expect(!project.names(in: ".selfheal/local-backups").isEmpty)
         await engine.close()
     }
 

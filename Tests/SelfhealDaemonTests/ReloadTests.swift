@@ -216,6 +216,39 @@ import Testing
         await #expect(throws: LoadFailure.self) { try await self.start() }
     }
 
+    @Test func `a start does not fall back to a version that fails the same check`() async throws {
+        try self.configure(more: "store: { folder: . }")
+        _ = try await self.start()
+        try self.configure(people: ["ada"], more: "store: { folder: . }")
+        let files = try await self.start().current
+        #expect(Array(Self.plans(files).keys) == ["outer"] && files.rejectionNotice?.contains("is not loaded") == true)
+    }
+
+    @Test func `in a checkout, an error from the start blocks no reload, and a new one does`() async throws {
+        try FileManager.default.createDirectory(atPath: "\(self.directory)/.git", withIntermediateDirectories: false)
+        try self.write("inner.yaml", "[")
+        let reloader = try await self.start()
+        #expect(Array(Self.plans(reloader.current).keys) == ["gated"])
+        try self.configure(people: ["ada", "lin", "kim"])
+        #expect(Self.people(self.reloaded(reloader)).contains("kim") && reloader.current.refusalNotice == nil)
+        try self.write("gated.yaml", "[")
+        #expect(self.reloaded(reloader).refusalNotice?.contains("gated.yaml") == true)
+    }
+
+    @Test(arguments: ["http: { listen: nowhere }", "disaster_recovery: { backup: {} }"])
+    func `only a start turns a part off, and it stays off after a restart in place`(section: String) async throws {
+        func isOff(_ files: LoadedFiles) -> Bool {
+            (files.configuration.listenerRefusal ?? files.configuration.backup.refusal) != nil
+        }
+        let running = try await self.start()
+        try self.configure(more: section)
+        #expect(self.reloaded(running).refusalNotice != nil && !isOff(running.current))
+        let started = try await self.start()
+        #expect(isOff(started.current) && self.source().restore(started.current.snapshot).map(isOff) == true)
+        try self.configure(people: ["ada", "lin", "kim"], more: section)
+        #expect(Self.people(self.reloaded(started)).contains("kim") && isOff(started.current))
+    }
+
     @Test(arguments: ["monitorin: {}", "monitoring: ["])
     func `an invalid configuration pages once`(edit: String) async throws {
         try self.write(
