@@ -18,7 +18,10 @@ import Testing
     ]
 
     /// The released test files that need an upgrade step.
-    private static let outdatedTests: Set<String> = ["consumer_lag.test.yaml"]
+    private static let outdatedTests: Set<String> = [
+        "consumer_lag.test.yaml", "rolling_restart_etcd.test.yaml", "rolling_restart_kafka.test.yaml",
+        "rolling_restart_zookeeper.test.yaml", "zookeeper_hosts_lost.test.yaml", "zookeeper_quorum_loss.test.yaml",
+    ]
 
     @Test func `the changelog names every intended removal`() throws {
         let changelog = try String(contentsOfFile: "\(Selfheal.repository)/CHANGELOG.md", encoding: .utf8)
