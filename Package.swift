@@ -522,6 +522,7 @@ let package = Package(
         tests(
             "CompatibilityTests",
             [
+                "AuditLog", "RunExecutor", "RunReports",
                 "Monitoring", "Outbox", "PostgresStorage", "RunActions", "RunCore", "RunPlan", "RunStorage",
                 "RunTestSupport", "RunVocabulary",
                 "SQLiteStorage", "SelfhealEngine", "ServerFixtures", "TestSupport", "selfheal",
@@ -550,7 +551,7 @@ let package = Package(
             "EngineSimulationTests",
             [
                 "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReplay", "RunSimulator",
-                "RunVocabulary", "RunbookCompiler", "RunbookSource", "RunbookYAML",
+                "RunTestSupport", "RunVocabulary", "RunbookCompiler", "RunbookSource", "RunbookYAML",
             ]
         ),
         tests(

@@ -55,7 +55,12 @@ import Testing
         let events = (1...count).map { RunEvent.began(EffectID("effect-\($0)"), at: Instant(milliseconds: Int64($0))) }
         try await Self.withStore { store in
             let update = RunStatus(state: .waitingForApproval, outcome: nil, at: Instant(milliseconds: 7))
-            try await StoreLog(store: store).append(events, to: Self.run, from: 1, update: update)
+            try await StoreLog(store: store).append(
+                events.map { JournalEntry($0) },
+                to: Self.run,
+                from: 1,
+                update: update
+            )
             #expect(try await store.events(of: Self.run) == events)
             let row = try await store.run(Self.run.text)
             #expect(row.summary.state == RunState.waitingForApproval.rawValue)
@@ -70,7 +75,7 @@ import Testing
             RunEvent.ended(EffectID("effect-\($0)"), report, at: Instant(milliseconds: Int64($0)))
         }
         try await Self.withStore { store in
-            try await StoreLog(store: store).append(events, to: Self.run, from: 1, update: nil)
+            try await StoreLog(store: store).append(events.map { JournalEntry($0) }, to: Self.run, from: 1, update: nil)
             #expect(try await store.events(of: Self.run).count == count)
         }
     }
@@ -78,7 +83,12 @@ import Testing
     @Test func `the run keeps its state if no new state is given`() async throws {
         try await Self.withStore { store in
             let moment = Instant(milliseconds: 5)
-            try await StoreLog(store: store).append([.started(at: moment)], to: Self.run, from: 1, update: nil)
+            try await StoreLog(store: store).append(
+                [JournalEntry(.started(at: moment))],
+                to: Self.run,
+                from: 1,
+                update: nil
+            )
             let summary = try await store.run(Self.run.text).summary
             #expect(summary.state == RunState.running.rawValue)
             #expect(summary.updatedAt == 5)
@@ -101,15 +111,15 @@ import Testing
             let moment = Instant(milliseconds: 9)
             let events: [RunEvent] = [.started(at: moment), .began("effect", at: moment)]
             let update = RunStatus(state: .waitingForApproval, outcome: nil, at: moment)
-            try await log.append(events, to: run, from: 1, update: update)
-            try await log.append([.clockReached(at: moment)], to: run, from: 3, update: nil)
+            try await log.append(events.map { JournalEntry($0) }, to: run, from: 1, update: update)
+            try await log.append([JournalEntry(.clockReached(at: moment))], to: run, from: 3, update: nil)
             #expect(try await store.events(of: run).count == 3)
             #expect(try await store.run(run.text).summary.state == RunState.waitingForApproval.rawValue)
             #expect(try await store.setting("receipts of \(run) at here") == "known")
             #expect(founded.withLock { $0 } == 1)
             // A duplicate run ID is refused, and no start is announced.
             await #expect(throws: StoreError.self) {
-                try await log.append(events, to: run, from: 1, update: update)
+                try await log.append(events.map { JournalEntry($0) }, to: run, from: 1, update: update)
             }
             #expect(founded.withLock { $0 } == 1)
             #expect(try await store.events(of: run).count == 3)

@@ -57,7 +57,10 @@ import Testing
             get throws { try #require(self.machine.openGates.first?.gate) }
         }
 
-        var mismatch: VoteMismatch? { VoteMismatch.first(in: self.events, of: self.machine.binding) }
+        /// The record from which its conversion would know no decisions.
+        var gap: Int? {
+            UnconvertedRun(of: self.machine.binding, events: self.events) { nil }.converted().state.gap?.record
+        }
     }
 
     @Test(arguments: [
@@ -81,16 +84,18 @@ import Testing
         #expect(first.digest == second.digest)
     }
 
-    @Test func `the formula of version 2 does not change`() async throws {
-        let (binding, events) = try await ReleasedStore("gates").journal()
-        var machine = RunMachine(binding: binding)
-        for event in events.prefix(while: { $0.record.kind != "gate.voted" }) {
+    @Test func `the formula does not change`() async throws {
+        let journal = try await ReleasedStore("gates", of: .sixth).journal()
+        var machine = journal.newMachine()
+        var count = 0
+        for event in journal.events {
+            if case .voted(let step, let vote, _) = event {
+                #expect(machine.openGates.first { $0.gate.step == step }?.gate.digest == vote.digest)
+                count += 1
+            }
             _ = try machine.handle(event)
         }
-        #expect(
-            machine.openGates.first?.gate.digest
-                == "sha256:f759e1484bd00d2ae4300f95ba7f1582c6fe3d7b19836cb6a025e592e0fbbcd9"
-        )
+        #expect(count > 2)
     }
 
     @Test func `a late vote for an earlier gate is no mismatch`() throws {
@@ -98,15 +103,13 @@ import Testing
         let earlier = try run.gate.digest
         try run.vote(.denied, digest: earlier)
         try run.vote(.granted, digest: earlier)
-        #expect(run.machine.outcome == nil && run.mismatch == nil)
+        #expect(run.machine.outcome == nil && run.gap == nil)
     }
 
-    @Test func `a vote that matches no gate is a mismatch`() throws {
+    @Test func `a vote that matches no gate contradicts the record that opened the gate`() throws {
         var run = try Run("Go?")
-        try run.vote(.granted, digest: "sha256:other")
         let record = run.events.count
-        #expect(run.mismatch?.record == record)
-        try run.vote(.granted, digest: run.gate.digest)
-        #expect(run.mismatch?.record == record)
+        try run.vote(.granted, digest: "sha256:other")
+        #expect(run.gap == record)
     }
 }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import AuditLog
 import Foundation
 import RunCore
 import RunPlan
@@ -85,6 +86,10 @@ final class ReleasedStore: Sendable {
         try #require(tar.status == 0, "\(tar)")
     }
 
+    var auditKeys: AuditKeys {
+        AuditKeys(directory: "\(self.directory)/store")
+    }
+
     /// The id of the store's newest run.
     var run: String {
         get throws { try #require(self.reported("runs.json")[0]?["run"]?.stringValue) }
@@ -136,8 +141,8 @@ final class ReleasedStore: Sendable {
         }
     }
 
-    func journal() async throws -> (binding: RunBinding, events: [RunEvent]) {
+    func journal() async throws -> RunJournal {
         let run = RunID(try self.run)
-        return try await self.withStore { (try await $0.binding(of: run), try await $0.events(of: run)) }
+        return try await self.withStore { try await $0.journal(of: run, audit: self.auditKeys) }
     }
 }

@@ -190,42 +190,4 @@ import Testing
             #expect(try await fixture.withStore { try await $0.setting(key) } != nil, "\(key)")
         }
     }
-
-    // MARK: Votes that no longer match
-
-    @Test(arguments: ["half_approved", "finished", "gates", "zookeeper_quorum_loss"])
-    func `a change to what was approved is reported at the first vote`(name: String) async throws {
-        let (stored, events) = try await ReleasedStore(name).journal()
-        var binding = stored
-        #expect(VoteMismatch.first(in: events, of: binding) == nil)
-        binding.inventory.nodes[0].host = "127.0.0.99"
-        let vote = try #require(events.firstIndex { $0.record.kind == "gate.voted" })
-        #expect(VoteMismatch.first(in: events, of: binding)?.record == vote + 1)
-    }
-
-    @Test func `the commands report a vote that no longer matches, and nothing runs`() async throws {
-        let fixture = try await ReleasedStore("half_approved")
-        let (original, events) = try await fixture.journal()
-        // The run id is part of the digest, so a copy under another id has a vote that matches no gate.
-        try await fixture.withStore { store in
-            var row = try await store.run(original.run.text)
-            var binding = original
-            binding.run = "copy"
-            row.summary.id = "copy"
-            row.plan = try JSONEncoding.encode(binding).canonicalBytes
-            try await store.createRun(row)
-            try await StoreLog(store: store).append(events, to: "copy", from: 1, update: nil)
-        }
-        try await fixture.selfheal("cancel", original.run.text)
-        try await fixture.selfheal("resume", original.run.text, status: 1)
-        for words in [["show"], ["replay"], ["approve", "ask", "--as", "lin"], ["resume"]] {
-            let outcome = try await fixture.start([words[0], "copy"] + words.dropFirst()).end()
-            let text = outcome.output + outcome.complaint
-            #expect(
-                outcome.status != 0 && text.contains("vote of dana at 'ask' does not match"),
-                "\(words): \(outcome)"
-            )
-        }
-        #expect(fixture.ledger == "")
-    }
 }

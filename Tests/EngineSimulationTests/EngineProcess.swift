@@ -22,8 +22,8 @@ struct EngineProcess: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifie
 
     // MARK: Disk
 
-    func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
-        let dependencies = self.dependencies
+    func append(_ entries: [JournalEntry], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
+        let (dependencies, events) = (self.dependencies, entries.map(\.event))
         let written = try dependencies.state.withLock { state -> Int in
             guard !state.isDead, state.life == self.life else {
                 throw Ended()

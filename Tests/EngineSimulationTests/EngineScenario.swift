@@ -8,6 +8,7 @@ import RunExecutor
 import RunPlan
 import RunReplay
 import RunSimulator
+import RunTestSupport
 import RunVocabulary
 import Synchronization
 
@@ -78,6 +79,16 @@ struct EngineScenario: Sendable {
             let replay = Replay(Recording(binding: binding, events: journal, outcome: verdict.outcome?.rawValue))
             if !replay.isSame {
                 dependencies.complain("the journal does not lead to what was done: \(replay.verdict)")
+            }
+            // A crash at any record leaves a run that continues, whether it has its decisions or is converted.
+            var older = UnconvertedRun(of: binding, events: journal) { nil }
+            older.outcome = verdict.outcome
+            let stored = try? RunJournal.stored(journal, of: binding)
+            older.wait = stored?.state.position.doubts.isEmpty == false ? .settle : nil
+            if let difference = stored?.difference ?? older.converted().difference {
+                dependencies.complain("record \(difference.record) would end the run: \(difference.text)")
+            } else if stored == nil {
+                dependencies.complain("the decisions cannot be stored")
             }
         }
         dependencies.state.withLock { state in

@@ -65,7 +65,7 @@ import Testing
             next += 1
         }
         try #require(machine.outcome == .succeeded)
-        return RequestRecord(of: binding, events: events)
+        return try RequestRecord(of: .stored(events, of: binding))
     }
 
     @Test func `an older request follows a newer one only if its approver has put it there`() throws {

@@ -5,6 +5,7 @@ import RunActions
 import RunCore
 import RunPlan
 import RunReports
+import RunTestSupport
 import RunVocabulary
 import Testing
 
@@ -66,7 +67,7 @@ import Testing
         if isReported {
             try run.notified()
         }
-        let last = RunReport(binding: run.binding, events: run.events).timeline(width: 120).last?.text
+        let last = try RunReport(.stored(run.events, of: run.binding)).timeline(width: 120).last?.text
         #expect(last == "the run ends as succeeded\(isReported ? ", but" : ":") a failure on zk1 was tolerated")
     }
 

@@ -4,6 +4,7 @@
 import RunCore
 import RunPlan
 import RunReports
+import RunTestSupport
 import RunVocabulary
 import Testing
 
@@ -30,8 +31,8 @@ import Testing
         return run
     }
 
-    private static func timeline(of run: Transcript) -> [Timeline.Line] {
-        RunReport(binding: run.binding, events: run.events).timeline(width: 120)
+    private static func timeline(of run: Transcript) throws -> [Timeline.Line] {
+        try RunReport(.stored(run.events, of: run.binding)).timeline(width: 120)
     }
 
     @Test(arguments: ["if_timed_out: continue", "if_timed_out: continue, if_failed: continue"])
@@ -40,7 +41,7 @@ import Testing
         #expect(run.machine.outcome == .succeeded)
         #expect(run.left.first?.contains("up timed_out") == true)
         #expect(run.machine.summary?.results.isEmpty == true)
-        let lines = Self.timeline(of: run)
+        let lines = try Self.timeline(of: run)
         #expect(lines.contains { $0.text.contains("timed_out as expected") })
         #expect(!lines.contains { $0.weight == .alarm }, "\(lines.map(\.text))")
     }
@@ -48,6 +49,6 @@ import Testing
     @Test func `any other timeout is a tolerated failure`() throws {
         let run = try Self.run("if_failed: continue")
         #expect(run.machine.summary?.toleratedFailure == "a failure on zk1 was tolerated")
-        #expect(!Self.timeline(of: run).contains { $0.text.contains("as expected") })
+        #expect(try !Self.timeline(of: run).contains { $0.text.contains("as expected") })
     }
 }

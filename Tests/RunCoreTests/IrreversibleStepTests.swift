@@ -3,6 +3,7 @@
 
 import RunCore
 import RunPlan
+import RunTestSupport
 import RunVocabulary
 import Testing
 
@@ -62,7 +63,7 @@ private typealias Steps = FleetSteps
         let first = try Self.rollBack(Self.stopOld, look, Self.promote, Self.repoint)
         var binding = first.machine.binding
         binding.run = "r2"
-        binding.retry = try RetryPlan(after: first.journal, of: first.machine.binding).work(for: binding)
+        binding.retry = try RetryPlan(after: .stored(first.journal, of: first.machine.binding)).work(for: binding)
         let retry = try first.followed(by: binding).running { $0.failing = ["look web2"] }
         #expect(retry.sent == ["look web2"] && retry.pauses.last?.text.contains("may have taken effect") == true)
     }

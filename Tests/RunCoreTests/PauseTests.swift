@@ -83,7 +83,7 @@ import Testing
         try run.unpause()
         #expect(try run.restart().map { $0.prefix(16) } == ["ask ask#again2 1"])
         #expect(try run.vote("bob") == ["close ask#again2", "act stop kafka on b2"])
-        #expect(VoteMismatch.first(in: run.events, of: run.binding) == nil)
+        #expect(try RunJournal.stored(run.events, of: run.binding).difference == nil)
     }
 
     @Test func `a freeze defers a command without failing it, and only its end continues the run`() throws {

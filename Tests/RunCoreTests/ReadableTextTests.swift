@@ -5,6 +5,7 @@ import RunActions
 import RunCore
 import RunPlan
 import RunReports
+import RunTestSupport
 import RunVocabulary
 import Testing
 
@@ -33,8 +34,8 @@ import Testing
         head: "report_to: [oncall]\nif_failed: escalate"
     )
 
-    private static func timeline(of run: Transcript) -> [Timeline.Line] {
-        RunReport(binding: run.binding, events: run.events).timeline(width: 120)
+    private static func timeline(of run: Transcript) throws -> [Timeline.Line] {
+        try RunReport(.stored(run.events, of: run.binding)).timeline(width: 120)
     }
 
     @Test(arguments: [
@@ -72,8 +73,8 @@ import Testing
         try run.start()
         try run.probed(serving("zk1", "zk2", down: ["zk3"]))
         let line = "The members serve: waiting: 2 of 3 members serving (zk3: not serving)"
-        #expect(Self.timeline(of: run).last?.text == line)
-        #expect(Self.timeline(of: run).contains { $0.source?.hasSuffix("until: \(until)") == true })
+        #expect(try Self.timeline(of: run).last?.text == line)
+        #expect(try Self.timeline(of: run).contains { $0.source?.hasSuffix("until: \(until)") == true })
     }
 
     @Test func `a timeline has phases and iterations, and a reason once`() throws {
@@ -83,7 +84,7 @@ import Testing
         try run.execute(.exited(status: 17))
         #expect(run.open.last?.line.contains("zk2 (2 of 3), step 'Restart it': exit status 17") == true, "\(run.open)")
         try run.notified()
-        let lines = Self.timeline(of: run).filter { $0.weight != .detail }.map(\.text)
+        let lines = try Self.timeline(of: run).filter { $0.weight != .detail }.map(\.text)
         #expect(
             lines.prefix(12) == [
                 "the run starts", "── Check ──", "◆ Some members are voters: yes",
@@ -93,7 +94,7 @@ import Testing
                 "Restart it · zk2 (2 of 3): failed: exit status 17",
             ]
         )
-        let sources = Self.timeline(of: run).compactMap(\.source)
+        let sources = try Self.timeline(of: run).compactMap(\.source)
         #expect(
             sources.contains { $0.hasSuffix("ensure: size(ensemble) == 3\nvalues: size(ensemble) = 3") },
             "\(sources)"

@@ -4,6 +4,7 @@
 import RunActions
 import RunCore
 import RunPlan
+import RunTestSupport
 import RunVocabulary
 import Testing
 
@@ -37,7 +38,7 @@ import Testing
         run.now = run.now + .minutes(1) * minutes
         try run.start()
         try run.drain()
-        return try OtherRun(after: run.events, of: binding)
+        return try OtherRun(.stored(run.events, of: binding))
     }
 
     private static func retry(

@@ -4,6 +4,7 @@
 import RunActions
 import RunCore
 import RunPlan
+import RunTestSupport
 import RunVocabulary
 import Testing
 
@@ -44,7 +45,7 @@ import Testing
     private static func retry(_ run: Transcript) throws -> Transcript {
         var binding = run.binding
         binding.run = "r2"
-        binding.retry = try RetryPlan(after: run.events, of: run.binding).work(for: binding)
+        binding.retry = try RetryPlan(after: .stored(run.events, of: run.binding)).work(for: binding)
         var retry = Transcript(binding: binding)
         try retry.start()
         return retry

@@ -4,6 +4,7 @@
 import RunActions
 import RunCore
 import RunPlan
+import RunTestSupport
 import RunVocabulary
 
 extension Transcript {
@@ -12,7 +13,7 @@ extension Transcript {
     }
 
     func retryPlan(from step: StepName? = nil) throws -> RetryPlan {
-        try RetryPlan(after: self.events, of: self.binding, from: step)
+        try RetryPlan(after: .stored(self.events, of: self.binding), from: step)
     }
 
     /// Starts the retry of this run; `files` has the content of the one file that it writes on each host.

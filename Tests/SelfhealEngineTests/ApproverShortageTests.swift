@@ -87,7 +87,7 @@ import Testing
                 == JSONEncoding.encode(binding).canonicalBytes
         )
         let started = RunEvent.started(at: Instant(milliseconds: 0))
-        let lines = RunReport(binding: binding, events: [started]).timeline(width: 120).map(\.text)
+        let lines = try RunReport(.stored([started], of: binding)).timeline(width: 120).map(\.text)
         #expect(lines.contains { $0.hasPrefix("warning: a step needs 2 approvals from role:sre") }, "\(lines)")
         binding.requesterMayApprove = true
         binding.countApprovers(among: Self.people)

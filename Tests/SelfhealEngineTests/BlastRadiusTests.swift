@@ -73,12 +73,12 @@ import WatchSettings
     private static func guardRails(
         _ limits: @escaping @autoclosure @Sendable () -> BlastRadiusLimits,
         for binding: RunBinding,
-        after changes: [BegunChange] = [],
+        after journal: RunJournal? = nil,
         records: SharedRecords = SharedRecords(),
         at now: Instant = Instant(milliseconds: 1_000)
     ) -> AdmissionGuard {
         AdmissionGuard(
-            Admission(binding, isUnattended: false, panicThreshold: 40, after: changes.map(\.act)),
+            Admission(binding, isUnattended: false, panicThreshold: 40, after: journal?.changes.map(\.action) ?? []),
             records: records,
             probes: AdmissionProbes(runner: NoProbes(), inventory: binding.inventory) { _ in nil },
             limits: limits,
@@ -190,7 +190,7 @@ import WatchSettings
         let touched = Self.guardRails(
             BlastRadiusLimits(perRun: 3),
             for: binding,
-            after: binding.changes(in: driven.events)
+            after: try RunJournal.stored(driven.events, of: binding)
         )
         #expect(try await self.refusal(by: touched, of: "n1") == nil)
         #expect(try await self.refusal(by: touched, of: "n3") == nil)
@@ -282,7 +282,7 @@ import WatchSettings
         )
         #expect(answers.last == .notSent(reason: reason))
         #expect(
-            binding.changes(in: events).lastChanges(of: binding).mapValues(\.at) == ["n1": now, "::1": now]
+            try RunJournal.stored(events, of: binding).lastChanges.mapValues(\.at) == ["n1": now, "::1": now]
         )
     }
 
@@ -324,7 +324,7 @@ import WatchSettings
         let driven = try await self.drive(binding, BlastRadiusLimits(perRun: 1))
         #expect(driven.sent == ["n1"])
         #expect(driven.refused.count == 1)
-        let touches = binding.changes(in: driven.events).lastChanges(of: binding).mapValues(\.at)
+        let touches = try RunJournal.stored(driven.events, of: binding).lastChanges.mapValues(\.at)
         #expect(touches == ["n1": Instant(milliseconds: 1_000)])
     }
 
@@ -344,7 +344,8 @@ import WatchSettings
         let binding = try Self.binding()
         try await engine.create(binding, source: "")
         let events = try await self.drive(binding, BlastRadiusLimits(perRun: 1)).events
-        try await StoreLog(store: engine.store).append(events, to: binding.run, from: 1, update: nil)
+        let entries = try RunJournal(deciding: events, of: binding).entries
+        try await StoreLog(store: engine.store).append(entries, to: binding.run, from: 1, update: nil)
         for name in ["local-1", "local-2"] {
             var local = try PlanFixture.binding(Fixture.here)
             local.run = RunID(name)

@@ -54,7 +54,8 @@ import Testing
         #expect(machine.outcome == .cancelled)
         let store = try SQLiteStore.open(directory: fixture.configuration.storeDirectory, mode: .engine)
         let status = RunStatus(of: machine, at: now)
-        try await StoreLog(store: store).append(events, to: "run-1", from: 1, update: status)
+        let entries = try RunJournal(deciding: events, of: binding).entries
+        try await StoreLog(store: store).append(entries, to: "run-1", from: 1, update: status)
         await store.close()
     }
 

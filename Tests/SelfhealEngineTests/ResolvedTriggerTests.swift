@@ -25,9 +25,8 @@ import Testing
         try await engine.create(binding, source: "")
         var machine = RunMachine(binding: binding)
         let start = RunEvent.started(at: Instant(milliseconds: 1))
-        _ = try machine.handle(start)
         try await StoreLog(store: engine.store).append(
-            [start],
+            [try machine.entry(for: start)],
             to: "run-1",
             from: 1,
             update: RunStatus(of: machine, at: start.moment)

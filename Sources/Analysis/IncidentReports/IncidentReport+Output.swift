@@ -84,7 +84,7 @@ extension IncidentReport {
         page.add("## Approvals")
         let (approvals, answers) = (self.approvals.filter(\.isApproval), self.approvals.filter { !$0.isApproval })
         if approvals.isEmpty {
-            let isOpen = self.report.machine.openGates.contains { $0.gate.kind == .approval }
+            let isOpen = self.state.openGates.contains { $0.kind == .approval }
             page.add(isOpen ? "No vote yet." : "No approval was requested.")
         } else {
             page.table(["Step", "Approver", "Decision", "After", "Reason"], self.rows(of: approvals))

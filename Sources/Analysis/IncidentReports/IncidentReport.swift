@@ -4,7 +4,7 @@
 package import RootCauses
 import RunActions
 package import RunCore
-package import RunPlan
+import RunPlan
 import RunReports
 package import RunVocabulary
 
@@ -41,28 +41,26 @@ package struct IncidentReport {
     private(set) var followUps: [String] = []
 
     /// Creates the report; `trigger` is the reason that a trigger started the run, if one did.
-    package init(binding: RunBinding, events: [RunEvent], requestedAt: Instant, trigger: String?, diagnosis: Diagnosis?)
-    {
-        self.binding = binding
+    package init(_ journal: RunJournal, requestedAt: Instant, trigger: String?, diagnosis: Diagnosis?) {
+        self.binding = journal.binding
         self.requestedAt = requestedAt
         self.trigger = trigger
         self.diagnosis = diagnosis
-        self.report = RunReport(binding: binding, events: events)
-        self.time = TimeBreakdown(self.report.chapters, requestedAt: requestedAt)
+        self.report = RunReport(journal)
+        self.time = TimeBreakdown(self.report.journal.entries, requestedAt: requestedAt)
         self.collectApprovals()
         self.collectCommands()
         self.collectFollowUps()
     }
 
-    /// The point at which the journal contradicts the plan, if it does.
-    package var problem: String? { self.report.problem }
+    var state: RecordedState { self.report.journal.state }
 
-    var outcome: RunOutcome? { self.report.machine.outcome }
+    var outcome: RunOutcome? { self.state.outcome }
     var duration: Milliseconds { self.time.end.elapsed(since: self.requestedAt) }
     var timeToRecovery: Milliseconds? { self.outcome == .succeeded ? self.duration : nil }
 
     /// The reason for the outcome; a successful run may still hold that of an earlier branch.
-    var reason: String { self.outcome == .succeeded ? "" : self.report.machine.reason }
+    var reason: String { self.outcome == .succeeded ? "" : self.state.reason }
 
     /// The timeline without the details of each step.
     var timeline: [Timeline.Line] {
@@ -72,20 +70,20 @@ package struct IncidentReport {
     private mutating func collectApprovals() {
         var opened: [StepKey: Instant] = [:]
         var questions: Set<StepKey> = []
-        for chapter in self.report.chapters {
-            let now = chapter.event.moment
-            if let (step, vote) = chapter.countedVote {
+        for entry in self.report.journal.entries {
+            let now = entry.event.moment
+            if let (step, vote) = entry.countedVote {
                 let after = now.elapsed(since: opened[step] ?? now)
                 self.approvals.append(
                     Approval(step: step, isApproval: !questions.contains(step), vote: vote, after: after)
                 )
             }
-            for effect in chapter.effects {
+            for effect in entry.effects {
                 if case .openGate(let gate) = effect {
                     opened[gate.step] = opened[gate.step] ?? now
                     questions.formUnion(gate.kind == .approval ? [] : [gate.step])
                 } else if case .note(.left(let step, _, _)) = effect, let since = opened[step],
-                    chapter.countedVote?.step != step
+                    entry.countedVote?.step != step
                 {
                     self.approvals.append(
                         Approval(
@@ -102,25 +100,24 @@ package struct IncidentReport {
 
     private mutating func collectCommands() {
         var positions: [EffectID: Int] = [:]
-        for chapter in self.report.chapters {
-            if case .ended(let effect, let report, let at) = chapter.event, let index = positions[effect] {
+        for entry in self.report.journal.entries {
+            if case .ended(let effect, let report, let at) = entry.event, let index = positions[effect] {
                 let took = at.elapsed(since: self.commands[index].began)
                 self.commands[index].ending = (report, took)
             }
-            for case .act(let action) in chapter.effects where positions[action.effect] == nil {
+            for case .act(let action) in entry.effects where positions[action.effect] == nil {
                 positions[action.effect] = self.commands.count
-                self.commands.append(Command(action: action, began: chapter.event.moment))
+                self.commands.append(Command(action: action, began: entry.event.moment))
             }
         }
     }
 
     private mutating func collectFollowUps() {
-        let machine = self.report.machine
-        for doubt in machine.outcome == nil ? machine.doubts : machine.leftInDoubt {
+        for doubt in self.state.position.doubts {
             let place = doubt.target.map { " on \($0)" } ?? ""
             self.followUps.append("Settle \(doubt.step)\(place), which is in doubt: \(doubt.reason)")
         }
-        for case .notified(_, let deliveries, _) in self.report.chapters.map(\.event) {
+        for case .notified(_, let deliveries, _) in self.report.journal.entries.map(\.event) {
             for delivery in deliveries {
                 let text = delivery.problem.map { "Check the channel \(delivery.channel): \($0)" }
                 self.followUps += text.flatMap { self.followUps.contains($0) ? nil : [$0] } ?? []
@@ -132,7 +129,7 @@ package struct IncidentReport {
     }
 }
 
-extension RunReport.Chapter {
+extension JournalEntry {
     var countedVote: (step: StepKey, vote: Vote)? {
         self.event.countedVote(causing: self.effects)
     }

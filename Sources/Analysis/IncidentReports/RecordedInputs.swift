@@ -37,14 +37,16 @@ struct RecordedInputs {
     private var actionPositions: [EffectID: Int] = [:]
     private var probePositions: [ProbeSite: Int] = [:]
 
-    init(binding: RunBinding, events: [RunEvent], plan: Plan) {
+    /// A test runs under today's rules, so this replays the run.
+    init(_ journal: RunJournal, plan: Plan) {
         self.steps = Set(plan.states.map(\.state.step))
-        var machine = RunMachine(binding: binding)
-        for event in events where machine.outcome == nil {
-            guard let effects = try? machine.handle(event) else {
-                self.obstacle = "its journal does not match its plan"
-                return
-            }
+        if let difference = journal.difference {
+            self.obstacle = "this version decides differently at record \(difference.record): \(difference.text)"
+            return
+        }
+        var machine = journal.newMachine()
+        for event in journal.events where machine.outcome == nil {
+            let effects = (try? machine.handle(event)) ?? []
             self.note(event, causing: effects)
             for effect in effects {
                 self.note(effect, at: event.moment, in: machine)

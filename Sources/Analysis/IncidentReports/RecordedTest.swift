@@ -25,8 +25,8 @@ package struct RecordedTest {
     private let isExact: Bool
 
     /// Writes the test; `plan` is the run's plan without the daemon's approval to start.
-    package static func make(binding: RunBinding, events: [RunEvent], plan: Plan) throws(Failure) -> RecordedTest {
-        let inputs = RecordedInputs(binding: binding, events: events, plan: plan)
+    package static func make(from journal: RunJournal, plan: Plan) throws(Failure) -> RecordedTest {
+        let (binding, events, inputs) = (journal.binding, journal.events, RecordedInputs(journal, plan: plan))
         if let obstacle = inputs.obstacle {
             throw Failure(reason: obstacle)
         }

@@ -44,17 +44,17 @@ struct TimeBreakdown {
             .map { ($0.key, Milliseconds($0.value)) }
     }
 
-    init(_ chapters: [RunReport.Chapter], requestedAt: Instant) {
+    init(_ entries: [JournalEntry], requestedAt: Instant) {
         self.end = requestedAt
         var state = State()
-        for chapter in chapters where !state.hasEnded {
+        for entry in entries where !state.hasEnded {
             var activity = state.activity
-            if case .resumed = chapter.event, activity != .approval, activity != .inDoubt {
+            if case .resumed = entry.event, activity != .approval, activity != .inDoubt {
                 activity = .interrupted
             }
-            self.totals[activity, default: 0] += chapter.event.moment.elapsed(since: self.end).count
-            self.end = max(self.end, chapter.event.moment)
-            state.apply(chapter)
+            self.totals[activity, default: 0] += entry.event.moment.elapsed(since: self.end).count
+            self.end = max(self.end, entry.event.moment)
+            state.apply(entry)
         }
     }
 
@@ -78,14 +78,14 @@ struct TimeBreakdown {
             return candidates.first { $0.0 }?.1 ?? .checks
         }
 
-        mutating func apply(_ chapter: RunReport.Chapter) {
+        mutating func apply(_ entry: JournalEntry) {
             self.hasStarted = true
-            switch chapter.event {
+            switch entry.event {
             case .ended(let effect, _, _): self.commands.remove(effect)
             case .settled(let step, _, _): self.doubts.remove(step)
             default: break
             }
-            for effect in chapter.effects {
+            for effect in entry.effects {
                 switch effect {
                 case .act(let action): self.commands.insert(action.effect)
                 case .openGate(let gate) where gate.kind != .approval: self.questions.insert(gate.step)

@@ -280,6 +280,7 @@ extension RunEvent {
         case .undoRequested(let person, let because, _): .undoRequested(by: person, because: because, at: moment)
         case .pauseRequested(let pause, _): .pauseRequested(pause, at: moment)
         case .continued(let continuation, _): .continued(continuation, at: moment)
+        case .abandoned(let reason, _): .abandoned(reason: reason, at: moment)
         case .forecasted(let step, let text, let answers, _):
             .forecasted(step, text: text, answers: answers, at: moment)
         case .triggerCleared(let what, _): .triggerCleared(what: what, at: moment)

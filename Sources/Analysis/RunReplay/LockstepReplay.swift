@@ -35,7 +35,7 @@ struct LockstepReplay {
 
     init(_ recording: Recording, _ binding: RunBinding) {
         self.recording = recording
-        self.recorded = RunMachine(binding: recording.binding)
+        self.recorded = recording.newMachine
         self.changed = RunMachine(binding: binding)
         self.now = recording.start
     }

@@ -61,7 +61,7 @@ struct RecordedResponses {
     }
 
     init(_ recording: Recording) throws(ReplayError) {
-        var machine = RunMachine(binding: recording.binding)
+        var machine = recording.newMachine
         var history: History = [:]
         var questions: [RequestID: Asked] = [:]
         var acts: [EffectID: Asked] = [:]
@@ -113,7 +113,7 @@ struct RecordedResponses {
             case .cancelRequested(_, _, let at), .settled(_, _, let at), .triggerCleared(_, let at),
                 .undoRequested(_, _, let at), .pauseRequested(_, let at), .continued(_, let at):
                 self.words.append((since(at), index + 1, event))
-            case .started, .refused, .resumed, .began, .clockReached, .forecasted: break
+            case .started, .refused, .resumed, .began, .clockReached, .forecasted, .abandoned: break
             }
             for effect in effects {
                 switch effect {

@@ -12,10 +12,24 @@ package struct Recording: Hashable, Sendable {
     /// The outcome in the run list, or `nil` while the run is unfinished.
     package var outcome: String?
 
+    /// The first record whose stored decisions are not today's.
+    var difference: RunDifference?
+    private var bindingDigest: String?
+
+    package init(_ journal: RunJournal) {
+        self.init(binding: journal.binding, events: journal.events, outcome: journal.state.outcome?.rawValue)
+        (self.difference, self.bindingDigest) = (journal.difference, journal.bindingDigest())
+    }
+
     package init(binding: RunBinding, events: [RunEvent], outcome: String?) {
         self.binding = binding
         self.events = events
         self.outcome = outcome
+    }
+
+    /// A machine that has not started, and whose gates have the digests that the recorded votes quote.
+    var newMachine: RunMachine {
+        RunMachine(binding: self.binding, digest: self.bindingDigest)
     }
 
     /// The moment from which times are counted.

@@ -6,9 +6,7 @@ import RunVocabulary
 
 /// Replays a recorded run through the same machine that live runs use.
 ///
-/// A journal stores events and not decisions, but nearly every record results from a decision, such as a sent command
-/// or an answered probe. If a record does not follow from the current decisions, this engine decides differently from
-/// the one that recorded it.
+/// It reports where today's rules differ from the stored decisions, and each record that does not follow from its own.
 package struct Replay: Sendable {
     /// A record at which the replay differs.
     package struct Difference: Hashable, Sendable {
@@ -28,13 +26,13 @@ package struct Replay: Sendable {
 
     package init(_ recording: Recording) {
         self.recording = recording
-        self.machine = RunMachine(binding: recording.binding)
+        self.machine = recording.newMachine
         var open = PendingRequests()
-        let mismatch = VoteMismatch.first(in: recording.events, of: recording.binding)
+
         for (index, event) in recording.events.enumerated() {
             let record = index + 1
-            if let mismatch, mismatch.record == record {
-                self.add(Difference(record: record, text: mismatch.message))
+            if let difference = recording.difference, difference.record == record {
+                self.add(Difference(record: record, text: difference.text))
                 return
             }
             if let complaint = open.complaint(about: event, wakeAt: self.machine.wakeAt) {

@@ -34,6 +34,7 @@ extension RunEvent {
             return ["\(person) cancels with an undo\(because.isEmpty ? "" : ": \(because)")"]
         case .pauseRequested(let pause, _): return ["the run is paused: \(pause.text)"]
         case .continued(let continuation, _): return [continuation.text]
+        case .abandoned(let reason, _): return ["the run is abandoned: \(reason)"]
         case .forecasted(_, let text, _, _): return text.split(separator: "\n").map { "forecast: \($0)" }
         case .triggerCleared(let what, _): return ["the trigger resolved: \(what)"]
         }

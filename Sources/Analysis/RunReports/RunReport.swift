@@ -2,15 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunCore
-package import RunPlan
+import RunPlan
 package import RunVocabulary
 
-/// A report of a run, built from its journal.
+/// A report of a run, built from its stored events and decisions.
 package struct RunReport {
-    package struct Chapter {
-        package let event: RunEvent
-        package let effects: [RunEffect]
-    }
 
     /// The formatting options.
     package struct Manner {
@@ -31,32 +27,19 @@ package struct RunReport {
         }
     }
 
-    private let binding: RunBinding
+    package let journal: RunJournal
     private var labels: [StepKey: StepLabel] = [:]
-    package private(set) var chapters: [Chapter] = []
-    package private(set) var machine: RunMachine
-    /// The point at which the journal contradicts the plan, if it does.
-    package private(set) var problem: String?
+
+    private var binding: RunBinding { self.journal.binding }
+    private var state: RecordedState { self.journal.state }
 
     package var run: RunID { self.binding.run }
 
-    package init(binding: RunBinding, events: [RunEvent]) {
-        self.binding = binding
-        self.machine = RunMachine(binding: binding)
-        let mismatch = VoteMismatch.first(in: events, of: binding)
-        for (index, event) in events.enumerated() {
-            if let mismatch, mismatch.record == index + 1 {
-                self.problem = "record \(mismatch.record): \(mismatch.message)"
-                return
-            }
-            do {
-                self.chapters.append(Chapter(event: event, effects: try self.machine.handle(event)))
-                for case .note(.entered(let key, _, let label)) in self.chapters[index].effects {
-                    self.labels[key] = label
-                }
-            } catch {
-                self.problem = "record \(index + 1): \(error.message)"
-                return
+    package init(_ journal: RunJournal) {
+        self.journal = journal
+        for entry in journal.entries {
+            for case .note(.entered(let key, _, let label)) in entry.effects {
+                self.labels[key] = label
             }
         }
     }
@@ -71,7 +54,7 @@ package struct RunReport {
     }
 
     package func text(requestedAt: Instant, planDigest: String, trigger: String? = nil, _ style: Manner) -> String {
-        let start = self.chapters.first?.event.moment
+        let start = self.journal.entries.first?.event.moment
         var lines = [
             "run          \(self.run)",
             "runbook      \(self.binding.plan.runbook): \(self.binding.plan.title)",
@@ -94,13 +77,14 @@ package struct RunReport {
         if !settings.isEmpty {
             lines.append("settings     \(settings.joined(separator: ", "))")
         }
-        let resumeHint = style.isDriven ? "" : "; interrupted, continue it with 'selfheal resume \(self.run)'"
+        let verb = self.state.gap == nil ? "continue" : "end"
+        let resumeHint = style.isDriven ? "" : "; interrupted, \(verb) it with 'selfheal resume \(self.run)'"
         let left = LeftInDoubt(
             run: self.run,
             runbook: self.binding.plan.runbook,
-            doubts: self.machine.leftInDoubt
+            doubts: self.state.outcome == nil ? [] : self.state.position.doubts
         )
-        lines.append("outcome      \(self.machine.outcome?.rawValue ?? "unfinished: \(self.status)\(resumeHint)")")
+        lines.append("outcome      \(self.state.outcome?.rawValue ?? "unfinished: \(self.status)\(resumeHint)")")
         if !left.doubts.isEmpty {
             lines.append("in doubt     \(left.text)")
         }
@@ -117,41 +101,39 @@ package struct RunReport {
     package func timeline(width: Int) -> [Timeline.Line] {
         var timeline = Timeline(of: self.run, width: width)
         timeline.shownOutput = .all
-        var lines: [Timeline.Line] = []
-        for chapter in self.chapters {
-            lines += timeline.lines(for: chapter.event)
-            for effect in chapter.effects {
-                lines += timeline.lines(for: effect, at: chapter.event.moment)
-            }
-        }
-        return lines
+        return self.journal.entries.flatMap { timeline.lines(for: $0) }
     }
 
     /// Describes what an unfinished run is waiting for.
     private var status: String {
-        if let doubt = self.machine.doubts.first {
+        guard self.state.gap == nil else {
+            return "this version cannot continue it"
+        }
+        if let doubt = self.state.position.doubts.first {
             return "in doubt at \(self.name(of: doubt.step)); resolve it with 'selfheal settle'"
         }
-        if let gate = self.machine.openGates.first {
-            return "waiting for \(gate.gate.kind.noun) at \(self.name(of: gate.gate.step))"
+        if let gate = self.state.openGates.first {
+            return "waiting for \(gate.kind.noun) at \(self.name(of: gate.step))"
         }
-        if self.machine.runningSteps.isEmpty, case let nodes = self.machine.awaitedNodes, !nodes.isEmpty {
+        if self.state.runningSteps.isEmpty, case let nodes = self.state.position.awaitedNodes, !nodes.isEmpty {
             return "waiting for \(nodes.abbreviatedList) to be back"
         }
-        return "at \(self.machine.runningSteps.last.map(self.name) ?? "the start")"
+        return "at \(self.state.runningSteps.last.map(self.name) ?? "the start")"
     }
 
     /// The journal's records, each with the lines for its effects.
     package var records: JSON {
         var timeline = Timeline(of: self.run)
-        let records = self.chapters.map { chapter -> JSON in
-            let record = chapter.event.record
+        let records = self.journal.entries.map { entry -> JSON in
+            let record = entry.event.record
             let body = (try? JSON(parsing: record.body, limits: .ofStoredData)) ?? .null
-            let notes = chapter.effects.flatMap { timeline.lines(for: $0, at: record.at) }.map { JSON.string($0.text) }
-            return .object([
-                JSONMember("kind", .string(record.kind)), JSONMember("at", .int(record.at.milliseconds)),
-                JSONMember("body", body), JSONMember("then", .array(notes)),
-            ])
+            let notes = entry.effects.flatMap { timeline.lines(for: $0, at: record.at) }.map { JSON.string($0.text) }
+            return .object(
+                [
+                    JSONMember("kind", .string(record.kind)), JSONMember("at", .int(record.at.milliseconds)),
+                    JSONMember("body", body), JSONMember("then", .array(notes)),
+                ] + (entry.gap.map { [JSONMember("gap", .string($0))] } ?? [])
+            )
         }
         return .array(records)
     }

@@ -29,22 +29,22 @@ package struct StepOutput {
         self.story = story
         var (actions, positions) = ([EffectID: Action](), [EffectID: Int]())
         var (checks, checkPositions) = (ShellChecks(), [ShellChecks.Reading.Subject: Int]())
-        for chapter in story.chapters {
-            if case .began(let effect, _) = chapter.event, let action = actions[effect] {
+        for entry in story.journal.entries {
+            if case .began(let effect, _) = entry.event, let action = actions[effect] {
                 let place =
                     (action.target?.text ?? "this machine") + (action.attempt > 1 ? ", attempt \(action.attempt)" : "")
                 positions[effect] = self.commands.count
                 self.commands.append(Command(step: action.step, place: place, writesFile: action.setting.file != nil))
-            } else if case .ended(let effect, let report, _) = chapter.event,
+            } else if case .ended(let effect, let report, _) = entry.event,
                 let action = actions.removeValue(forKey: effect),
                 let index = positions.removeValue(forKey: effect)
             {
                 (self.commands[index].result, self.commands[index].report) = (action.text(of: report), report)
             }
-            for case .act(let action) in chapter.effects {
+            for case .act(let action) in entry.effects {
                 actions[action.effect] = action
             }
-            for reading in checks.readings(in: chapter.event, causing: chapter.effects) {
+            for reading in checks.readings(in: entry.event, causing: entry.effects) {
                 let place = "\(reading.subject.target?.text ?? "this machine"), last check"
                 let check = Command(
                     step: reading.subject.step,

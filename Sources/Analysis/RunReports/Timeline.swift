@@ -93,6 +93,41 @@ package struct Timeline: Sendable {
     /// The reports of the probe that ended the step, if any.
     private var seen: [ProbeReport] = []
 
+    /// Whether the decisions of the run are unknown from an earlier entry on.
+    private var hasGap = false
+
+    package mutating func lines(for entry: JournalEntry) -> [Line] {
+        let at = entry.event.moment
+        var lines = self.lines(for: entry.event)
+        if let gap = entry.gap {
+            self.hasGap = true
+            let text = "the rest is shown from the run's records, because its steps and reasons cannot be reconstructed"
+            lines += [Line(at: at, weight: .alarm, text: text), Line(at: at, weight: .detail, text: gap)]
+        }
+        if self.hasGap {
+            lines = self.recordLines(for: entry.event) + lines
+        }
+        return lines + entry.effects.flatMap { self.lines(for: $0, at: at) }
+    }
+
+    /// Shows the parts of a record that the decisions of its run would otherwise show.
+    private func recordLines(for event: RunEvent) -> [Line] {
+        let at = event.moment
+        switch event {
+        case .began(let effect, _):
+            guard let step = self.acts[effect]?.step else { return [] }
+            return [Line(at: at, weight: .main, text: "\(TimelineMark.started) \(step)")]
+        case .observed(_, let reports, _), .probed(_, let reports, _):
+            return ProbeFindings(reports).lines.map { Line(at: at, weight: .detail, text: "probed \($0)") }
+        case .voted(let step, let vote, _):
+            let comment = vote.comment.isEmpty ? "" : " (\(vote.comment))"
+            let text = "vote of \(vote.person) at \(step): \(vote.decision.rawValue)\(vote.inputsText)\(comment)"
+            return [Line(at: at, weight: .main, text: text)]
+        case .pauseRequested(let pause, _): return [Line(at: at, weight: .alarm, text: "pause: \(pause.text)")]
+        default: return []
+        }
+    }
+
     package mutating func lines(for event: RunEvent) -> [Line] {
         let at = event.moment
         self.seen = if case .probed(_, let reports, _) = event { reports } else { [] }
@@ -143,7 +178,7 @@ package struct Timeline: Sendable {
             let why = because.isEmpty ? "" : ": \(because)"
             return [Line(at: at, weight: .alarm, text: "cancelled with an undo by \(person)\(why)")]
         case .continued(let continuation, _): return [Line(at: at, weight: .main, text: continuation.text)]
-        case .observed, .probed, .clockReached, .pauseRequested: return []
+        case .observed, .probed, .clockReached, .pauseRequested, .abandoned: return []
         }
     }
 

@@ -7,8 +7,8 @@ package import RunVocabulary
 
 /// An effect that the driver executes for a run.
 ///
-/// Effects are derived from events and are never journaled. After a crash, replay and a `resumed` event restore the
-/// pending ones.
+/// Effects are stored with the event that caused them; see ``JournalEntry``. After a crash, a replay and a `resumed`
+/// event restore the pending ones.
 package enum RunEffect: Hashable, Sendable {
     /// Probe these nodes with their monitors, and reply with `observed`.
     case observe(RequestID, nodes: [NodeName])

@@ -41,6 +41,7 @@ extension RunEvent {
         case undoRequested = "run.undo_requested"
         case pauseRequested = "run.pause_requested"
         case continued = "run.continued"
+        case abandoned = "run.abandoned"
     }
 
     // MARK: Writing
@@ -59,6 +60,9 @@ extension RunEvent {
         case .refused(let reason, _):
             writer.field("reason", reason)
             return .refused
+        case .abandoned(let reason, _):
+            writer.field("reason", reason)
+            return .abandoned
         case .resumed: return .resumed
         case .clockReached: return .clockReached
         case .observed(let request, let reports, _):
@@ -186,6 +190,7 @@ extension RunEvent {
         switch kind {
         case .started: self = .started(at: at)
         case .refused: self = .refused(reason: try reader.text("reason"), at: at)
+        case .abandoned: self = .abandoned(reason: try reader.text("reason"), at: at)
         case .resumed: self = .resumed(at: at)
         case .clockReached: self = .clockReached(at: at)
         case .observed: self = .observed(try reader.request(), reports: try reader.reports(), at: at)

@@ -39,6 +39,8 @@ package enum RunEvent: Hashable, Sendable {
     ///
     /// The `answers` are those to the probes of its ``GateDryRun`` in their order, or `nil` if they were not kept.
     case forecasted(StepKey, text: String, answers: [[ProbeReport]]?, at: Instant)
+    /// An engine has ended the run, because today's rules cannot continue it; see ``Abandonment``.
+    case abandoned(reason: String, at: Instant)
 
     package var moment: Instant {
         switch self {
@@ -46,7 +48,8 @@ package enum RunEvent: Hashable, Sendable {
             .began(_, let at),
             .ended(_, _, let at), .voted(_, _, let at), .notified(_, _, let at), .clockReached(let at),
             .cancelRequested(_, _, let at), .settled(_, _, let at), .forecasted(_, _, _, let at),
-            .triggerCleared(_, let at), .undoRequested(_, _, let at), .pauseRequested(_, let at), .continued(_, let at):
+            .triggerCleared(_, let at), .undoRequested(_, _, let at), .pauseRequested(_, let at), .continued(_, let at),
+            .abandoned(_, let at):
             at
         }
     }
@@ -57,7 +60,7 @@ package enum RunEvent: Hashable, Sendable {
         case .began(let effect, _), .ended(let effect, _, _): effect
         case .started, .refused, .resumed, .observed, .probed, .voted, .notified, .clockReached, .cancelRequested,
             .settled,
-            .undoRequested, .pauseRequested, .continued, .triggerCleared, .forecasted:
+            .undoRequested, .pauseRequested, .continued, .triggerCleared, .forecasted, .abandoned:
             nil
         }
     }

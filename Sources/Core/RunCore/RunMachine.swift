@@ -43,10 +43,19 @@ package struct RunMachine: Hashable, Sendable {
         self.context.logsChanges = binding.plan.undoesAnywhere
     }
 
-    /// Creates a machine that records its work, so that a retry can be derived from its replay.
-    init(recording binding: RunBinding) {
-        self.init(binding: binding)
+    /// Creates the machine of a live run, which records the work that a retry continues.
+    package init(recording binding: RunBinding, digest: String? = nil) {
+        self.init(binding: binding, digest: digest)
         self.context.work = CopyOnWriteBox(WorkLog(of: binding, isRecording: true))
+    }
+
+    /// Creates the machine of a run that has ended, which only takes the settlements of its doubts.
+    init(of binding: RunBinding, endedAs outcome: RunOutcome, _ reason: String, leaving doubts: [Doubt]) {
+        self.init(binding: binding, hasObligations: false)
+        (self.stage, self.context.reason) = (.over(outcome), reason)
+        for doubt in doubts {
+            self.context.leave(doubt.step, on: doubt.target, inDoubt: doubt.reason)
+        }
     }
 
     /// Creates the machine of a dry run, which is driven with ``handleDryRun(_:)``.
@@ -126,6 +135,8 @@ package struct RunMachine: Hashable, Sendable {
             self.settleAfterEnd(key, settlement)
         case (.over, _):
             self.context.note(.ignored(.alreadyEnded))
+        case (.running, .abandoned):
+            throw ReplayError("the run was abandoned")
         case (.running, .started), (.running, .refused):
             throw ReplayError("the run was started twice")
         case (.running, .cancelRequested(let person, let because, _)):
@@ -301,7 +312,6 @@ package struct RunMachine: Hashable, Sendable {
             self.context.note(.ignored(.settlement(key, reason: "that step has no command in doubt")))
             return
         }
-        self.context.work?.value.settle(key, settlement)
         for doubt in left {
             self.context.leave(key, on: doubt.target, inDoubt: nil)
         }
@@ -370,6 +380,15 @@ extension RunMachine {
         case refuse(because: String)
     }
 
+    /// Whether ``undoResponse`` is a rollback, provided that the runbook has an `undo`.
+    var mayRollBack: Bool {
+        guard case .running(let runbook) = self.stage else {
+            return false
+        }
+        return !runbook.isFinalizing && !runbook.isCancelled && !self.context.isRollingBack
+            && (runbook.isInMain || runbook.isUndoing)
+    }
+
     package var undoResponse: UndoResponse {
         guard case .running(let runbook) = self.stage else {
             return self.outcome.map { .refuse(because: "it has ended as \($0.rawValue)") }
@@ -382,7 +401,7 @@ extension RunMachine {
             let rollback = self.context.isRollingBack ? "with" : "without"
             return .refuse(because: "it is already ending, after a cancel \(rollback) an undo")
         }
-        guard runbook.isInMain || runbook.isUndoing else {
+        guard self.mayRollBack else {
             return .pause(because: "it has already failed, and a cancel would interrupt its 'on_failure'")
         }
         let plan = self.context.plan

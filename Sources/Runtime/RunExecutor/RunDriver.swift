@@ -62,7 +62,7 @@ package struct RunDriver: Sendable {
     /// The maximum number of queued events, far above what operators and probes produce.
     private static let inboxLimit = 10_000
 
-    private let dependencies: Dependencies
+    let dependencies: Dependencies
     private let binding: RunBinding
     private let batchWindow: Milliseconds
     package let handle: Handle
@@ -111,21 +111,21 @@ package struct RunDriver: Sendable {
     ///
     /// - Parameters:
     ///   - history: The durable events from before a restart.
+    ///   - bindingDigest: The digest of the binding as it was stored, if it was read from the store.
     ///   - refusal: The reason to refuse a run that has not started.
     ///   - prelude: The events that such a run has missed, which are journaled together with its start.
     /// - Returns: The run's outcome.
     /// - Throws: A journal error or ``ReplayError``. The run then stops where it is and reports that.
     package func run(
         history: [RunEvent] = [],
+        bindingDigest: String? = nil,
         refusal: String? = nil,
         prelude: [RunEvent] = []
     ) async throws -> RunOutcome {
-        var position = Position(machine: RunMachine(binding: self.binding))
+        var position = Position(machine: RunMachine(recording: self.binding, digest: bindingDigest))
         var ended: RunMachine?
         defer { self.handle.inbox.close(showing: ended) }
-        if let mismatch = VoteMismatch.first(in: history, of: self.binding) {
-            throw ReplayError("record \(mismatch.record) of run \(self.binding.run): \(mismatch.message)")
-        }
+
         for event in history {
             do {
                 _ = try position.machine.handle(event)
@@ -170,7 +170,7 @@ package struct RunDriver: Sendable {
         /// The number of the record that comes next.
         var next: Int64 = 1
         /// The events that the machine has handled but that are not yet journaled.
-        var held: [Step] = []
+        var held: [JournalEntry] = []
         /// The time by which they must be journaled.
         private(set) var flushAt = Instant(milliseconds: 0)
         /// The running commands whose result can be recovered from their hosts' receipts.
@@ -197,7 +197,7 @@ package struct RunDriver: Sendable {
         /// Records the steps, and returns whether their flush may wait.
         ///
         /// It may if they have no effects, can be recovered after a crash, and another flush will follow.
-        mutating func mayWait(with steps: [Step], atMost window: Milliseconds, at now: Instant) -> Bool {
+        mutating func mayWait(with steps: [JournalEntry], atMost window: Milliseconds, at now: Instant) -> Bool {
             if self.held.isEmpty {
                 self.flushAt = now + window
             }
@@ -209,7 +209,7 @@ package struct RunDriver: Sendable {
                 && now < self.flushAt
         }
 
-        private mutating func isHarmless(_ step: Step) -> Bool {
+        private mutating func isHarmless(_ step: JournalEntry) -> Bool {
             var isHarmless = false
             if case .ended(let effect, let report, _) = step.event, self.recoverable.remove(effect) != nil,
                 case .exited = report.ending
@@ -229,11 +229,6 @@ package struct RunDriver: Sendable {
             }
             return isHarmless
         }
-    }
-
-    private struct Step {
-        var event: RunEvent
-        var effects: [RunEffect]
     }
 
     /// The maximum number of events that wait for a shared flush.
@@ -257,14 +252,14 @@ package struct RunDriver: Sendable {
         _ position: inout Position,
         _ work: inout ThrowingDiscardingTaskGroup<any Error>
     ) async throws {
-        var steps: [Step] = []
+        var steps: [JournalEntry] = []
         for input in batch {
             var pending = [input.event]
             while !pending.isEmpty {
                 let event = pending.removeFirst()
-                let effects = try position.machine.handle(event)
-                steps.append(Step(event: event, effects: effects))
-                for case .act(let act) in effects {
+                let entry = try position.machine.entry(for: event)
+                steps.append(entry)
+                for act in entry.actions {
                     pending.append(.began(act.effect, at: event.moment))
                 }
             }
@@ -287,7 +282,7 @@ package struct RunDriver: Sendable {
     }
 
     /// Gives each approval request its forecast, and adds the events that journal them in the same flush.
-    private func addForecasts(to steps: inout [Step], _ machine: inout RunMachine) async throws {
+    private func addForecasts(to steps: inout [JournalEntry], _ machine: inout RunMachine) async throws {
         guard let time = self.dependencies.forecastTime else {
             return
         }
@@ -308,7 +303,7 @@ package struct RunDriver: Sendable {
                     answers: answers,
                     at: steps[steps.count - 1].event.moment
                 )
-                steps.append(Step(event: event, effects: try machine.handle(event)))
+                steps.append(try machine.entry(for: event))
             }
         }
     }
@@ -322,32 +317,32 @@ package struct RunDriver: Sendable {
         guard let last = position.held.last else {
             return
         }
-        let steps = position.held
+        var steps = position.held
         position.held = []
+        steps[steps.count - 1].position = position.machine.position
         let change = position.change(at: last.event.moment)
-        try await self.dependencies.log.append(
-            steps.map(\.event),
-            causing: steps.map(\.effects),
-            to: self.binding.run,
-            from: position.next,
-            update: change
-        )
+        try await self.dependencies.log.append(steps, to: self.binding.run, from: position.next, update: change)
         position.next += Int64(steps.count)
         try await self.dependencies.onFlush?(position.machine)
         for step in steps {
             if case .ended(let effect, _, _) = step.event {
                 self.dependencies.recentOutput.remove(effect)
             }
-            self.dependencies.observer.happened(step.event, in: self.binding.run)
-            for effect in step.effects {
-                self.dependencies.observer.decided(effect, at: step.event.moment, in: self.binding.run)
-            }
+            self.announce(step)
         }
         for answer in answers {
             answer()
         }
         for effect in steps.flatMap(\.effects) {
             self.start(effect, &work)
+        }
+    }
+
+    /// Passes a durable entry to the observer.
+    func announce(_ entry: JournalEntry) {
+        self.dependencies.observer.happened(entry.event, in: self.binding.run)
+        for effect in entry.effects {
+            self.dependencies.observer.decided(effect, at: entry.event.moment, in: self.binding.run)
         }
     }
 

@@ -10,28 +10,8 @@ package import RunVocabulary
 /// `append` returns once the events would survive a power loss, and only then are they handled. After a failure the
 /// batch's state is unknown and every further call fails, because a journal that may have lost data must not continue.
 package protocol RunLog: Sendable {
-    /// Persists the events, together with the run's new status if it has changed.
-    func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws
-    /// Persists the events like the other `append`; `effects` has the effects of each event, for a log that audits them.
-    func append(
-        _ events: [RunEvent],
-        causing effects: [[RunEffect]],
-        to run: RunID,
-        from sequence: Int64,
-        update: RunStatus?
-    ) async throws
-}
-
-extension RunLog {
-    package func append(
-        _ events: [RunEvent],
-        causing effects: [[RunEffect]],
-        to run: RunID,
-        from sequence: Int64,
-        update: RunStatus?
-    ) async throws {
-        try await self.append(events, to: run, from: sequence, update: update)
-    }
+    /// Persists the events with their decisions, together with the run's new status if it has changed.
+    func append(_ entries: [JournalEntry], to run: RunID, from sequence: Int64, update: RunStatus?) async throws
 }
 
 /// The status that a run list shows without reading journals.
@@ -77,6 +57,6 @@ package enum RunState: String, Hashable, Sendable, CaseIterable {
     case ended = "ended"
     /// The run has ended, and an operator must resolve one of its actions.
     case endedInDoubt = "ended_in_doubt"
-    /// The run's journal contradicts its plan, so it cannot continue.
+    /// The run's journal is damaged, so it cannot continue.
     case stopped = "stopped"
 }

@@ -26,19 +26,11 @@ package final class RunTrace: Sendable {
     /// Rebuilds the open spans from the journal, and exports the finished ones again.
     ///
     /// The previous engine may have died before it sent them. A span that is sent twice is identical both times.
-    package func replay(_ history: [RunEvent]) {
-        guard self.isSampled, !history.isEmpty else {
-            return
-        }
-        var machine = RunMachine(binding: self.binding)
-        for event in history {
-            // The driver reports a journal that cannot be replayed.
-            guard let effects = try? machine.handle(event) else {
-                return
-            }
-            self.add(event)
-            for effect in effects {
-                self.add(effect, at: event.moment)
+    package func restore(from entries: [JournalEntry]) {
+        for entry in entries where self.isSampled {
+            self.add(entry.event)
+            for effect in entry.effects {
+                self.add(effect, at: entry.event.moment)
             }
         }
     }

@@ -8,7 +8,7 @@ import RunVocabulary
 
 /// Derives the spans of one run from its events and their effects.
 ///
-/// It reads no clock, so replaying a journal gives the same spans as the live run.
+/// It reads no clock, so a stored journal gives the same spans as the live run.
 struct SpanBuilder: Sendable {
     private typealias Attribute = Span.Attribute
 
@@ -64,7 +64,7 @@ struct SpanBuilder: Sendable {
         switch event {
         case .started, .refused: self.startRun(at: at)
         case .resumed: self.root?.add(event: "resumed", at: at)
-        case .forecasted: break
+        case .forecasted, .abandoned: break
         case .triggerCleared: self.root?.add(event: "trigger_resolved", at: at)
         case .pauseRequested: self.root?.add(event: "pause_requested", at: at)
         case .continued: self.root?.add(event: "continued", at: at)

@@ -66,8 +66,7 @@ extension Engine {
             }
         for index in runs.indices where runs[index].isWaiting {
             // An unreadable run is reported when it is driven.
-            let machine = try? await StoredRun(id: runs[index].run, store: self.store).machine()
-            runs[index].isAsked = machine?.awaitsStartApproval ?? false
+            runs[index].isAsked = (try? await self.store.journal(of: runs[index].run))?.awaitsStartApproval ?? false
         }
         for index in runs.indices where runs[index].person != nil && runs[index].ended == nil {
             runs[index].isRequest = (try? await self.store.binding(of: runs[index].run))?.isRequest ?? false
@@ -87,8 +86,7 @@ extension Engine {
         guard outcome == .cancelled || outcome == .notNeeded else {
             return false
         }
-        let changes = try? await self.store.binding(of: run).changes(in: self.store.events(of: run))
-        return changes?.isEmpty != true
+        return (try? await self.store.journal(of: run))?.changes.isEmpty != true
     }
 
     /// Returns the doubts that an active run needs an operator to resolve.

@@ -70,6 +70,8 @@ package final class Engine: Sendable {
     let limitEnds = Mutex<[RunID: Instant]>([:])
     /// The resolved triggers of the runs that wait for a lock, and so have no journal yet.
     let earlyResolutions = Mutex<[RunID: String]>([:])
+    /// The task that converts the older runs.
+    let conversion = Mutex<Task<Void?, Never>?>(nil)
     let encodingCache = EncodingCache()
     private let state = Mutex(State())
     /// The daemon holds the engine, so ``close()`` releases it.
@@ -179,6 +181,7 @@ package final class Engine: Sendable {
     ///
     /// Another engine can resume the unfinished runs.
     package func close() async {
+        await self.endConversion()
         self.attachedDaemon.withLock { $0 = nil }
         self.holds.observe(nil)
         await self.silences.stop()
@@ -352,6 +355,9 @@ package final class Engine: Sendable {
         _ waitsForLock: @Sendable (Bool) -> Void
     ) async throws -> RunOutcome {
         let (binding, isFresh) = try await self.binding(of: run)
+        if !isFresh {
+            try await self.store.convert(run, audit: self.auditTrail.keys)
+        }
         // Read the secrets before taking the locks, so that a run without them blocks no other.
         let secrets = try await RunSecrets.read(for: binding, configured: self.configuration.secrets)
         // A run that has started already holds its locks. A new run accepts no operator input while it waits for them.
@@ -394,13 +400,14 @@ package final class Engine: Sendable {
         let clusters = RunClusters(of: binding)
         let probes = self.probeRunner(for: binding)
         let yielding = YieldingLocks(of: binding, manager: self.locks, observer: observer as? any YieldObserver)
-        let incident = RunIncident(binding, remarks: isFresh ? RunRemarks() : await self.remarks(of: run))
+        let earlier = isFresh ? nil : try await self.store.journal(of: run)
+        let incident = RunIncident(binding, remarks: earlier.map(RunRemarks.init) ?? RunRemarks())
         let locks: (any LockWaiter)? =
             yielding ?? RequestTurn(of: binding, hasActed: incident.remarks.hasEndedChange, engine: self)
         let (pipeline, receipts) = try await self.pipeline(
             for: binding,
             clusters,
-            isFresh: isFresh,
+            after: earlier,
             memory: memory,
             probes: probes,
             locks: locks
@@ -443,19 +450,42 @@ package final class Engine: Sendable {
             driver.handle.close()
         }
         // A run that has not started cannot have any operator events.
-        let history = isFresh ? [] : try await self.store.events(of: run)
-        trace?.replay(history)
-        let needsConfirmation = !isFresh && binding.triggerFacts != nil
+        let journal = isFresh ? nil : try await self.store.journal(of: run)
+        trace?.restore(from: journal?.entries ?? [])
+        let outcome: RunOutcome
+        if let journal, let ending = journal.state.outcome {
+            outcome = ending
+        } else if let journal, let difference = journal.difference {
+            outcome = try await driver.abandon(journal, because: difference)
+        } else {
+            outcome = try await self.run(driver, of: binding, after: journal, refusal: refusal)
+        }
+        try await self.locks.releaseLocks(binding.clusterLocks + binding.turnLocks, of: run)
+        await receipts.sweep(by: StoredSweeps(store: self.store), within: Self.sweepTimeout)
+        return outcome
+    }
+
+    /// Starts a run, or continues it after its `journal`.
+    private func run(
+        _ driver: RunDriver,
+        of binding: RunBinding,
+        after journal: RunJournal?,
+        refusal: String?
+    ) async throws -> RunOutcome {
+        let (run, scope) = (binding.run, RunClusters(of: binding).scope)
+        let needsConfirmation = journal != nil && binding.triggerFacts != nil
         var prelude: [RunEvent] = needsConfirmation ? [.resumed(at: self.clock.now)] : []
         if let what = self.earlyResolutions.withLock({ $0.removeValue(forKey: run) }) {
             prelude.append(.triggerCleared(what: what, at: self.clock.now))
         }
-        let confirmation = needsConfirmation ? Task { await self.confirmTrigger(of: run, in: clusters.scope) } : nil
+        let confirmation = needsConfirmation ? Task { await self.confirmTrigger(of: run, in: scope) } : nil
         defer { confirmation?.cancel() }
-        let outcome = try await driver.run(history: history, refusal: refusal, prelude: prelude)
-        try await self.locks.releaseLocks(binding.clusterLocks + binding.turnLocks, of: run)
-        await receipts.sweep(by: StoredSweeps(store: self.store), within: Self.sweepTimeout)
-        return outcome
+        return try await driver.run(
+            history: journal?.events ?? [],
+            bindingDigest: journal?.bindingDigest(),
+            refusal: refusal,
+            prelude: prelude
+        )
     }
 
     /// The runs that have not ended, oldest first.

@@ -7,6 +7,7 @@ import ProblemTracking
 import RunActions
 import RunCore
 import RunPlan
+import RunTestSupport
 import RunVocabulary
 import WatchSettings
 
@@ -100,13 +101,15 @@ extension History {
             self.note("ada resumes \(run)")
             self.advance(run, .continued(Continuation(.resume, by: "ada"), at: self.now))
         case .retry(let id):
-            guard let run = self.run(id), let plan = try? RetryPlan(after: run.journal, of: run.machine.binding) else {
+            guard let run = self.run(id),
+                let plan = try? RetryPlan(after: .stored(run.journal, of: run.machine.binding))
+            else {
                 self.violation = "\(id) cannot be retried"
                 return
             }
             var binding = self.binding(of: self.site.upgrade, run.machine.binding.parameters, by: "lin")
             binding.retry = plan.work(for: binding)
-            binding.retry?.incident = plan.machine.binding.incidentKey
+            binding.retry?.incident = plan.journal.binding.incidentKey
             binding.retry?.isUnattended = true
             self.request(binding)
         }

@@ -50,11 +50,12 @@ package final class MemoryJournal: RunLog {
     }
 
     package func append(
-        _ events: [RunEvent],
+        _ entries: [JournalEntry],
         to run: RunID,
         from sequence: Int64,
         update: RunStatus?
     ) async throws {
+        let events = entries.map(\.event)
         try self.state.withLock { state in
             guard !state.isBroken else {
                 state.complaints.append("an append after a failed one")

@@ -105,7 +105,7 @@ struct DoctorCommand: AsyncParsableCommand {
             examination.prerequisites += source.problems.map { Finding(source.name, .wrong, $0, remedy: remedy) }
         }
         examination.prerequisites += await ListenerTLS.findings(in: all) + daemon
-        examination.prerequisites += await services
+        examination.prerequisites += await services + UpgradeCheck.findings(in: all, store)
         examination.prerequisites += clusters.compactMap { CanaryCheck.finding(in: $0.inventory) }
         for cluster in clusters {
             examination.prerequisites += await PodCheck.findings(in: cluster.inventory, secrets: cluster.secrets)

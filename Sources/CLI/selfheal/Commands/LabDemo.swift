@@ -204,10 +204,7 @@ struct LabDemo: AsyncParsableCommand {
         healed: Milliseconds
     ) async throws {
         let store = try await JournalReader.open(configuration)
-        let (binding, events) = try await store.reporting { store in
-            (try await store.binding(of: run), try await store.events(of: run))
-        }
-        let story = RunReport(binding: binding, events: events)
+        let story = RunReport(try await store.reporting { try await $0.journal(of: run) })
         Self.title("Summary")
         Terminal.printMessage("Fault:         \(broken.acts.joined(separator: "; "))")
         Terminal.printMessage("Detected:      \(noticed.rounded) after the fault; repaired \(healed.rounded) after it")
@@ -262,6 +259,6 @@ extension RunReport {
     }
 
     private var effects: [RunEffect] {
-        self.chapters.flatMap(\.effects)
+        self.journal.entries.flatMap(\.effects)
     }
 }

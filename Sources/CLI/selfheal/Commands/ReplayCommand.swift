@@ -90,14 +90,11 @@ struct ReplayCommand: AsyncParsableCommand {
     }
 
     private func recording() async throws -> Recording {
-        let store = try await JournalReader.open(
-            try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
-        )
+        let configuration = try self.configuration.standaloneWithStore() ?? self.configuration.loadForStore()
+        let store = try await JournalReader.open(configuration)
         let recording = try await store.reporting { store in
-            let summary = try await store.findRun(self.run)
-            let id = RunID(summary.id)
-            let binding = try await store.binding(of: id)
-            return Recording(binding: binding, events: try await store.events(of: id), outcome: summary.outcome)
+            let run = RunID(try await store.findRun(self.run).id)
+            return Recording(try await store.journal(of: run, audit: configuration.auditKeys))
         }
         guard !recording.events.isEmpty else {
             Terminal.printMessage("run \(recording.binding.run) has not started, so there is nothing to replay")

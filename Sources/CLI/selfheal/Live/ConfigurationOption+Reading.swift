@@ -90,7 +90,7 @@ extension Document {
     /// The longest wait for a daemon's report or diagnosis.
     static let timeLimit = Duration.seconds(300)
 
-    /// Prints the document, and exits with status 3 if it is incomplete or with 1 if it has findings.
+    /// Prints the document, and exits with status 1 if it has findings.
     ///
     /// `writeText` prints a document that is not JSON.
     func print(isJSON: Bool, with writeText: (String) -> Void = Terminal.output) throws {
@@ -100,10 +100,7 @@ extension Document {
         if !self.text.isEmpty {
             isJSON ? Terminal.output(self.text) : writeText(self.text.printableLines)
         }
-        if let problem = self.problem {
-            Terminal.printMessage(problem.printableLines)
-            throw ExitCode.weFailed
-        }
+
         if self.hasFindings {
             throw ExitCode.negativeResult
         }

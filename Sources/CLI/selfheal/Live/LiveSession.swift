@@ -24,6 +24,9 @@ struct LiveSession {
     /// The longest that the end of a run waits for notifications that have no result yet.
     private static let deliveryTimeout = Milliseconds.seconds(10)
 
+    /// The longest that the end of a run waits for the conversion of older runs.
+    private static let conversionTime = Milliseconds.seconds(2)
+
     var engine: Engine {
         self.control.engine
     }
@@ -175,6 +178,7 @@ struct LiveSession {
     /// With `despiteDoubt`, the run starts even if an earlier run left a step in doubt.
     func finish(_ run: RunID, despiteDoubt: Bool = false) async throws {
         await StoreState(configuration: self.engine.configuration).printFreezeNotice()
+        self.engine.startConversion()
         let interrupts = self.listenForInterrupts(run)
         let asking = TerminalApprovals(control: self.control, run: run).start()
         let stepping = TerminalPauses(
@@ -197,6 +201,7 @@ struct LiveSession {
             Terminal.endPrompt()
             let left = try await self.engine.doubts(leftBy: run)
             let queued = await self.engine.finishDeliveries(within: Self.deliveryTimeout)
+            await self.engine.endConversion(within: Self.conversionTime)
             await self.control.close()
             Terminal.output("\(run) \(outcome.rawValue)")
             Terminal.printMessage("for details: selfheal show \(run)")

@@ -129,11 +129,22 @@ extension Destination {
     }
 }
 
+extension Plan {
+    /// Whether these running steps are those of a run that waits for approval to start.
+    fileprivate func awaitsStartApproval(at steps: [StepKey]) -> Bool {
+        self.hasEntryGate && steps.map(\.text) == self[Plan.main].states.prefix(1).map(\.step.text)
+    }
+}
+
 extension RunMachine {
     /// Whether the run still waits for approval to start.
     package var awaitsStartApproval: Bool {
-        let plan = self.binding.plan
-        return self.outcome == nil && plan.hasEntryGate
-            && self.runningSteps.map(\.text) == plan[Plan.main].states.prefix(1).map(\.step.text)
+        self.binding.plan.awaitsStartApproval(at: self.runningSteps)
+    }
+}
+
+extension RunJournal {
+    package var awaitsStartApproval: Bool {
+        self.binding.plan.awaitsStartApproval(at: self.state.runningSteps)
     }
 }

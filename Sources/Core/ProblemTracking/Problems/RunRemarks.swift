@@ -10,7 +10,7 @@ package import RunVocabulary
 package struct RunRemarks: Hashable, Sendable {
     /// Whether the run has sent a command or request that changes something.
     package var hasActed = false
-    /// Whether a rule has refused its start or a command, and it has ended early without sending any change.
+    /// Whether a rule has refused its start or a command, or it was abandoned, and it has ended early without sending any change.
     package var wasBlocked = false
     /// Whether it has ended without a change, because its approval does not cover the nodes that it would now affect.
     package var needsNewApproval = false
@@ -36,6 +36,8 @@ package struct RunRemarks: Hashable, Sendable {
     package var isAdHoc = false
     /// Whether a `notify` step has sent a warning or a critical notice.
     private var hasPaged = false
+    /// Whether an engine has ended it, because today's rules cannot continue it.
+    private var wasAbandoned = false
     /// Whether only the cleanup remains.
     private var isFinishing = false
     /// Whether its `finish` has the outcome `succeeded`.
@@ -96,6 +98,22 @@ package struct RunRemarks: Hashable, Sendable {
         self.request = RequestSummary(of: binding).briefForResult
     }
 
+    /// Gathers the remarks of a stored run.
+    package init(of journal: RunJournal) {
+        self.init(of: journal.binding)
+        var wasRefused = false
+        for entry in journal.entries {
+            switch entry.event {
+            case .refused: wasRefused = journal.binding.refusalToStart == nil
+            case .ended(_, let report, _): wasRefused = wasRefused || report.isRefusedByGuardRail
+            case .abandoned: wasRefused = true
+            default: break
+            }
+            self.add(entry.event, causing: entry.effects)
+        }
+        self.wasBlocked = wasRefused && journal.state.outcome?.isEarly == true && journal.changes.isEmpty
+    }
+
     private var statuses: Set<EndingSummary.Status> { Set(self.summary?.results.map(\.status) ?? []) }
 
     package var hasLeftDrain: Bool { self.summary?.leftovers.drained.isEmpty == false }
@@ -110,6 +128,9 @@ package struct RunRemarks: Hashable, Sendable {
     package mutating func add(_ event: RunEvent, causing effects: [RunEffect] = []) {
         if case .notified(let notice, let deliveries, _) = event, !notice.isApprovalRequest {
             self.hasNotified = deliveries.contains { $0.failure == nil && $0.warning == nil }
+        }
+        if case .abandoned = event {
+            self.wasAbandoned = true
         }
         if case .ended(let effect, let report, _) = event, self.openChanges.remove(effect) != nil {
             self.wereAllUnsent = self.wereAllUnsent != false && report.wasNeverSent
@@ -256,9 +277,9 @@ package struct RunRemarks: Hashable, Sendable {
         self.denial != nil && !self.hasFailed && self.stoppedCleanup == nil
     }
 
-    /// Whether people have ended it early without harm: a denial, an expired request, or a completed rollback on request.
+    /// Whether it has ended early without harm: by a denial, an expiry, a completed rollback on request, or an upgrade.
     package func isDismissed(_ outcome: RunOutcome?) -> Bool {
-        guard !self.isExpired else {
+        guard !self.isExpired, !self.wasAbandoned || self.stoppedCleanup != nil else {
             return outcome?.isEarly == true
         }
         guard self.leftBehind == nil, self.stoppedCleanup == nil, !self.statuses.contains(where: \.isPartial) else {

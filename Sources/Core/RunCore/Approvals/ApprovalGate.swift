@@ -105,7 +105,7 @@ package struct ApprovalGate: Hashable, Sendable {
 }
 
 /// The reason that a vote did not count.
-package enum VoteRefusal: String, Hashable, Sendable {
+package enum VoteRefusal: String, Hashable, Sendable, CaseIterable {
     case otherDigest = "its digest does not match the open approval"
     case notAnApprover = "they are not an eligible approver"
     case notAsked = "the step does not ask them"

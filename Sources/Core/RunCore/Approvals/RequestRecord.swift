@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunActions
-package import RunPlan
+import RunPlan
 import RunVocabulary
 
 /// The times in a run's journal that decide whether an approval still covers a request after another run's changes.
@@ -17,16 +17,21 @@ package struct RequestRecord: Sendable {
     /// The time of its first reading that no `ensure` repeats after a delay.
     private var readAt: Instant?
 
-    package init(of binding: RunBinding, events: [RunEvent]) {
+    package init(of journal: RunJournal) {
+        let binding = journal.binding
         self.locks = Set(binding.locks.map(\.name))
         self.isRestart = binding.restart != nil
-        self.startedAt = events.first?.moment
+        self.startedAt = journal.entries.first?.event.moment
         let used = binding.plan.readsOutsideGuards.steps
-        var machine = RunMachine(binding: binding)
+
+        if journal.state.gap != nil {
+            // The records do not show what its probes were for.
+            self.readAt = self.startedAt
+        }
         var current: PlanState?
-        for event in events {
-            // A journal that contradicts its plan is reported when the run is driven.
-            for effect in (try? machine.handle(event)) ?? [] {
+        for entry in journal.entries {
+            let event = entry.event
+            for effect in entry.effects {
                 var isReading = false
                 switch effect {
                 case .note(.entered(_, _, let label)): current = label?.state

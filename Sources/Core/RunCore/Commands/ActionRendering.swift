@@ -293,6 +293,11 @@ extension EffectID {
         self.init(String(decoding: readable, as: UTF8.self))
     }
 
+    /// Returns a part of an id as the id has it.
+    static func readable(_ text: some StringProtocol) -> String {
+        String(String.UnicodeScalarView(text.unicodeScalars.map { self.isReadable($0) ? $0 : "_" }))
+    }
+
     private static func isReadable(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar {
         case "a"..."z", "A"..."Z", "0"..."9", ".", "_", "-": true

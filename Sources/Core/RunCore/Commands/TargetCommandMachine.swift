@@ -266,7 +266,7 @@ struct TargetCommandMachine: Hashable, Sendable {
             }
         case .continued: self.continueAfterPause(step, &context)
         case .started, .refused, .resumed, .voted, .notified, .cancelRequested, .undoRequested, .pauseRequested,
-            .triggerCleared, .forecasted:
+            .triggerCleared, .abandoned, .forecasted:
             break
         }
     }

@@ -74,7 +74,7 @@ struct RunContext: Hashable, Sendable {
     /// Set only while the steps handle the end of a pause.
     var endedPause: CopyOnWriteBox<PauseMachine.Ending>?
     var grants: [CopyOnWriteBox<Grant>] = []
-    /// `nil` unless the run is a retry, or is replayed to prepare one.
+    /// `nil` unless the run is live or a retry.
     var work: CopyOnWriteBox<WorkLog>?
     /// `nil` unless this is a dry run.
     var dryRun: CopyOnWriteBox<DryRunState>?

@@ -27,10 +27,11 @@ package struct StepLabel: Hashable, Sendable {
     private let pinned: SharedBinding
 
     init(_ planned: PlannedStep, key: StepKey, in context: RunContext) {
-        self.key = key
-        self.iterations = context.iterations(around: key)
-        self.planned = planned
-        self.pinned = context.pinned
+        self.init(planned, key: key, iterations: context.iterations(around: key), in: context.pinned)
+    }
+
+    init(_ planned: PlannedStep, key: StepKey, iterations: [Iteration], in pinned: SharedBinding) {
+        (self.planned, self.key, self.iterations, self.pinned) = (planned, key, iterations, pinned)
     }
 
     /// The step's place in the plan.
@@ -130,6 +131,14 @@ extension StepKey {
     /// Whether this is a visit of the same step as `other`, or a step inside such a visit.
     package func isWithin(anyVisitOf other: StepKey) -> Bool {
         self.isWithin(other.firstVisit)
+    }
+}
+
+extension RunBinding {
+    /// Names steps for people, given their places in a retry.
+    package func names(ofPlaces places: [String]) -> [String] {
+        let context = RunContext(binding: self)
+        return places.map { context.leftoverName(of: StepKey($0)) }
     }
 }
 

@@ -13,7 +13,7 @@ package struct Absence: Hashable, Sendable {
     }
 
     /// A drain is only ever `uncertain` or `certain`.
-    enum State: Hashable, Sendable {
+    enum State: Hashable, Sendable, CaseIterable {
         /// The command is running, or did not succeed.
         case uncertain
         case certain

@@ -18,24 +18,13 @@ package struct OtherRun: Sendable {
     /// The time at which it last sent a change to each node; `nil` stands for local commands and requests.
     fileprivate var changes: [NodeName?: Instant]
 
-    package init(after events: [RunEvent], of binding: RunBinding) throws(ReplayError) {
-        var machine = RunMachine(binding: binding)
-        var sent: [EffectID: (target: NodeName?, moment: Instant?)] = [:]
-        for event in events {
-            switch event {
-            case .began(let effect, let moment): sent[effect]?.moment = moment
-            case .ended(let effect, let report, let moment): sent[effect]?.moment = report.wasNeverSent ? nil : moment
-            default: break
-            }
-            for case .act(let act) in try machine.handle(event) where act.effectClass.isMutating {
-                sent[act.effect] = (act.target, nil)
-            }
-        }
+    package init(_ journal: RunJournal) {
+        let binding = journal.binding
         (self.run, self.runbook, self.home) = (binding.run, binding.plan.runbook, binding.inventory.home)
-        (self.request, self.hasSucceeded) = (RequestSummary(of: binding), machine.outcome == .succeeded)
+        (self.request, self.hasSucceeded) = (RequestSummary(of: binding), journal.state.outcome == .succeeded)
         self.locks = Set(binding.plan.locks.map(\.name))
         self.isUpkeep = binding.plan.runbook == Plan.adHocRunbook || binding.requestedBy == RunBinding.daemonName
-        self.changes = Dictionary(sent.values.compactMap { change in change.moment.map { (change.target, $0) } }) {
+        self.changes = Dictionary(journal.changes.map { ($0.action.target, $0.ending?.at ?? $0.action.requestedAt) }) {
             max($0, $1)
         }
     }
@@ -124,11 +113,7 @@ package struct LaterRuns: Sendable {
 extension RetryPlan {
     /// The later runs that this run, itself a retry, has not been allowed to overwrite; its own retry asks again.
     package var unacceptedRuns: [RunID] {
-        guard let progress = self.log.progress else {
-            return self.log.earlier?.trace?.laterRuns?.runs ?? []
-        }
-        let later = progress.trace.laterRuns
-        return later?.targets.contains(where: progress.mustAsk(beforeChanging:)) == true ? later?.runs ?? [] : []
+        self.log.unacceptedRuns
     }
 
     fileprivate var nodesWithFinishedWork: Set<NodeName?> {
@@ -142,6 +127,12 @@ extension RetryPlan {
 }
 
 extension RetryProgress {
+    /// The later runs that no answer has allowed the retry to overwrite.
+    var unacceptedRuns: [RunID] {
+        let later = self.trace.laterRuns
+        return later?.targets.contains(where: self.mustAsk(beforeChanging:)) == true ? later?.runs ?? [] : []
+    }
+
     /// Whether a later run has changed a target, and no answer has allowed the retry to change it too.
     fileprivate func mustAsk(beforeChanging target: String) -> Bool {
         guard let later = self.trace.laterRuns, later.targets.contains(target) else {

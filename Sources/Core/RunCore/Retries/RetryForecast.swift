@@ -90,7 +90,7 @@ package struct RetryForecast: Sendable {
 
     package init(of retry: RunBinding, after plan: RetryPlan) throws(ReplayError) {
         self.machine = RunMachine(dryRunOf: retry)
-        self.now = plan.machine.knowledge.now
+        self.now = plan.endedAt
         let trace = retry.retry?.trace
         let facts = plan.log.facts.filter {
             trace?.guards[$0.key] != nil || trace?.choices[$0.key] != nil || trace?.readings[$0.key] != nil

@@ -9,7 +9,7 @@ import RunVocabulary
 /// Those that no change followed are left out: the retry simply makes them again.
 extension RetryPlan {
     func trace(before commands: [EarlierWork.Command], adding addedSteps: [String]) -> EarlierWork.Trace {
-        let inherited = self.log.earlier?.trace ?? EarlierWork.Trace()
+        let inherited = self.journal.binding.retry?.trace ?? EarlierWork.Trace()
         let changes = commands.filter { $0.state != .repeated }
         func kept(_ own: [String: [String]], _ older: [String: [String]]) -> [String: [String]] {
             older.merging(own) { first, _ in first }.filter { !self.changes(changes, after: $0.key).isEmpty }
@@ -24,9 +24,9 @@ extension RetryPlan {
         trace.confirmed = inherited.confirmed.merging(self.log.confirmed) { $1 }
         trace.addedSteps = Set(inherited.addedSteps + addedSteps).sorted()
         let namesRun = commands.contains { $0.hasRunID == true && $0.state.isCompleted }
-        trace.runID = namesRun ? self.machine.knowledge.idInExpressions : nil
+        trace.runID = namesRun ? self.log.runID : nil
 
-        let compared = self.machine.binding.plan.comparedSteps
+        let compared = self.journal.binding.plan.comparedSteps
         for place in Set(inherited.readings.keys).union(self.log.readings.keys) {
             // The oldest reading counts for as long as a change of its run is in effect.
             let readings = [inherited.readings[place], self.log.readings[place]].compactMap { reading in
@@ -41,7 +41,7 @@ extension RetryPlan {
 
     /// The iterations and calls that ran to their end, except those inside one that is skipped whole.
     var ended: [String] {
-        self.finished.union(self.log.earlier?.trace?.ended ?? []).union(self.log.finished.keys)
+        self.finished.union(self.journal.binding.retry?.trace?.ended ?? []).union(self.log.finished.keys)
             .filter { !$0.isInside(anyOf: self.finished) }.sorted()
     }
 

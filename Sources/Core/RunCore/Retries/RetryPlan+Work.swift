@@ -11,8 +11,8 @@ extension RetryPlan {
 
     /// The work of a retry that skips nothing; it still knows which files it has replaced.
     package var workToStartOver: EarlierWork {
-        var work = EarlierWork(run: self.machine.binding.run)
-        (work.cleanups, work.trace) = (self.cleanups, EarlierWork.Trace())
+        var work = EarlierWork(run: self.journal.binding.run)
+        (work.cleanups, work.trace) = (self.log.cleanups, EarlierWork.Trace())
         work.commands = self.commands.filter { $0.file != nil }.map { write in
             var write = write
             (write.state, write.doubt) = (.repeated, nil)
@@ -33,9 +33,7 @@ extension RetryPlan {
 
     /// The nodes that the run left drained and did not bring up; if one serves now, an operator may have returned it too.
     package var drainedWhileDown: [NodeName] {
-        let context = self.machine.knowledge
-        let down = Set(self.machine.leftovers.stopped.map(\.node) + context.nodes(that: .missing))
-        let keptServing = context.nodes(that: .keptServing)
+        let (down, keptServing) = (Set(self.log.stoppedNodes + self.log.missingNodes), self.log.keptServingNodes)
         return Set(self.commands.filter(\.state.isCompleted).flatMap { $0.drained ?? [] }).sorted().filter { node in
             // A node that serves after the run's own start has not been changed by anyone else.
             let last = self.commands.last { $0.target == node }
@@ -46,7 +44,18 @@ extension RetryPlan {
     }
 
     package var startedAt: Instant {
-        self.machine.knowledge.startedAt
+        self.journal.entries.first { if case .started = $0.event { true } else { false } }?.event.moment ?? self.endedAt
+    }
+
+    var endedAt: Instant {
+        self.journal.entries.map(\.event.moment).max() ?? Instant(milliseconds: 0)
+    }
+
+    /// The reason that the run's work cannot be compared, if it is known only in part.
+    package var uncertainty: String? {
+        self.log.isPartial
+            ? "this version knows the work of run \(self.journal.binding.run) only from its records, and cannot compare it"
+            : nil
     }
 
     /// Returns the time of a command's end, or of the run's start for one that a still earlier run sent.
@@ -63,7 +72,7 @@ extension RetryPlan {
         findings: [EarlierWork.Command: String] = [:],
         later: LaterRuns? = nil
     ) -> EarlierWork {
-        let edit = PlanEdit(from: self.machine.binding.plan, to: retry.plan)
+        let edit = PlanEdit(from: self.journal.binding.plan, to: retry.plan)
         var work = self.workToStartOver
         work.finished = self.finished.sorted()
         work.commands = self.commands.map { command in
@@ -84,9 +93,7 @@ extension RetryPlan {
         }
         self.addDoubtsOfOrder(to: &work.commands)
         work.trace = self.trace(before: work.commands, adding: edit.addedSteps)
-        let (missing, postponed) = (
-            self.machine.knowledge.nodes(that: .missing), self.machine.knowledge.nodes(that: .postponed)
-        )
+        let (missing, postponed) = (self.log.missingNodes, self.log.postponedNodes)
         work.trace?.missingNodes = missing.isEmpty ? nil : missing
         work.trace?.postponedNodes = postponed.isEmpty ? nil : postponed
         work.trace?.laterRuns = later?.record.targets.isEmpty == false ? later?.record : nil
@@ -97,7 +104,7 @@ extension RetryPlan {
 
     /// Describes how a name has come to mean another machine.
     private func replacement(of name: NodeName?, in inventory: Inventory) -> String? {
-        guard let name, let old = self.machine.binding.inventory[name], let new = inventory[name] else {
+        guard let name, let old = self.journal.binding.inventory[name], let new = inventory[name] else {
             return nil
         }
         // A pod gets a new address whenever it restarts.
@@ -151,26 +158,16 @@ extension RetryPlan {
 
 extension EarlierWork {
     fileprivate mutating func dropOutputs(beyond limit: Int) {
-        var room = limit
-        func fits(_ output: Output?, _ facts: [String: Fact] = [:]) -> Bool {
-            let texts = [output?.standardOutput, output?.standardError].compactMap { $0 } + facts.map { $0 + $1.text }
-            let size = texts.reduce(0) { $0 + $1.utf8.count }
-            guard size <= room else {
-                return false
-            }
-            room -= size
-            return true
-        }
-        for index in self.commands.indices where !fits(self.commands[index].output) {
+        var budget = OutputBudget(room: limit)
+        for index in self.commands.indices where !budget.admits(self.commands[index].output) {
             self.commands[index].output = nil
         }
-        for place in self.finished where !fits(nil, self.outputs?[place] ?? [:]) {
+        for place in self.finished where !budget.admits(nil, self.outputs?[place] ?? [:]) {
             self.outputs?[place] = nil
         }
-        for (place, reading) in (self.trace?.readings ?? [:]).sorted(by: { $0.key < $1.key }) {
-            for (index, result) in reading.results.enumerated() where !fits(result.output, result.facts) {
-                self.trace?.readings[place]?.results[index] = Reading.Result(target: result.target)
-            }
+        if var readings = self.trace?.readings {
+            budget.trim(&readings)
+            self.trace?.readings = readings
         }
     }
 }

@@ -5,13 +5,13 @@ import CELExpressions
 package import RunPlan
 package import RunVocabulary
 
-/// Derives from the journal of a run which changes it made, and which of them are still in effect.
+/// Derives from the stored work of a run which changes it made, and which of them are still in effect.
 package struct RetryPlan: Sendable {
     /// The commands with which `on_failure`, `finally` or a failure route changed something, so that the operator must
     /// choose where to continue.
     package private(set) var laterChanges: [EarlierWork.Command] = []
-    /// The machine at the end of the journal.
-    package let machine: RunMachine
+    /// The run that is retried.
+    package let journal: RunJournal
     /// The step at which the run ended, or `nil` if it did not start.
     package let lastStep: StepName?
     /// The steps at which a retry can continue, in the order in which they were last entered.
@@ -19,32 +19,33 @@ package struct RetryPlan: Sendable {
     /// The last attempt of each change of this run and of those that it retried, in the order of execution.
     package private(set) var commands: [EarlierWork.Command] = []
 
-    let log: WorkLog
+    let log: RunWork
     let dependence: Dependence
     /// The position of each command in the log.
     private(set) var times: [WorkLog.Lane: Int] = [:]
     /// The iterations and calls that changed something, finished, and were not reversed; none is inside another.
     private(set) var finished: Set<String> = []
-    /// The places of the steps whose cleanup has not succeeded.
-    let cleanups: [String]
 
-    /// Replays a journal; with `first`, the commands of that step and of all later ones are sent again.
-    package init(after events: [RunEvent], of binding: RunBinding, from first: StepName? = nil) throws(ReplayError) {
-        var machine = RunMachine(recording: binding)
-        for event in events {
-            _ = try machine.handle(event)
+    /// With `first`, the commands of that step and of all later ones are sent again.
+    ///
+    /// A run that has not ended early has no work.
+    package init(after journal: RunJournal, from first: StepName? = nil) {
+        let binding = journal.binding
+        let end = journal.entries.firstIndex { $0.work != nil } ?? journal.entries.count
+        var log = journal.entries.dropFirst(end).first?.work ?? RunWork(runID: binding.run)
+        for case .settled(let key, let settlement, _) in journal.entries.dropFirst(end + 1).map(\.event) {
+            log.settle(key, settlement)
         }
-        let log = machine.knowledge.work?.value ?? WorkLog(of: binding)
         let entered = log.entered.filter { !StepKey($0.key).isFailureHandling }
         var times = Dictionary(entered.map { (StepKey($0.key).stepName, $0.value) }) { max($0, $1) }
-        self.machine = machine
+        self.journal = journal
         self.log = log
         self.dependence = Dependence(in: binding)
-        self.cleanups = log.inheritedCleanups + machine.knowledge.undoneCleanup.map(log.place)
-        self.lastStep = log.lastStep(within: machine.knowledge.failedStep) ?? times.max { $0.value < $1.value }?.key
+
+        self.lastStep = log.lastStep ?? times.max { $0.value < $1.value }?.key
 
         self.collectCommands()
-        self.finished = Set(log.finished.keys).union(log.progress?.finished ?? Set(log.earlier?.finished ?? []))
+        self.finished = Set(log.finished.keys).union(log.inheritedBlocks)
         let routed = self.changesOnFailureRoutes()
         for reversal in log.entries where reversal.role == .reversal {
             self.apply(reversal)
@@ -85,16 +86,12 @@ package struct RetryPlan: Sendable {
             commands.append(command)
         }
         // A command of a still earlier run that this one did not reach stays in front of those that followed it.
-        let progress = self.log.progress
         var time: Int?
-        for (index, var command) in (progress?.commands ?? self.log.earlier?.commands ?? []).enumerated().reversed() {
-            time = self.times[command.lane] ?? progress?.passed[index].map { $0 + 1 } ?? time
+        for (index, inherited) in self.log.inherited.enumerated().reversed() {
+            let command = inherited.command
+            time = self.times[command.lane] ?? inherited.passed.map { $0 + 1 } ?? time
             guard command.effect.isMutating, self.times[command.lane] == nil else {
                 continue
-            }
-            if let progress, command.state.isCompleted {
-                let isSettled = progress.passed[index] != nil && !progress.hasSent(command.lane)
-                command.doubts = isSettled ? [] : progress.doubts(about: index, isReached: false).map(\.text)
             }
             self.times[command.lane] = time ?? self.log.time + 2 + index
             commands.append(command)
@@ -107,7 +104,7 @@ package struct RetryPlan: Sendable {
     }
 
     private func changesOnFailureRoutes() -> [EarlierWork.Command] {
-        let binding = self.machine.binding
+        let binding = self.journal.binding
         let plan = binding.plan
         let paths = plan.stepPaths.filter { plan.changesSomething(in: plan[$0.id]) && plan.isOnFailureRoute($0.id) }
         return self.commands.filter { command in
@@ -169,9 +166,7 @@ package struct RetryPlan: Sendable {
     }
 
     private mutating func markLastingDrains() {
-        let drains = Dictionary(grouping: self.machine.drainedNodes) {
-            WorkLog.Lane(place: self.log.place(of: $0.step), target: $0.through)
-        }
+        let drains = Dictionary(grouping: self.log.drains, by: \.lane)
         for (index, command) in self.commands.enumerated() {
             // A command that a retry did not reach keeps the nodes that it had.
             self.commands[index].drained = drains[command.lane]?.map(\.node) ?? command.drained
@@ -192,7 +187,7 @@ package struct RetryPlan: Sendable {
     /// Keeps the outermost blocks in which nothing is left to send or to check.
     private mutating func keepWholeBlocks() {
         let open = self.commands.filter { [.mustHold, .undone, .repeated].contains($0.state) }.map(\.place)
-        self.finished.subtract((open + self.cleanups).flatMap(\.enclosingPlaces))
+        self.finished.subtract((open + self.log.cleanups).flatMap(\.enclosingPlaces))
         // An iteration that tolerated a failure has finished with its node. In a call, the failure ends the prefix.
         let iterations = self.finished.filter { $0.hasSuffix("]") }
         let failed = self.commands.filter {
@@ -215,7 +210,7 @@ package struct RetryPlan: Sendable {
         else {
             return false
         }
-        let (plan, prefix) = (self.machine.binding.plan, call.stepPath + "/")
+        let (plan, prefix) = (self.journal.binding.plan, call.stepPath + "/")
         let states = plan.stepPaths.filter { $0.path.hasPrefix(prefix) }.map { plan[$0.id] }.filter {
             $0.decidesChanges(in: plan)
         }
@@ -228,10 +223,10 @@ package struct RetryPlan: Sendable {
     }
 }
 
-extension WorkLog {
-    /// Returns the step at which a loop, a `parallel` or a call has failed; other iterations may have gone on after it.
-    fileprivate func lastStep(within key: String) -> StepName? {
-        let place = self.place(of: StepKey(key))
+extension RunWork {
+    /// The step at which a loop, a `parallel` or a call has failed; other iterations may have gone on after it.
+    fileprivate var lastStep: StepName? {
+        let place = self.failedPlace
         let inside = self.entered.filter { $0.key.isWithin(place) && !StepKey($0.key).isFailureHandling }
         let failed = self.entries.first { entry in
             entry.role == .step && entry.result != .succeeded && inside[entry.command.place] != nil

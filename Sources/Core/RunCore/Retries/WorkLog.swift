@@ -10,7 +10,7 @@ import RunVocabulary
 ///
 /// A retry starts with the work of the earlier run, so that a retry of a retry skips the commands of both.
 struct WorkLog: Hashable, Sendable {
-    enum Result: Hashable, Sendable {
+    enum Result: Hashable, Sendable, CaseIterable {
         case succeeded
         /// The command completed, but its `verify` did not pass.
         case unverified
@@ -20,7 +20,7 @@ struct WorkLog: Hashable, Sendable {
     }
 
     struct Entry: Hashable, Sendable {
-        enum Role: Hashable, Sendable {
+        enum Role: Hashable, Sendable, CaseIterable {
             case step
             /// The undo or cleanup of the step at the same place.
             case reversal
@@ -54,9 +54,9 @@ struct WorkLog: Hashable, Sendable {
 
     let earlier: EarlierWork?
     private(set) var entries: [Entry] = []
-    /// `nil` unless the run is a retry .
+    /// `nil` unless the run is a retry.
     var progress: RetryProgress?
-    /// Whether a retry is derived from the log; otherwise it keeps no readings, choices and inputs.
+    /// Whether ``RunWork`` is derived from the log; otherwise it keeps no readings, choices and inputs.
     let isRecording: Bool
     /// The readings, guards, choices and manual steps for ``EarlierWork/Trace``.
     fileprivate(set) var readings: [String: EarlierWork.Reading] = [:]
@@ -72,7 +72,7 @@ struct WorkLog: Hashable, Sendable {
     /// The ``BlockInputs`` of the iterations and calls that have completed or were skipped whole, by place.
     var finished: [String: [String: String]] = [:]
     /// The places of the iterations of each loop that was entered, by the loop's key.
-    private(set) var iterations: [String: [String]] = [:]
+    var iterations: [String: [String]] = [:]
     /// The skipped iterations and calls that contain a step with an undo, which this run cannot execute.
     private(set) var skippedUndos: [StepKey] = []
     /// The places of the steps whose cleanup the earlier run left undone, and which this run has not attempted.
@@ -185,12 +185,7 @@ struct WorkLog: Hashable, Sendable {
 
     /// Records an operator's finding about a command that ended in doubt.
     mutating func settle(_ key: StepKey, _ settlement: Settlement) {
-        for index in self.entries.indices
-        where self.entries[index].key == key && self.entries[index].result == .inDoubt
-            && (settlement.target == nil || settlement.target == self.entries[index].command.target)
-        {
-            self.entries[index].result = settlement.happened ? .succeeded : .failed
-        }
+        self.entries.settle(key, settlement)
     }
 
     fileprivate mutating func enter(_ key: StepKey, as role: RegionRole) {
@@ -208,6 +203,17 @@ struct WorkLog: Hashable, Sendable {
         case _ where !self.isRecording: break
         case .when: self.guards[place] = value
         case .verb: self.choices[place] = value
+        }
+    }
+}
+
+extension [WorkLog.Entry] {
+    mutating func settle(_ key: StepKey, _ settlement: Settlement) {
+        for index in self.indices
+        where self[index].key == key && self[index].result == .inDoubt
+            && (settlement.target == nil || settlement.target == self[index].command.target)
+        {
+            self[index].result = settlement.happened ? .succeeded : .failed
         }
     }
 }

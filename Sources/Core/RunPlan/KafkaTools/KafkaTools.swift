@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// The entries of a step's `uses`, with the settings that locate Kafka's tools.
-package struct KafkaTools: Hashable, Sendable {
+package struct KafkaTools: Hashable, Sendable, Codable {
     /// The entry for a script that works on its target's files.
     package static let filesEntry = "files"
     /// The needs of a script that calls no tool.
@@ -37,6 +37,11 @@ package struct KafkaTools: Hashable, Sendable {
 
     private let uses: [String]
     private let values: [PlanSetting]
+
+    private enum CodingKeys: String, CodingKey {
+        case uses = "uses"
+        case values = "values"
+    }
 
     package init(uses: [String], settings: [PlanSetting]) {
         self.uses = uses

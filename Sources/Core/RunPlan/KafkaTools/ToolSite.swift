@@ -2,12 +2,30 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// The place where a step with `uses` finds Kafka's tools and files, for one target.
-package struct ToolSite: Hashable, Sendable {
-    enum Place: Hashable, Sendable {
+package struct ToolSite: Hashable, Sendable, Codable {
+    enum Place: Hashable, Sendable, Codable {
         case host
         /// The script runs on the host, and its tools run in this container.
         case container(engine: ContainerEngine, name: String)
         case local
+
+        private enum CodingKeys: String, CodingKey {
+            case host = "host"
+            case container = "container"
+            case local = "local"
+        }
+
+        private enum ContainerCodingKeys: String, CodingKey {
+            case engine = "engine"
+            case name = "name"
+        }
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case tools = "tools"
+        case place = "place"
+        case bootstrap = "bootstrap"
+        case become = "become"
     }
 
     let tools: KafkaTools

@@ -168,7 +168,7 @@ package struct RunDetail: Hashable, Sendable, Codable {
     package var omittedCommands: Int
     package var timeline: [TimelineLine]
     package var timelineLength: Int
-    /// The point at which the journal contradicts the plan.
+    /// The reason that a part of the run is shown only from its records.
     package var problem: String?
     /// Whether an escalation policy has pages left to send, which an acknowledgement cancels.
     package var isPaging = false

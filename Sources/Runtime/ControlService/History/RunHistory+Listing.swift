@@ -59,10 +59,10 @@ extension RunHistory {
         _ width: Int,
         isJSON: Bool
     ) async throws -> Document {
-        let binding = try await self.store.binding(of: RunID(summary.id))
-        let story = RunReport(binding: binding, events: try await self.store.events(of: binding.run))
+        let story = RunReport(try await self.journal(of: summary))
+        let binding = story.journal.binding
         let trigger = try await self.store.trigger(ofRun: summary.id)
-        let problem = story.problem.map { "the journal does not match the plan: \($0)" }
+
         guard !isJSON else {
             var members = (summary.json.members ?? []) + RunClusters(of: binding).json(in: self.configuration)
             members += trigger.map { [JSONMember("cause", .string($0))] } ?? []
@@ -71,7 +71,7 @@ extension RunHistory {
                 members.append(JSONMember("files_differ", revision.filesDiffer.map { .bool($0) } ?? .null))
             }
             members += [JSONMember("plan_digest", .string(summary.planDigest)), JSONMember("records", story.records)]
-            return Document(JSON.object(members).prettyText, problem: problem)
+            return Document(JSON.object(members).prettyText)
         }
         var style = RunReport.Manner(
             isBrief: isBrief,
@@ -82,13 +82,12 @@ extension RunHistory {
         style.showsExpressions = showsExpressions
         let requestedAt = Instant(milliseconds: summary.createdAt)
         let text = story.text(requestedAt: requestedAt, planDigest: summary.planDigest, trigger: trigger, style)
-        return Document(text.printableLines, problem: problem)
+        return Document(text.printableLines)
     }
 
     func output(of step: String, in summary: RunSummary) async throws -> Document {
         let recent = self.engine?.recentOutput(of: RunID(summary.id)) ?? [:]
-        let binding = try await self.store.binding(of: RunID(summary.id))
-        let story = RunReport(binding: binding, events: try await self.store.events(of: binding.run))
+        let story = RunReport(try await self.journal(of: summary))
         let output = StepOutput(of: step, in: story) { effect in
             recent[effect].map {
                 CommandReport(.stopped, standardOutput: $0.standardOutput, standardError: $0.standardError)
@@ -102,7 +101,7 @@ extension RunHistory {
                     + (known.isEmpty ? "the run has sent none" : "these have: \(known)")
             )
         }
-        return Document(output.text, problem: story.problem.map { "the journal does not match the plan: \($0)" })
+        return Document(output.text)
     }
 
     func counts() async throws -> Document {

@@ -22,32 +22,27 @@ extension RunHistory {
 
     func report(on summary: RunSummary, isJSON: Bool) async throws -> Document {
         let report = IncidentReport(
-            binding: try await self.store.binding(of: RunID(summary.id)),
-            events: try await self.store.events(of: RunID(summary.id)),
+            try await self.journal(of: summary),
             requestedAt: Instant(milliseconds: summary.createdAt),
             trigger: try await self.store.trigger(ofRun: summary.id),
             diagnosis: try await self.store.diagnosis(ofRun: summary.id)
         )
-        return Document(
-            isJSON ? report.json.prettyText : report.markdown,
-            problem: report.problem.map {
-                "the report is incomplete, because the journal does not match the plan: \($0)"
-            }
-        )
+        return Document(isJSON ? report.json.prettyText : report.markdown)
     }
 
     func test(of summary: RunSummary, isJSON: Bool) async throws -> Document {
-        let binding = try await self.store.binding(of: RunID(summary.id))
+        let journal = try await self.journal(of: summary)
+        let binding = journal.binding
         // The test lists the run's inventory.
         let clusters = self.configuration.clusterNames(of: binding)
         try self.reader?.require(.read, on: ControlService.nodesResource, inEach: clusters)
         guard !binding.plan.isAdHoc else {
             throw ControlFailure(.conflict, "run \(binding.run) cannot become a test: an ad-hoc command has no runbook")
         }
-        let events = try await self.store.events(of: binding.run)
+
         let test: RecordedTest
         do {
-            test = try RecordedTest.make(binding: binding, events: events, plan: binding.plan.withoutEntryGate)
+            test = try RecordedTest.make(from: journal, plan: binding.plan.withoutEntryGate)
         } catch {
             throw ControlFailure(
                 .conflict,
@@ -72,10 +67,7 @@ extension RunHistory {
         else {
             return false
         }
-        var (machine, remarks) = (RunMachine(binding: try await self.store.binding(of: RunID(run.id))), RunRemarks())
-        for event in events {
-            remarks.add(event, causing: try machine.handle(event))
-        }
+        let remarks = RunRemarks(of: try await self.store.journal(of: RunID(run.id)))
         return remarks.isDenied && remarks.isDismissed(outcome)
     }
 

@@ -119,14 +119,9 @@ extension RunHistory {
             guard !binding.parameters.values.contains(.string(node.text)) else {
                 return true
             }
-            var machine = RunMachine(binding: binding)
-            for event in try await self.store.events(of: run) {
-                for case .act(let action) in try machine.handle(event)
-                where action.target == node || action.changedTarget(in: binding.inventory) == node {
-                    return true
-                }
+            return try await self.store.journal(of: run).commands.contains {
+                $0.action.target == node || $0.action.changedTarget(in: binding.inventory) == node
             }
-            return false
         } catch  where error.indicatesCorruption {
             return nil
         }

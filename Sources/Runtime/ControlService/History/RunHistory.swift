@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ControlAPI
+import RunCore
 import RunPlan
 package import RunStorage
 import RunVocabulary
@@ -59,6 +60,10 @@ package struct RunHistory: Sendable {
 
     private func isReadable(_ entry: RunbookEntry) -> Bool {
         entry.clusters.contains { self.reader?.may(.read, on: entry.name, in: .cluster($0)) ?? true }
+    }
+
+    func journal(of summary: RunSummary) async throws -> RunJournal {
+        try await self.store.journal(of: RunID(summary.id), audit: self.configuration.auditKeys)
     }
 
     /// Returns the run with this id or prefix, or the newest that the caller may read.

@@ -31,11 +31,11 @@ final class RunSubjects: Sendable {
         guard let binding = try? await store.binding(of: RunID(run.id)) else {
             return nil
         }
-        let events = run.recordCount > Self.recordLimit ? nil : try? await store.events(of: binding.run)
+        let journal = run.recordCount > Self.recordLimit ? nil : try? await store.journal(of: binding.run)
         let subjects = Subjects(
             records: run.recordCount,
             parameters: Dictionary(binding.shownParameters.map { ($0.name, $0.text) }) { $1 },
-            nodes: events.flatMap { try? Self.targets(of: binding, after: $0) }?.inNaturalOrder.map(\.text)
+            nodes: journal.map { Set($0.commands.compactMap(\.action.target)) }?.inNaturalOrder.map(\.text)
         )
         self.known.withLock { known in
             if known.count >= Self.cacheLimit {
@@ -46,13 +46,4 @@ final class RunSubjects: Sendable {
         return subjects
     }
 
-    private static func targets(of binding: RunBinding, after events: [RunEvent]) throws -> Set<NodeName> {
-        var (machine, targets) = (RunMachine(binding: binding), Set<NodeName>())
-        for event in events {
-            for case .act(let action) in try machine.handle(event) {
-                targets.formUnion(action.target.map { [$0] } ?? [])
-            }
-        }
-        return targets
-    }
 }

@@ -85,17 +85,14 @@ extension ControlService {
         runbook: RunbookVersion?,
         as principal: Principal
     ) async throws -> PreparedRetry {
-        let binding = try await self.store.binding(of: run)
+        let journal = try await self.store.journal(of: run, audit: self.configuration.auditKeys)
+        let binding = journal.binding
         let name = binding.plan.runbook
         try principal.require(.read, on: name, inEach: self.configuration.clusterNames(of: binding))
         if binding.plan.isAdHoc {
             try principal.requireExec(inEach: self.configuration.clusterNames(of: binding))
         }
-        let plan = try RetryPlan(
-            after: try await self.store.events(of: run),
-            of: binding,
-            from: options.from.map { StepName($0) }
-        )
+        let plan = RetryPlan(after: journal, from: options.from.map { StepName($0) })
         try await self.requireRetryable(plan, options)
 
         let source = try await self.store.run(run.text).source
@@ -117,7 +114,7 @@ extension ControlService {
         let order = binding.order(running: current, options)
         var retry = try self.previewedBinding(of: order, for: principal)
         var work = isStartingOver ? plan.workToStartOver : try await self.engine.work(of: plan, for: retry)
-        work.incident = plan.machine.binding.incidentKey
+        work.incident = binding.incidentKey
         work.isUnattended = options.unattended ?? false
         let answers = (options.agree ?? []).map { ($0, true) } + (options.skip ?? []).map { ($0, false) }
         work.answers =
@@ -158,10 +155,10 @@ extension ControlService {
     }
 
     private func requireRetryable(_ plan: RetryPlan, _ options: RetryOptions) async throws {
-        let run = plan.machine.binding.run
-        guard let outcome = plan.machine.outcome else {
+        let run = plan.journal.binding.run
+        guard let outcome = plan.journal.state.outcome else {
             let fix =
-                plan.machine.awaitedAnswer.map { ". It \($0.text.printableLines)" }
+                (try? plan.journal.machine())?.awaitedAnswer.map { ". It \($0.text.printableLines)" }
                 ?? "; wait for its end, or cancel it"
             throw ControlFailure(.conflict, "run \(run) has not ended, so it cannot be retried\(fix)")
         }
@@ -171,7 +168,7 @@ extension ControlService {
         if let later = try await self.store.retry(ofRun: run.text) {
             throw ControlFailure(.conflict, "run \(later) has already retried run \(run); see 'selfheal show \(later)'")
         }
-        if let doubt = plan.machine.leftInDoubt.first {
+        if let doubt = plan.journal.state.position.doubts.first {
             throw ControlFailure(
                 .conflict,
                 "run \(run) left '\(doubt.step)' in doubt; check the host, and settle it first: \(doubt.settleCommand(in: run))"

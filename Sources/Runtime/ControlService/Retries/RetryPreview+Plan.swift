@@ -13,13 +13,13 @@ extension RetryPreview {
     fileprivate static let lineLimit = 200
 
     init(of retry: RetryPlan, _ forecast: RetryForecast, isStartingOver: Bool) {
-        let machine = retry.machine
-        let step = retry.lastStep.map { " at \(machine.name(ofPlace: $0.text))" } ?? ""
+        let (binding, state) = (retry.journal.binding, retry.journal.state)
+        let step = binding.names(ofPlaces: retry.lastStep.map { [$0.text] } ?? []).first.map { " at \($0)" } ?? ""
         let ending =
-            "ended as \(machine.outcome?.rawValue ?? "")\(step)\(machine.reason.isEmpty ? "" : ": \(machine.reason)")"
-        self.init(run: machine.binding.run.text, runbook: machine.binding.plan.runbook, ending: ending.printableLines)
+            "ended as \(state.outcome?.rawValue ?? "")\(step)\(state.reason.isEmpty ? "" : ": \(state.reason)")"
+        self.init(run: binding.run.text, runbook: binding.plan.runbook, ending: ending.printableLines)
         self.steps = retry.reachedSteps.map(\.text)
-        let regions = machine.binding.plan.regions.filter { $0.role != .undo && $0.role != .cleanup }
+        let regions = binding.plan.regions.filter { $0.role != .undo && $0.role != .cleanup }
         let titles = Dictionary(regions.flatMap(\.states).map { ($0.step.text, $0.words.printable) }) { first, _ in
             first
         }
@@ -38,7 +38,12 @@ extension RetryPreview {
         self.question = forecast.question.map {
             PreviewQuestion(id: $0.id, text: $0.text.printableLines, offersSkip: $0.offersSkip)
         }
-        self.laterChanges = isStartingOver ? [] : Self.limited(retry.laterChanges.map { $0.text(in: machine) })
+        let later = isStartingOver ? [] : retry.laterChanges
+        self.laterChanges = Self.limited(
+            zip(later, binding.names(ofPlaces: later.map(\.place))).map { command, name in
+                "\(name)\(command.target.map { " on \($0)" } ?? ""): \(command.summary.abridged)"
+            }
+        )
     }
 
     fileprivate static func limited(_ lines: [String]) -> [String] {
@@ -83,12 +88,6 @@ extension RetryForecast.Line {
             text.replacing(": \($0.quotation)", with: ": \($0.action.inPreview.text)", maxReplacements: 1)
         }
         return self.folded(whole ?? text)
-    }
-}
-
-extension EarlierWork.Command {
-    fileprivate func text(in machine: RunMachine) -> String {
-        "\(machine.name(ofPlace: self.place))\(self.target.map { " on \($0)" } ?? ""): \(self.summary.abridged)"
     }
 }
 

@@ -9,7 +9,7 @@ import RunPlan
 import RunReports
 import RunVocabulary
 
-/// Records a run's commands while it is replayed, with less of their output the older they are.
+/// Records a run's commands, with less of their output the older they are.
 struct CommandLog: Sendable {
     private struct Entry: Sendable {
         /// `nil` for the latest reading of a check.

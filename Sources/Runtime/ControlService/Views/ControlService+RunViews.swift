@@ -44,7 +44,7 @@ extension ControlService {
             let summary = try await self.findRun(id, for: principal)
             let entry = try await self.entry(of: summary)
             try principal.require(.read, on: summary.runbook, inEach: entry.clusters)
-            let view = try await self.runViews.view(of: RunID(summary.id), in: self.store)
+            let view = try await self.view(of: summary)
             var detail = view.detail(of: entry, from: line)
             detail.cause = try await self.store.trigger(ofRun: summary.id)
             detail.diagnosis = detail.cause == nil ? nil : try await self.diagnosisDetail(of: RunID(summary.id))
@@ -54,11 +54,13 @@ extension ControlService {
                 (detail.restartedAs, detail.isRestarting) = (next.run, next.isExpected ? true : nil)
             }
             detail.isPaging = try await self.engine.pendingPages.exist(under: summary.id)
-            detail.gates = view.gates(
-                for: principal,
-                in: try await self.configurationWithGroups(),
-                withdrawn: try await self.credentials.withdrawnApprovals(in: view.machine)
-            )
+            if let gates = try await self.runViews.gates(of: view, in: self.store) {
+                detail.gates = gates.gates(
+                    for: principal,
+                    in: try await self.configurationWithGroups(),
+                    withdrawn: try await self.credentials.withdrawnApprovals(in: gates.machine)
+                )
+            }
             return detail
         }
     }
@@ -74,10 +76,10 @@ extension ControlService {
             try principal.require(.read, on: summary.runbook, inEach: try await self.entry(of: summary).clusters)
             // A command that ends in between then has its output in both, and not in neither.
             let recent = self.engine.recentOutput(of: RunID(summary.id))
-            let view = try await self.runViews.view(of: RunID(summary.id), in: self.store)
+            let view = try await self.view(of: summary)
             var chart = view.chart(now: self.engine.clock.now, opening: opening, recent: recent)
             // A node that has left the configuration has no page.
-            let known = Set(view.machine.binding.inventory.nodes.map(\.name))
+            let known = Set(view.binding.inventory.nodes.map(\.name))
             for cluster in self.configuration.clusters
             where principal.may(.read, on: Self.nodesResource, in: .cluster(cluster.clusterName)) {
                 for node in cluster.nodes where known.contains(node.name) {
@@ -86,6 +88,10 @@ extension ControlService {
             }
             return chart
         }
+    }
+
+    private func view(of summary: RunSummary) async throws -> RunView {
+        try await self.runViews.view(of: RunID(summary.id), in: self.store, audit: self.configuration.auditKeys)
     }
 
     private func diagnosisDetail(of run: RunID) async throws -> DiagnosisDetail? {

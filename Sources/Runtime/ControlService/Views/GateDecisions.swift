@@ -5,7 +5,7 @@ import ControlAPI
 import RunCore
 import RunVocabulary
 
-/// Records who has closed each gate while a run is replayed.
+/// Records who has closed each gate of a run.
 struct GateDecisions: Sendable {
     private static let limit = 20
 

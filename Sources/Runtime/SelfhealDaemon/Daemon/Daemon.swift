@@ -232,6 +232,7 @@ package struct Daemon: Sendable {
             work.addTask { await self.resumeAfterTakeover() }
             work.addTask { await self.followers?.probes.run() }
             work.addTask { await self.engine.prepareLocalCommands() }
+            self.engine.startConversion()
             work.addTask {
                 if let server = await opening.server(after: firstAttempt) {
                     await self.keepListening(with: server, routes)

@@ -22,7 +22,7 @@ extension ClusterMonitor {
             settings: configuration.watch,
             inventory: configuration.inventory,
             runbooks: self.current.watched,
-            runs: await self.engine.replay(runs, for: problems, watchedUntil: watchedUntil),
+            runs: await self.engine.completing(runs, for: problems, watchedUntil: watchedUntil),
             freeze: try await self.engine.freeze(of: self.current.homes),
             alerts: waiting,
             answered: try await self.engine.countedAlerts(for: plans, beside: waiting, in: scope),

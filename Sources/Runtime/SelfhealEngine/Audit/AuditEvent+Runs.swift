@@ -100,7 +100,7 @@ extension AuditEvent {
             )
         case .refused(let reason, let at): return AuditEvent(.runRefused, at: at, run: run, ["reason": reason])
         case .started, .resumed, .observed, .probed, .notified, .clockReached, .triggerCleared, .forecasted,
-            .pauseRequested:
+            .pauseRequested, .abandoned:
             return nil
         }
     }
@@ -141,30 +141,16 @@ extension AuditEvent {
     }
 
     private init(beginning action: Action, at: Instant, in run: String) {
-        func text(_ variables: [Action.Variable]) -> String? {
-            variables.isEmpty ? nil : JSON.object(variables.map { JSONMember($0.name, .string($0.value)) }).text
-        }
-        var (environment, input) = (action.setting.environment, action.setting.input)
-        var headers: [Action.Variable] = []
-        let command: String
-        switch action.command {
-        case .arguments(let words): command = JSON.array(words.map { .string($0) }).text
-        case .script(let script, let variables):
-            command = action.setting.file?.summary ?? script
-            environment += variables
-        case .request(let request):
-            command = "\(request.method) \(request.url)"
-            (headers, input) = (request.headers, request.body)
-        }
+        let details = AuditedCommand(action).details
         self.init(
             .commandBegan,
             at: at,
             run: run,
             [
-                "id": action.effect.text, "step": action.step.text, "target": action.target?.text, "command": command,
-                "environment": text(environment), "headers": text(headers), "input": input?.value,
-                "become": action.setting.become?.user, "directory": action.setting.directory,
-                "script_file": action.setting.scriptFile?.details.joined(separator: ", "),
+                "id": action.effect.text, "step": details["step"], "target": details["target"],
+                "command": details["command"], "environment": details["environment"], "headers": details["headers"],
+                "input": details["input"], "become": details["become"], "directory": details["directory"],
+                "script_file": details["script_file"],
             ]
         )
     }

@@ -91,25 +91,15 @@ private struct MeasuredLog: RunLog {
     let base: any RunLog
     let controls: DebugControls
 
-    func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
-        try await self.append(events, causing: events.map { _ in [] }, to: run, from: sequence, update: update)
-    }
-
-    func append(
-        _ events: [RunEvent],
-        causing effects: [[RunEffect]],
-        to run: RunID,
-        from sequence: Int64,
-        update: RunStatus?
-    ) async throws {
+    func append(_ entries: [JournalEntry], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
         let start = self.controls.begin()
-        try await self.base.append(events, causing: effects, to: run, from: sequence, update: update)
+        try await self.base.append(entries, to: run, from: sequence, update: update)
         if let start {
             self.controls.log(
                 .trace,
                 "journal",
-                "run \(run) flushed \(events.count.counted("record")) from number \(sequence): "
-                    + Set(events.map(\.record.kind)).sorted().joined(separator: ", "),
+                "run \(run) flushed \(entries.count.counted("record")) from number \(sequence): "
+                    + Set(entries.map(\.event.record.kind)).sorted().joined(separator: ", "),
                 ["run": run.text],
                 took: self.controls.end(.journal, since: start)
             )

@@ -17,16 +17,16 @@ extension Engine {
     func guardRails(
         for binding: RunBinding,
         _ clusters: RunClusters,
-        after history: [RunEvent],
+        after journal: RunJournal?,
         isRestored: Bool
     ) async throws -> AdmissionGuard {
         let watch = self.configuration.watch
-        let changes = binding.changes(in: history)
+
         var admission = Admission(
             binding,
             isUnattended: binding.isUnattended,
             panicThreshold: watch.panicThreshold,
-            after: changes.map(\.act)
+            after: journal?.changes.map(\.action) ?? []
         )
         admission.holdRules = binding.holdRules
         admission.nodesElsewhere = Set(self.configuration.nodes(outside: binding.inventory).map(\.name))
@@ -39,7 +39,7 @@ extension Engine {
                 ? .ownMove : runner.coordinatorState(in: binding.inventory)
         }
         try await self.completeRecords(for: admission.limits(watch.touch))
-        self.holds.records.add(changes.lastChanges(of: binding))
+        self.holds.records.add(journal?.lastChanges ?? [:])
         return AdmissionGuard(
             admission,
             records: self.holds.records,

@@ -4,6 +4,7 @@
 import Monitoring
 import RunCore
 import RunPlan
+import RunStorage
 import RunVocabulary
 
 /// Takes a run's locks before its first step, or once its start is approved.
@@ -31,13 +32,13 @@ extension Engine {
             let least = binding.requestedBy == Self.daemonName ? Self.minLockWait : .zero
             return isNew ? try await self.locks.take(for: binding, waitingAtLeast: least, waits: waits) : nil
         }
-        let machine = isNew ? nil : try await StoredRun(id: binding.run, store: self.store).machine()
-        if machine?.awaitsStartApproval ?? true {
+        let journal = isNew ? nil : try await self.store.journal(of: binding.run)
+        if journal?.awaitsStartApproval ?? true {
             try await self.locks.leaveOpen(binding)
             return nil
         }
         // The start may have been approved while no engine was running to take the locks.
-        guard machine?.outcome == nil,
+        guard journal?.state.outcome == nil, journal?.difference == nil,
             try await self.locks.take(for: binding, waitingAtLeast: Self.maxWait, waits: waits) != nil
         else {
             return nil

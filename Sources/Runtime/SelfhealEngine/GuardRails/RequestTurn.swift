@@ -97,11 +97,10 @@ extension Engine {
             guard !runs.isEmpty else {
                 return nil
             }
-            let record = RequestRecord(of: request, events: try await self.store.events(of: request.run))
+            let record = RequestRecord(of: try await self.store.journal(of: request.run))
             for other in runs {
-                let binding = try await self.store.binding(of: RunID(other.id))
-                let events = try await self.store.events(of: binding.run)
-                let acts = binding.changes(in: events).map(\.act)
+                let journal = try await self.store.journal(of: RunID(other.id))
+                let (binding, acts) = (journal.binding, journal.changes.map(\.action))
                 // An unfinished run with other locks may have made its changes before the request began.
                 guard binding.inventory.home == request.inventory.home, !acts.isEmpty,
                     other.outcome != nil || acts.contains(where: { $0.requestedAt.milliseconds > own.createdAt })
@@ -112,7 +111,7 @@ extension Engine {
                 if other.runbook != own.runbook {
                     return "run \(other.id) of '\(other.runbook)' has made changes under the same lock in the meantime"
                 } else if request.mayChange(anyOf: nodes),
-                    !record.staysApproved(after: RequestRecord(of: binding, events: events))
+                    !record.staysApproved(after: RequestRecord(of: journal))
                 {
                     return "run \(other.id) has changed \(nodes.sorted().abbreviatedList) in the meantime"
                 }

@@ -13,7 +13,7 @@ import SystemIO
 
 /// Loads the ``NodeClaims`` of a store, and persists their holds.
 ///
-/// The holds of unfinished runs are derived from their journals, so taking a node down costs no further write.
+/// The holds of unfinished runs follow from their stored decisions, so taking a node down costs no further write.
 package final class HoldStore: Sendable {
     private struct Observer {
         let notify: @Sendable ([Hold]) -> Void
@@ -135,14 +135,14 @@ package final class HoldStore: Sendable {
     }
 
     /// Follows the events of a run before they are journaled, so that no command is sent ahead of its hold.
-    func follow(_ events: [RunEvent], causing effects: [[RunEffect]], of binding: RunBinding) async throws {
+    func follow(_ entries: [JournalEntry], of binding: RunBinding) async throws {
         let known = try await self.loaded()
-        guard zip(events, effects).contains(where: { known.isAffected(by: $0, causing: $1, of: binding) }) else {
+        guard entries.contains(where: { known.isAffected(by: $0.event, causing: $0.effects, of: binding) }) else {
             return
         }
         try await self.change { records in
-            for (event, effects) in zip(events, effects) {
-                records.follow(event, causing: effects, of: binding)
+            for entry in entries {
+                records.follow(entry.event, causing: entry.effects, of: binding)
             }
             return ((), [])
         }
@@ -187,11 +187,9 @@ package final class HoldStore: Sendable {
         )
         for summary in try await self.store.runs(.unfinished) where summary.state != RunState.stopped.rawValue {
             do {
-                let binding = try await self.store.binding(of: RunID(summary.id))
-                var machine = RunMachine(binding: binding)
-                for event in try await self.store.events(of: binding.run) {
-                    // A journal that contradicts its plan is reported when the run is driven.
-                    records.follow(event, causing: (try? machine.handle(event)) ?? [], of: binding)
+                let journal = try await self.store.journal(of: RunID(summary.id), audit: self.audit?.keys)
+                for entry in journal.entries {
+                    records.follow(entry.event, causing: entry.effects, of: journal.binding)
                 }
             } catch  where error.indicatesCorruption {
                 // One damaged journal must not keep every other run from starting.

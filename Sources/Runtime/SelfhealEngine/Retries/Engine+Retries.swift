@@ -51,7 +51,10 @@ extension Engine {
     }
 
     private func runs(after plan: RetryPlan, for retry: RunBinding) async throws -> LaterRuns {
-        let (own, nodes, inherited) = (plan.machine.binding.run, retry.nodesThatMayChange, plan.unacceptedRuns)
+        let (own, nodes, inherited) = (plan.journal.binding.run, retry.nodesThatMayChange, plan.unacceptedRuns)
+        if let reason = plan.uncertainty {
+            return LaterRuns(unknownBecause: reason, after: plan, nodes: nodes)
+        }
         let runs = try await self.store.runs(.latest(JournalLimits.runsPerListing)).filter {
             $0.outcome == nil || $0.updatedAt >= plan.startedAt.milliseconds || inherited.contains(RunID($0.id))
         }.map { RunID($0.id) }.filter { $0 != own }
@@ -62,7 +65,7 @@ extension Engine {
         var others: [OtherRun] = []
         for run in runs {
             do {
-                others.append(try await OtherRun(after: self.store.events(of: run), of: self.store.binding(of: run)))
+                others.append(OtherRun(try await self.store.journal(of: run)))
             } catch {
                 return LaterRuns(unknownBecause: "the later run \(run) cannot be read", after: plan, nodes: nodes)
             }

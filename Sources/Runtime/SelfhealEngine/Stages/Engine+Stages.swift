@@ -9,6 +9,7 @@ import LiveProbes
 import MonitorProbes
 import Monitoring
 import RunActions
+import RunCore
 import RunPlan
 import RunStorage
 import RunVocabulary
@@ -18,15 +19,18 @@ import WatchSettings
 
 extension Engine {
     /// Returns the path that each command and request of a run takes, and the runner at its end that keeps the receipts.
+    ///
+    /// A new run has no `journal`.
     func pipeline(
         for binding: RunBinding,
         _ clusters: RunClusters,
-        isFresh: Bool,
+        after journal: RunJournal?,
         memory: StoredIncarnations,
         probes: LiveProbeRunner,
         locks: (any LockWaiter)?
     ) async throws -> (pipeline: ActionPipeline, receipts: ReceiptCommandRunner) {
         let (run, inventory, secrets) = (binding.run, binding.inventory, self.configuration.secrets)
+        let isFresh = journal == nil
         let objection = self.lastObjection(to: binding, clusters)
         let receipts = ReceiptCommandRunner(
             client: self.client,
@@ -40,7 +44,7 @@ extension Engine {
         let guardRails = try await self.guardRails(
             for: binding,
             clusters,
-            after: isFresh ? [] : self.store.events(of: run),
+            after: journal,
             isRestored: isFresh ? false : self.store.awaitsResume(run)
         )
         let history = isFresh ? nil : try await LostHistory(of: run, in: self.store, receipts: receipts)

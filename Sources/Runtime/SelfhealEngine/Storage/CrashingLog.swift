@@ -32,19 +32,9 @@ struct CrashingLog: RunLog {
         return CrashingLog(log: log, record: record, directory: directory)
     }
 
-    func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
-        try await self.append(events, causing: events.map { _ in [] }, to: run, from: sequence, update: update)
-    }
-
-    func append(
-        _ events: [RunEvent],
-        causing effects: [[RunEffect]],
-        to run: RunID,
-        from sequence: Int64,
-        update: RunStatus?
-    ) async throws {
+    func append(_ entries: [JournalEntry], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
         var (started, ended): ([String], [String]) = ([], [])
-        for effect in effects.joined() {
+        for effect in entries.flatMap(\.effects) {
             switch effect {
             case .note(.entered(let step, _, _)): started.append("start \(step)")
             case .note(.left(let step, _, _)): ended.append("end \(step)")
@@ -52,9 +42,9 @@ struct CrashingLog: RunLog {
             }
         }
         self.crashOnce(at: ended)
-        try await self.log.append(events, causing: effects, to: run, from: sequence, update: update)
+        try await self.log.append(entries, to: run, from: sequence, update: update)
         self.crashOnce(at: started)
-        if let record = self.record, (sequence..<sequence + Int64(events.count)).contains(record) {
+        if let record = self.record, (sequence..<sequence + Int64(entries.count)).contains(record) {
             kill(getpid(), SIGKILL)
         }
     }

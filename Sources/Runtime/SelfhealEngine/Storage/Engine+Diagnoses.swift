@@ -22,11 +22,7 @@ extension Engine {
     ///
     /// A command is journaled before it is sent, so whatever was observed before a `false` precedes every command.
     package func hasBegunChanges(_ binding: RunBinding) async -> Bool {
-        guard let events = try? await self.store.events(of: binding.run) else {
-            return true
-        }
-        // A replay hashes the whole inventory at a gate, and most journals have no command yet.
-        return events.contains { if case .began = $0 { true } else { false } } && !binding.changes(in: events).isEmpty
+        (try? await self.store.journal(of: binding.run))?.changes.isEmpty != true
     }
 
     /// Stores the diagnosis, if there is one.

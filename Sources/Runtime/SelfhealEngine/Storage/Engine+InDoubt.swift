@@ -17,7 +17,7 @@ extension Engine {
         let runs = try await self.store.runs(.inState(RunState.endedInDoubt.rawValue)).filter { $0.runbook == runbook }
         for summary in try await self.runs(runs, inCluster: home) {
             let run = RunID(summary.id)
-            let doubts = try await StoredRun(id: run, store: self.store).machine().leftInDoubt
+            let doubts = try await self.store.journal(of: run).state.position.doubts
             left.append(LeftInDoubt(run: run, runbook: runbook, doubts: doubts))
         }
         return left
@@ -33,13 +33,13 @@ extension Engine {
 
     /// Returns the doubts that an ended run left, if any.
     package func doubts(leftBy run: RunID) async throws -> LeftInDoubt? {
-        // The run's row spares most runs a replay of their journal.
+        // The run's row spares most runs the reading of their journal.
         guard try await self.store.findRun(run.text).state != RunState.ended.rawValue else {
             return nil
         }
-        let machine = try await StoredRun(id: run, store: self.store).machine()
-        let doubts = machine.leftInDoubt
-        let runbook = machine.binding.plan.runbook
+        let journal = try await self.store.journal(of: run)
+        let doubts = journal.state.outcome == nil ? [] : journal.state.position.doubts
+        let runbook = journal.binding.plan.runbook
         return doubts.isEmpty ? nil : LeftInDoubt(run: run, runbook: runbook, doubts: doubts)
     }
 

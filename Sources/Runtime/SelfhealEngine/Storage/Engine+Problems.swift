@@ -4,9 +4,8 @@
 package import Monitoring
 package import Outbox
 package import ProblemTracking
-import RunActions
 import RunCore
-package import RunPlan
+import RunPlan
 import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
@@ -74,11 +73,9 @@ extension Engine {
     }
 
     /// Returns the remarks of a run; an unreadable run is assumed to have changed something.
-    ///
-    /// A caller that has the run's binding saves the time of decoding it.
-    package func remarks(of run: RunID, boundTo binding: RunBinding? = nil) async -> RunRemarks {
+    package func remarks(of run: RunID) async -> RunRemarks {
         var known = KnownRun(run: run, runbook: "", began: self.clock.now)
-        await self.replay(&known, boundTo: binding)
+        await self.complete(&known)
         return known.remarks
     }
 
@@ -86,7 +83,11 @@ extension Engine {
     ///
     /// The same goes for the runs of open problems that may have been blocked, whose triggers then fire again,
     /// and for the latest runs that the circuit breaker would count, which may have been denied.
-    package func replay(_ runs: [KnownRun], for stored: ProblemSnapshot?, watchedUntil: Instant?) async -> [KnownRun] {
+    package func completing(
+        _ runs: [KnownRun],
+        for stored: ProblemSnapshot?,
+        watchedUntil: Instant?
+    ) async -> [KnownRun] {
         let unfinished = Set(stored?.problems.flatMap(\.work.runs) ?? [])
         let ended = stored?.problems.flatMap(\.endedRuns) ?? []
         let (now, window) = (self.clock.now, self.configuration.watch.breakerWindow)
@@ -99,29 +100,16 @@ extension Engine {
         where runs[index].ended == nil || needed.contains(runs[index].run)
             || stored?.lacks(runs[index].run, begunAt: runs[index].began, watchedUntil: watchedUntil) == true
         {
-            await self.replay(&runs[index])
+            await self.complete(&runs[index])
         }
         return runs
     }
 
-    private func replay(_ run: inout KnownRun, boundTo known: RunBinding? = nil) async {
+    private func complete(_ run: inout KnownRun) async {
         do {
-            let binding = if let known { known } else { try await self.store.binding(of: run.run) }
-            var machine = RunMachine(binding: binding)
-            run.incident = machine.binding.incident ?? machine.binding.retry?.incident
-            run.remarks = RunRemarks(of: machine.binding)
-            let events = try await self.store.events(of: run.run)
-            var wasRefused = false
-            for event in events {
-                switch event {
-                case .refused: wasRefused = machine.binding.refusalToStart == nil
-                case .ended(_, let report, _): wasRefused = wasRefused || report.isRefusedByGuardRail
-                default: break
-                }
-                run.remarks.add(event, causing: try machine.handle(event))
-            }
-            run.remarks.wasBlocked =
-                wasRefused && machine.outcome?.isEarly == true && machine.binding.changes(in: events).isEmpty
+            let journal = try await self.store.journal(of: run.run)
+            run.incident = journal.binding.incident ?? journal.binding.retry?.incident
+            run.remarks = RunRemarks(of: journal)
         } catch {
             run.remarks.hasActed = true
         }

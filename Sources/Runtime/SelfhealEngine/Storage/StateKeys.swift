@@ -16,6 +16,9 @@ package enum StateKeys {
     /// The version of the state's shapes; it is absent until the first ``StateMigration``.
     static let format = StateKey<Int>(rebuildableJSON: "state format")
 
+    /// Set once every readable run has its decisions.
+    static let hasAllDecisions = StateKey<Bool>(rebuildableJSON: "runs converted")
+
     /// The freezes of all clusters, oldest first.
     static let freeze = StateKey<[Freeze]>(json: "freeze", migrate: OldState.freezes)
     /// The freezes of single clusters, by the cluster's home; that of the default cluster has the empty key.

@@ -6,11 +6,12 @@ import Outbox
 import RunActions
 package import RunCore
 package import RunExecutor
-package import RunPlan
+import RunPlan
 package import RunStorage
 package import RunVocabulary
+import Synchronization
 
-/// Journals events in the store.
+/// Journals the events and decisions of one run in the store.
 package struct StoreLog: RunLog {
     /// A run that is persisted together with its first events.
     package struct NewRun: Sendable {
@@ -35,6 +36,11 @@ package struct StoreLog: RunLog {
         }
     }
 
+    private final class Writer: Sendable {
+        let decisions = Mutex(DecisionWriter())
+    }
+
+    private let writer = Writer()
     private let store: any Store
     private let audit: AuditTrail?
     private let founding: NewRun?
@@ -61,46 +67,39 @@ package struct StoreLog: RunLog {
         return log
     }
 
-    package func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
-        try await self.append(events, causing: events.map { _ in [] }, to: run, from: sequence, update: update)
-    }
-
     /// Writes the events in as few calls as the journal's limits allow.
     ///
-    /// They become durable in order, each with its audit records and notifications, and the update with the last.
+    /// They become durable in order, each with its decisions, audit records and notifications, and the update with the last.
     ///
     /// One event can begin a thousand effects. None is sent before all records are durable, so a crash between two
     /// calls leaves only effects that have begun or have yet to begin.
-    package func append(
-        _ events: [RunEvent],
-        causing effects: [[RunEffect]],
-        to run: RunID,
-        from sequence: Int64,
-        update: RunStatus?
-    ) async throws {
+    package func append(_ entries: [JournalEntry], to run: RunID, from sequence: Int64, update: RunStatus?) async throws
+    {
         if let (holds, binding) = self.holding {
-            try await holds.follow(events, causing: effects, of: binding)
+            try await holds.follow(entries, of: binding)
         }
         var next = sequence
         var bytes = 0
         var records: [JournalRecord] = []
-        records.reserveCapacity(min(events.count, JournalLimits.recordsPerAppend))
+        records.reserveCapacity(min(entries.count, JournalLimits.recordsPerAppend))
         var audited: [AuditEvent] = []
         var outbox = OutboxChanges()
         var actions: [EffectID: Action] = [:]
-        for (event, effects) in zip(events, effects) {
-            for case .act(let action) in effects {
+        for entry in entries {
+            let (event, effects) = (entry.event, entry.effects)
+            for action in entry.actions {
                 actions[action.effect] = action
             }
             let record = event.record
-            bytes += record.body.count
+            let decisions = self.writer.decisions.withLock { [next] in $0.bytes(of: entry, record: next) }
+            bytes += record.body.count + decisions.count
             if records.count == JournalLimits.recordsPerAppend
                 || bytes > JournalLimits.bytesPerAppend && !records.isEmpty
             {
                 try await self.write(records, nil, audited, outbox)
                 (audited, outbox) = ([], OutboxChanges())
                 records.removeAll(keepingCapacity: true)
-                bytes = record.body.count
+                bytes = record.body.count + decisions.count
             }
             records.append(
                 JournalRecord(
@@ -108,7 +107,8 @@ package struct StoreLog: RunLog {
                     sequence: next,
                     at: record.at.milliseconds,
                     kind: record.kind,
-                    body: record.body
+                    body: record.body,
+                    decisions: decisions
                 )
             )
             audited += AuditEvent.all(of: event, causing: effects, actions: actions, in: run)
@@ -157,51 +157,5 @@ extension RunUpdate {
             outcome: status.outcome?.rawValue,
             updatedAt: status.at.milliseconds
         )
-    }
-}
-
-extension Store {
-    /// The events of a run, without the first `skipped`.
-    ///
-    /// - Throws: `StoreError`, or `ReplayError` naming the record that cannot be read.
-    package func events(of run: RunID, after skipped: Int = 0) async throws -> [RunEvent] {
-        var events: [RunEvent] = []
-        while true {
-            let records = try await self.records(
-                of: run.text,
-                from: Int64(skipped + events.count) + 1,
-                limit: JournalLimits.recordsPerRead
-            )
-            guard !records.isEmpty else {
-                return events
-            }
-            for record in records {
-                let moment = Instant(milliseconds: record.at)
-                do {
-                    events.append(try RunEvent(EventRecord(kind: record.kind, at: moment, body: record.body)))
-                } catch {
-                    throw ReplayError("record \(record.sequence) of run \(run): \(error.message)")
-                }
-            }
-        }
-    }
-
-    /// Returns the binding that a run was started with.
-    package func binding(of run: RunID) async throws -> RunBinding {
-        let row = try await self.run(run.text)
-        do {
-            var binding: RunBinding = try JSONDecoding.decode(from: JSON(parsing: row.plan))
-            guard binding.plan.format <= Plan.formatVersion else {
-                throw ReplayError("run \(run) has plan format \(binding.plan.format); use a newer version of Selfheal")
-            }
-            if let inventory = row.inventory {
-                binding.inventory = try StoredInventory.decode(inventory.body)
-            }
-            return binding
-        } catch let error as JSONError {
-            throw ReplayError("the plan of run \(run) is corrupt: \(error)")
-        } catch let error as DecodingError {
-            throw ReplayError("the plan of run \(run) cannot be read: \(JSONDecoding.message(for: error))")
-        }
     }
 }

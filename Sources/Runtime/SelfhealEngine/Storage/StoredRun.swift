@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import AuditLog
+import ControlAPI
 import ProblemTracking
 package import RunCore
 import RunExecutor
@@ -10,7 +12,7 @@ package import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
 
-/// A run that no engine is driving, whose machine is rebuilt from its journal.
+/// A run that no engine is driving, whose state is read from its journal.
 package struct StoredRun: ReachableRun {
     package let id: RunID
     private let store: any Store
@@ -36,35 +38,33 @@ package struct StoredRun: ReachableRun {
     }
 
     package func machine() async throws -> RunMachine {
-        try await self.replayed().machine
+        try self.machine(of: try await self.store.journal(of: self.id, audit: self.audit?.keys))
     }
 
     package func awaitsResume() async throws -> Bool {
         try await self.store.awaitsResume(self.id)
     }
 
-    private func replayed() async throws -> (machine: RunMachine, count: Int, remarks: RunRemarks) {
-        var remarks = RunRemarks()
-        var machine = RunMachine(binding: try await self.store.binding(of: self.id))
-        let events = try await self.store.events(of: self.id)
-        if let mismatch = VoteMismatch.first(in: events, of: machine.binding) {
-            throw ReplayError("record \(mismatch.record) of run \(self.id): \(mismatch.message)")
+    private func machine(of journal: RunJournal) throws(ControlFailure) -> RunMachine {
+        do {
+            return try journal.machine()
+        } catch {
+            throw ControlFailure(
+                .conflict,
+                "this version cannot continue run \(self.id) (record \(error.record): \(error.text))",
+                help: "'selfheal resume \(self.id)' or the next daemon ends it without sending anything, "
+                    + "and 'selfheal retry \(self.id)' then continues its work"
+            )
         }
-        for (index, event) in events.enumerated() {
-            do {
-                remarks.add(event, causing: try machine.handle(event))
-            } catch {
-                throw ReplayError("record \(index + 1) of run \(self.id): \(error.message)")
-            }
-        }
-        return (machine, events.count, remarks)
     }
 
     /// Appends the event to the journal.
     ///
     /// Its effects start when an engine resumes the run.
     package func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) async throws -> Bool {
-        let (machine, count, remarks) = try await self.replayed()
+        try await self.store.convert(self.id, audit: self.audit?.keys)
+        let journal = try await self.store.journal(of: self.id)
+        let (machine, count) = (try self.machine(of: journal), journal.entries.count)
         let event = event(SystemWallClock().now)
         var endedAt: Instant?
         if machine.outcome != nil {
@@ -78,14 +78,14 @@ package struct StoredRun: ReachableRun {
             throw EngineError("run \(self.id) has not started; start it with 'selfheal resume \(self.id)'")
         }
         var copy = machine
-        let effects = try copy.handle(event)
+        var entry = try copy.entry(for: event)
+        entry.position = copy.position
         let log = StoreLog(store: self.store, audit: self.audit).notifying(
-            self.notices?(RunIncident(machine.binding, remarks: remarks))
+            self.notices?(RunIncident(machine.binding, remarks: RunRemarks(of: journal)))
         )
         .holding(in: self.holds ?? HoldStore(store: self.store), for: machine.binding)
         try await log.append(
-            [event],
-            causing: [effects],
+            [entry],
             to: self.id,
             from: Int64(count) + 1,
             update: RunStatus(of: copy, at: endedAt ?? event.moment)

@@ -7,7 +7,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Records each visit of a step while a run is replayed: where it is nested, and how it spent its time.
+/// Records each visit of a step in a run: where it is nested, and how it spent its time.
 struct StepLog: Sendable {
     struct Visit: Sendable {
         let label: StepLabel
@@ -95,6 +95,14 @@ struct StepLog: Sendable {
             self.apply(effect, at: now)
         }
         self.updateActivities(at: now, isPaused: isPaused)
+    }
+
+    /// Ends the open visits, because the decisions of the run are unknown from here on.
+    mutating func endKnownSteps(at moment: Instant) {
+        for index in self.open {
+            self.close(index, as: nil, at: moment.milliseconds)
+            (self.visits[index].state, self.visits[index].reason) = ("unknown", "its result cannot be reconstructed")
+        }
     }
 
     /// Returns the position of the latest visit with this key, or else of the innermost one around it.
