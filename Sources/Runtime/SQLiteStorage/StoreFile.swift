@@ -28,10 +28,10 @@ package enum StoreFile {
     /// Returns the schema of a store that an engine would migrate, or `nil` for any other store, and if there is none.
     package static func olderSchema(in directory: String) throws(StoreError) -> Int? {
         let directory = StoreDirectory(path: directory)
-        try directory.inspect()
         guard directory.hasDatabase else {
             return nil
         }
+        try directory.inspect()
         do {
             return try Connection.plain(directory.database, isReadOnly: true).read { database in
                 let found = try StoreSchema.inspect(database, path: directory.database)
