@@ -54,13 +54,23 @@ import Testing
         let run = try fixture.run
         for (file, output) in [
             ("runs.json", try await selfheal("runs", "--format", "json")),
-            ("\(run).replay.json", try await selfheal("replay", run, "--format", "json")),
             ("tokens.json", try await selfheal("token", "list", "--format", "json")),
             ("queue.json", try await selfheal("notify", "queue", "--format", "json")),
         ] {
             #expect(
                 try fixture.reported(file).differences(in: JSON(parsing: output), at: file, allowsNewElements: true)
                     == []
+            )
+        }
+        // The rules of earlier releases differ from today's, which `replay` applies.
+        if release == .sixth {
+            let replay = try JSON(parsing: await selfheal("replay", run, "--format", "json"))
+            #expect(
+                try fixture.reported("\(run).replay.json").differences(
+                    in: replay,
+                    at: "replay",
+                    allowsNewElements: true
+                ) == []
             )
         }
 

@@ -96,11 +96,25 @@ package enum StoreCopy {
 
     private static func copyRows(from source: some CopySource, to target: some CopyTarget) async throws(StoreError) {
         for table in StoreTable.all {
-            var key: [String?] = []
-            while case let rows = try await source.rows(of: table, after: key), let last = rows.last {
+            var rows = try await source.rows(of: table, after: [])
+            while let last = rows.last {
+                // The next batch is read while this one is written, because a migration waits for its backup.
+                async let next = self.batch(of: table, after: Array(last.prefix(table.key.count)), from: source)
                 try await target.insert(rows, into: table)
-                key = Array(last.prefix(table.key.count))
+                rows = try await next.get()
             }
+        }
+    }
+
+    private static func batch(
+        of table: StoreTable,
+        after key: [String?],
+        from source: some CopySource
+    ) async -> Result<[[String?]], StoreError> {
+        do {
+            return .success(try await source.rows(of: table, after: key))
+        } catch {
+            return .failure(error)
         }
     }
 }

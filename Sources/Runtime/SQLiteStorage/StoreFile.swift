@@ -32,6 +32,8 @@ package enum StoreFile {
             return nil
         }
         try directory.inspect()
+        // The file exists, so this only refuses a link.
+        try directory.createDatabase()
         do {
             return try Connection.plain(directory.database, isReadOnly: true).read { database in
                 let found = try StoreSchema.inspect(database, path: directory.database)

@@ -69,7 +69,9 @@ struct Restore: AsyncParsableCommand {
         let lines: [String?] = [
             "restored the store of \(CalendarText.utc(manifest.createdAt)) to \(store), with term \(result.term)",
             result.oldStore.map { "moved the old database to \($0)" },
-            self.files.map { "restored \(files) to \($0)" } ?? "did not restore \(files); --files DIRECTORY does",
+            manifest.files.isEmpty
+                ? nil
+                : self.files.map { "restored \(files) to \($0)" } ?? "did not restore \(files); --files DIRECTORY does",
             result.droppedAlerts == 0 ? nil : "dropped \(result.droppedAlerts.counted("waiting alert"))",
             result.unfinishedRuns.isEmpty ? nil : "unfinished runs: \(result.unfinishedRuns.joined(separator: " "))",
             "The store is frozen, and tokens that were revoked after the backup are valid again.",
