@@ -108,7 +108,7 @@ struct PropertyMonitor: Hashable, Sendable {
         case .settled(let key, let settlement, _):
             self.doubts.removeAll { $0.step == rules.places.step(key) && $0.target == settlement.target }
         case .started, .refused, .resumed, .began, .ended, .voted, .notified, .clockReached, .undoRequested,
-            .pauseRequested, .continued, .triggerCleared, .forecasted:
+            .pauseRequested, .continued, .triggerCleared, .forecasted, .abandoned:
             break
         }
     }
