@@ -7,7 +7,7 @@ import RunVocabulary
 
 /// The data that an approval covers, captured when its gate opens.
 ///
-/// Replay computes the digest again and compares it with each recorded vote, so the formula must not change.
+/// A resumed run computes the digest again, and continues only if it is that of the stored question.
 struct ApprovalSubject {
     /// The digest of the plan, parameters, inventory and requester.
     let binding: String

@@ -11,7 +11,7 @@ package struct AuditedRun: Sendable {
         let step: StepKey
         let message: String
         let digest: String
-        let at: Instant
+        package let at: Instant
 
         package init(step: StepKey, message: String, digest: String, at: Instant) {
             (self.step, self.message, self.digest, self.at) = (step, message, digest, at)
