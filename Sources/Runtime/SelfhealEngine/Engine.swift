@@ -400,7 +400,7 @@ package final class Engine: Sendable {
         let clusters = RunClusters(of: binding)
         let probes = self.probeRunner(for: binding)
         let yielding = YieldingLocks(of: binding, manager: self.locks, observer: observer as? any YieldObserver)
-        let earlier = isFresh ? nil : try await self.store.journal(of: run)
+        let earlier = isFresh ? nil : try await self.store.journal(of: run, boundTo: binding)
         let incident = RunIncident(binding, remarks: earlier.map(RunRemarks.init) ?? RunRemarks())
         let locks: (any LockWaiter)? =
             yielding ?? RequestTurn(of: binding, hasActed: incident.remarks.hasEndedChange, engine: self)
@@ -450,7 +450,7 @@ package final class Engine: Sendable {
             driver.handle.close()
         }
         // A run that has not started cannot have any operator events.
-        let journal = isFresh ? nil : try await self.store.journal(of: run)
+        let journal = isFresh ? nil : try await self.store.journal(of: run, boundTo: binding)
         trace?.restore(from: journal?.entries ?? [])
         let outcome: RunOutcome
         if let journal, let ending = journal.state.outcome {

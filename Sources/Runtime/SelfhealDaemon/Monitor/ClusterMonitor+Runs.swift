@@ -151,7 +151,7 @@ extension ClusterMonitor {
         wasSeen: Bool = false,
         boundTo binding: RunBinding? = nil
     ) async {
-        var remarks = await self.engine.remarks(of: run)
+        var remarks = await self.engine.remarks(of: run, boundTo: binding)
         (remarks.wasSeen, remarks.isAdHoc) = (wasSeen, runbook == Plan.adHocRunbook)
         let hasLeftDoubt = await self.engine.hasLeftDoubt(run)
         self.metrics.ended(runbook, outcome, cluster: self.label)

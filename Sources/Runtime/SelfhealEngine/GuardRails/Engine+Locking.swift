@@ -32,7 +32,7 @@ extension Engine {
             let least = binding.requestedBy == Self.daemonName ? Self.minLockWait : .zero
             return isNew ? try await self.locks.take(for: binding, waitingAtLeast: least, waits: waits) : nil
         }
-        let journal = isNew ? nil : try await self.store.journal(of: binding.run)
+        let journal = isNew ? nil : try await self.store.journal(of: binding.run, boundTo: binding)
         if journal?.awaitsStartApproval ?? true {
             try await self.locks.leaveOpen(binding)
             return nil

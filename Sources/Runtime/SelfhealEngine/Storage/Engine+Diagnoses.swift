@@ -22,7 +22,7 @@ extension Engine {
     ///
     /// A command is journaled before it is sent, so whatever was observed before a `false` precedes every command.
     package func hasBegunChanges(_ binding: RunBinding) async -> Bool {
-        (try? await self.store.journal(of: binding.run))?.changes.isEmpty != true
+        (try? await self.store.journal(of: binding.run, boundTo: binding))?.changes.isEmpty != true
     }
 
     /// Stores the diagnosis, if there is one.

@@ -5,7 +5,7 @@ package import Monitoring
 package import Outbox
 package import ProblemTracking
 import RunCore
-import RunPlan
+package import RunPlan
 import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
@@ -73,9 +73,9 @@ extension Engine {
     }
 
     /// Returns the remarks of a run; an unreadable run is assumed to have changed something.
-    package func remarks(of run: RunID) async -> RunRemarks {
+    package func remarks(of run: RunID, boundTo binding: RunBinding?) async -> RunRemarks {
         var known = KnownRun(run: run, runbook: "", began: self.clock.now)
-        await self.complete(&known)
+        await self.complete(&known, boundTo: binding)
         return known.remarks
     }
 
@@ -105,9 +105,9 @@ extension Engine {
         return runs
     }
 
-    private func complete(_ run: inout KnownRun) async {
+    private func complete(_ run: inout KnownRun, boundTo binding: RunBinding? = nil) async {
         do {
-            let journal = try await self.store.journal(of: run.run)
+            let journal = try await self.store.journal(of: run.run, boundTo: binding)
             run.incident = journal.binding.incident ?? journal.binding.retry?.incident
             run.remarks = RunRemarks(of: journal)
         } catch {

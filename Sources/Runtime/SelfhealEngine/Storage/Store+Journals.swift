@@ -12,12 +12,13 @@ extension Store {
     /// Returns the history of a run; one that has no stored decisions yet is converted in memory.
     ///
     /// Only that conversion uses the `audit` keys. Without them it does not read the audit log, which is faster, and
-    /// then lacks the text of the commands that no replay explains.
+    /// then lacks the text of the commands that no replay explains. A caller that has the binding saves the time of
+    /// decoding it.
     ///
     /// - Throws: `StoreError`, or `ReplayError` naming the record that cannot be read.
-    package func journal(of run: RunID, audit: AuditKeys? = nil) async throws -> RunJournal {
+    package func journal(of run: RunID, boundTo known: RunBinding? = nil, audit: AuditKeys? = nil) async throws -> RunJournal {
         let row = try await self.run(run.text)
-        let binding = try row.binding
+        let binding = try known ?? row.binding
         var reader = DecisionReader(of: binding)
         if let entries = try await self.entries(of: run, with: &reader) {
             return RunJournal(of: binding, entries: entries) { row.bindingDigest }
