@@ -12,15 +12,15 @@ import ServerFixtures
 import TestSupport
 import Testing
 
-/// Stores of the released commits open, replay and continue in the current build.
+/// Stores of the released commits open in the current build, and their runs continue or end safely.
 @Suite(.serialized) struct ReleasedStoreTests {
     @Test(arguments: try ReleasedStore.withRuns())
     func `the commands report a run as the release did`(name: String, release: ReleasedStore.Release) async throws {
         let store = try await ReleasedStore(name, of: release)
         let run = try store.run
-        for (file, words) in [
-            ("runs.json", ["runs"]), ("\(run).show.json", ["show", run]), ("\(run).replay.json", ["replay", run]),
-        ] {
+        // Only the latest release decides as this one does.
+        let replays = release == .sixth ? [("\(run).replay.json", ["replay", run])] : []
+        for (file, words) in [("runs.json", ["runs"]), ("\(run).show.json", ["show", run])] + replays {
             let outcome = try await store.start(words + ["--format", "json"]).end()
             try #require(outcome.status == 0, "\(outcome)")
             let differences = try store.reported(file).differences(in: JSON(parsing: outcome.output), at: file)
@@ -29,19 +29,11 @@ import Testing
     }
 
     @Test(arguments: try ReleasedStore.withRuns())
-    func `a run encodes to the bytes that the release stored`(name: String, release: ReleasedStore.Release) async throws
+    func `events encode to the bytes that the release stored`(name: String, release: ReleasedStore.Release) async throws
     {
         let fixture = try await ReleasedStore(name, of: release)
         let run = try fixture.run
         try await fixture.withStore { store in
-            let row = try await store.run(run)
-            let binding: RunBinding = try JSONDecoding.decode(from: JSON(parsing: row.plan))
-            #expect(try JSONEncoding.encode(binding).canonicalBytes == row.plan)
-            let plan = try JSONEncoding.encode(binding.plan).canonicalBytes
-            #expect(try binding.canonicalBytes(withPlan: plan) == row.plan)
-            #expect(binding.plan.digest == row.summary.planDigest)
-            let inventory = try await store.binding(of: RunID(run)).inventory
-            #expect(ContentDigest(ofCanonical: try JSONEncoding.encode(inventory)).description == row.inventory?.digest)
             let records = try await store.records(of: run, from: 1)
             let written = try await store.events(of: RunID(run)).map(\.record)
             #expect(written.map(\.kind) == records.map(\.kind))
@@ -61,15 +53,9 @@ import Testing
         try await check([Decision].self, "decisions/alerted", in: "alerts_and_locks")
     }
 
-    @Test(arguments: [
-        ("half_approved", ReleasedStore.Release.first), ("stale_vote", .first), ("half_approved", .second),
-        ("half_approved", .third), ("half_approved", .fourth), ("half_approved", .fifth),
-    ])
-    func `a half-approved run finishes with the second vote only`(
-        name: String,
-        release: ReleasedStore.Release
-    ) async throws {
-        let store = try await ReleasedStore(name, of: release)
+    @Test(arguments: ReleasedStore.Release.allCases.dropFirst())
+    func `a half-approved run finishes with the second vote only`(release: ReleasedStore.Release) async throws {
+        let store = try await ReleasedStore("half_approved", of: release)
         let engine = try store.start(["resume"])
         try await engine.says("selfheal approve")
         try await store.selfheal("approve", store.run, "ask", "--as", "dana", status: 1)
@@ -134,10 +120,9 @@ import Testing
     private static let restOfRoll =
         "link kafka1, undrain kafka1, drain kafka2, install kafka2, link kafka2, undrain kafka2"
 
-    /// A rollback keeps the order of its release; in the third, all cleanups precede the undos.
     private static let continuations: [(ReleasedStore.Release, String, [String], Int, String)] = [
         (.third, "paused", ["resume"], 0, "announce"),
-        (.third, "mid_rollback", ["resume"], 1, "unsilence, start"),
+
         (.third, "failed", ["retry", "--yes"], 0, "install, announce"),
         (.third, "retry_question", ["resume"], 0, "fetch 2, install, announce"),
         (.third, "retry_question", ["resume", "--skip"], 0, "install, announce"),
@@ -146,17 +131,21 @@ import Testing
         (.fourth, "failed", ["retry", "--yes"], 0, "install, announce"),
         (.fourth, "retry_question", ["resume"], 0, "fetch 2, install, announce"),
         (.fourth, "retry_question", ["resume", "--skip"], 0, "install, announce"),
-        (.fourth, "paused_in_hook", ["resume"], 0, restOfRoll),
-        (.fourth, "failed_in_hook", ["retry", "--yes"], 0, "install kafka1, \(restOfRoll)"),
+
         (.fifth, "paused", ["resume"], 0, "announce"),
         (.fifth, "mid_rollback", ["resume"], 1, "unsilence"),
         (.fifth, "failed", ["retry", "--yes"], 0, "install, announce"),
         (.fifth, "retry_question", ["resume"], 0, "fetch 2, install, announce"),
         (.fifth, "retry_question", ["resume", "--skip"], 0, "install, announce"),
-        (.fifth, "paused_in_hook", ["resume"], 0, restOfRoll),
-        (.fifth, "failed_in_hook", ["retry", "--yes"], 0, "install kafka1, \(restOfRoll)"),
-        (.fifth, "mid_roll", ["resume"], 0, "undrain kafka1, drain kafka2, install kafka2, undrain kafka2, accept"),
-        (.fifth, "mid_roll_rollback", ["resume"], 1, "undrain kafka2, drain kafka1, restore kafka1, undrain kafka1"),
+        (.sixth, "paused", ["resume"], 0, "announce"),
+        (.sixth, "mid_rollback", ["resume"], 1, "unsilence"),
+        (.sixth, "failed", ["retry", "--yes"], 0, "install, announce"),
+        (.sixth, "retry_question", ["resume"], 0, "fetch 2, install, announce"),
+        (.sixth, "retry_question", ["resume", "--skip"], 0, "install, announce"),
+        (.sixth, "paused_in_hook", ["resume"], 0, restOfRoll),
+        (.sixth, "failed_in_hook", ["retry", "--yes"], 0, "install kafka1, \(restOfRoll)"),
+        (.sixth, "mid_roll", ["resume"], 0, "undrain kafka1, drain kafka2, install kafka2, undrain kafka2, accept"),
+        (.sixth, "mid_roll_rollback", ["resume"], 1, "undrain kafka2, drain kafka1, restore kafka1, undrain kafka1"),
     ]
 
     @Test(arguments: continuations)
@@ -174,8 +163,8 @@ import Testing
         try await store.selfheal("replay", store.run)
     }
 
-    @Test func `a roll that was killed with a drained node can be rolled back under its own rules`() async throws {
-        let fixture = try await ReleasedStore("mid_roll", of: .fifth)
+    @Test func `a roll that was killed with a drained node can be rolled back`() async throws {
+        let fixture = try await ReleasedStore("mid_roll", of: .sixth)
         try await fixture.selfheal("cancel", fixture.run, "--undo")
         try await fixture.selfheal("resume", fixture.run, status: 1)
         #expect(fixture.ledger == "restore kafka1\nundrain kafka1\n")

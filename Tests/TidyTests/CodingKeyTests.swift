@@ -135,6 +135,13 @@ import Testing
     /// The keys that `OldState` removes from what releases have stored.
     private static let migratedKeys: Set<Substring> = ["recovered_nodes", "was_covered", "confirmed_at", "harm_since"]
 
+    /// The keys of rules that no longer exist, which decoding ignores; `uncertain` is read as a doubt.
+    private static let retiredKeys: Set<Substring> = [
+        "digestVersion", "ruleVersion", "knownUnits", "baselines", "changedNodes", "uncertain",
+    ]
+    /// The keys of the entries of `baselines`.
+    private static let retiredType: Substring = "place target facts"
+
     /// Each line lists the keys of one released type.
     ///
     /// The fixture stores do not contain every key.
@@ -142,13 +149,13 @@ import Testing
     func `every released key keeps its spelling`(release: String) throws {
         let current = try Self.files().flatMap(Self.declarations).filter(\.hasRawStrings).map { Set($0.rawValues) }
         let released = try Repository.file("Tests/CompatibilityTests/Fixtures/\(release)/coding-keys.txt")
-        var lines = released.text.split(separator: "\n")
+        var lines = released.text.split(separator: "\n").filter { $0 != Self.retiredType }
         for line in Self.probeKeys where release == "16be4cd" {
             lines.remove(at: try #require(lines.firstIndex(of: line)))
         }
         let sets = lines.map { Set($0.split(separator: " ")) }
         for line in Set(lines) {
-            let keys = line.split(separator: " ").filter { !Self.migratedKeys.contains($0) }
+            let keys = line.split(separator: " ").filter { !Self.migratedKeys.union(Self.retiredKeys).contains($0) }
             let needed = sets.count { $0.isSuperset(of: keys) }
             #expect(current.count { $0.isSuperset(of: keys) } >= needed, "a type lost or respelled one of: \(line)")
         }

@@ -41,7 +41,7 @@ struct RecordedInputs {
     init(_ journal: RunJournal, plan: Plan) {
         self.steps = Set(plan.states.map(\.state.step))
         if let difference = journal.difference {
-            self.obstacle = "this version decides differently at record \(difference.record): \(difference.text)"
+            self.obstacle = "this version decides differently (\(difference))"
             return
         }
         var machine = journal.newMachine()

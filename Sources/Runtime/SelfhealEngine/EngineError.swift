@@ -29,7 +29,7 @@ package struct EngineError: Error, Hashable, Sendable, CustomStringConvertible {
             default: self.init(error.message)
             }
         case let error as ReplayError:
-            self.init("the run was stopped because its journal does not match its plan: \(error.message)")
+            self.init("the journal cannot be read: \(error.message)")
         default: self.init("\(error)")
         }
     }

@@ -43,7 +43,7 @@ enum UpgradeCheck {
                 Finding(
                     "run \(run.id)",
                     .wrong,
-                    "this version would end this run of '\(run.runbook)' as escalated (record \($0.record): \($0.text))",
+                    "this version would end this run of '\(run.runbook)' as escalated (\($0))",
                     remedy: "finish or cancel it with the version that started it, "
                         + "or continue its work afterwards with 'selfheal retry \(run.id)'"
                 )

@@ -58,13 +58,13 @@ package struct Abandonment: Sendable {
         }
         var steps = RecordedSteps(after: machine)
         let owed = OwedWork(by: self.journal, steps.directory)
-        let leftovers = self.leftovers(absences, owed)
+        let leftovers = self.leftovers(absences, owed, &steps)
         let settled = Set(self.journal.entries.dropFirst(count).compactMap(\.event.effect))
         let added = self.journal.commands.filter { settled.contains($0.action.effect) }.compactMap(\.doubt)
         let doubts = state.position.doubts + added
 
         let cause =
-            "this version of Selfheal cannot continue it (record \(self.difference.record): \(self.difference.text))"
+            "this version of Selfheal cannot continue it (\(self.difference))"
         var entry = JournalEntry(.abandoned(reason: cause, at: moment))
         for gate in state.openGates {
             entry.effects += [.closeGate(gate.step), .note(.left(gate.step, .cancelled, reason: "the run has ended"))]
@@ -96,7 +96,7 @@ package struct Abandonment: Sendable {
         return entry
     }
 
-    private func leftovers(_ absences: RecordedAbsences, _ owed: OwedWork) -> Leftovers {
+    private func leftovers(_ absences: RecordedAbsences, _ owed: OwedWork, _ steps: inout RecordedSteps) -> Leftovers {
         let held = self.journal.state.heldNodes
         let isOut = { (absence: Absence) in held[absence.node] != nil }
         // The commands do not show why the run holds these, as when it waits for a node that it has returned.
@@ -108,10 +108,8 @@ package struct Abandonment: Sendable {
             cleanup: owed.cleanups,
             drained: absences.latest(.drain).filter(isOut)
         )
-        let keys = Set((leftovers.stopped + leftovers.drained).map(\.step) + owed.undos + owed.cleanups)
-        for case .note(.entered(let key, _, let label?)) in self.journal.entries.flatMap(\.effects)
-        where keys.contains(key) {
-            leftovers.names[key] = "'\(label.words)'" + (label.iteration.map { " for \($0)" } ?? "")
+        for key in (leftovers.stopped + leftovers.drained).map(\.step) + owed.undos + owed.cleanups {
+            leftovers.names[key] = steps.name(of: key)
         }
         return leftovers
     }

@@ -66,6 +66,14 @@ struct RecordedSteps {
         return node.map { NodeValue.value(of: $0.name, in: context) } ?? unknown
     }
 
+    /// Names a step with its loop's element, as in `the undo of 'Drain' for web1`.
+    mutating func name(of key: StepKey) -> String {
+        let own = self.directory[key]?.reversalParts == nil ? key : key.reversedStep
+        _ = self.step(at: own, at: self.replayed.now)
+        let place = self.replayed.work?.value.place(of: own) ?? own.text
+        return (own == key ? "" : "the \(key.names[0]) of ") + self.blank.leftoverName(of: StepKey(place))
+    }
+
     /// Takes the lists that a replay has computed which went further than the one that this value follows.
     mutating func adoptLists(of machine: RunMachine) {
         self.replayed.work?.value.iterations.merge(machine.knowledge.work?.value.iterations ?? [:]) { own, _ in own }

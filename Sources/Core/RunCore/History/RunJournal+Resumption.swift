@@ -6,13 +6,17 @@ import RunPlan
 import RunVocabulary
 
 /// The first record after which today's rules decide differently from a stored run.
-package struct RunDifference: Error, Hashable, Sendable {
+package struct RunDifference: Error, Hashable, Sendable, CustomStringConvertible {
     /// The number of the record, counted from one.
     package let record: Int
     package let text: String
 
     package init(record: Int, text: String) {
         (self.record, self.text) = (record, text)
+    }
+
+    package var description: String {
+        "at record \(self.record), \(self.text)"
     }
 }
 

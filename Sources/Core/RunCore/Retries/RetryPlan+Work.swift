@@ -54,7 +54,7 @@ extension RetryPlan {
     /// The reason that the run's work cannot be compared, if it is known only in part.
     package var uncertainty: String? {
         self.log.isPartial
-            ? "this version knows the work of run \(self.journal.binding.run) only from its records, and cannot compare it"
+            ? "this version knows the earlier work only from its records, and cannot compare it"
             : nil
     }
 

@@ -258,10 +258,10 @@ package struct OperatorClient: Sendable {
                         try await operatorService.perform(request, as: principal, on: stored)
                     }
                 }
-                let isOver = try await stored.machine().outcome
                 if answer.isDone, answer.digest == nil, request.operation != "pause" {
+                    let isOver = try await store.findRun(run.text).outcome
                     answer.text +=
-                        isOver.map { "; it has ended: \($0.rawValue)" }
+                        isOver.map { "; it has ended: \($0)" }
                         ?? "; no engine is running; continue the run with 'selfheal resume \(run)'"
                 }
                 return answer

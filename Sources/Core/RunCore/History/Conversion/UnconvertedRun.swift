@@ -59,7 +59,12 @@ package struct UnconvertedRun: Sendable {
         }
         for (index, event) in self.events.enumerated() {
             if let complaint = pending.complaint(about: event, wakeAt: machine.wakeAt) {
-                return differ(complaint, at: pending.origin(ofVote: event))
+                guard case .began(let effect, _) = event,
+                    let step = StepDirectory(of: self.binding).origin(of: effect)?.step
+                else {
+                    return differ(complaint, at: pending.origin(ofVote: event))
+                }
+                return differ("the run sent a command of '\(step)', and this version would do something else first")
             }
             switch event {
             case .began(let effect, _):

@@ -1,0 +1,103 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import RunVocabulary
+import SQLiteStorage
+import ServerFixtures
+import TestSupport
+import Testing
+
+/// An unfinished run that this version would have decided differently ends without sending anything.
+@Suite(.serialized) struct AbandonedRunTests {
+    /// Returns the critical messages that the channel `oncall` has got.
+    private static func pages(of fixture: ReleasedStore) throws -> [String] {
+        let text = (try? String(contentsOfFile: "\(fixture.directory)/notices.jsonl", encoding: .utf8)) ?? ""
+        return try text.split(separator: "\n").map { try JSON(parsing: String($0)) }
+            .filter { $0["severity"]?.stringValue == "critical" }.compactMap { $0["message"]?.stringValue }
+    }
+
+    @Test(arguments: [
+        (ReleasedStore.Release.third, "mid_rollback", nil, "not cleaned up: 'silence'; not undone: 'stop'"),
+        (.fourth, "paused_in_hook", "kafka1", "kafka1 is drained"),
+        (.fifth, "mid_roll", "kafka1", "not undone: 'drain' for kafka1, 'install' for kafka1"),
+        (.fifth, "mid_roll_rollback", "kafka2", "kafka2 is drained (by the undo of 'undrain' for kafka2)"),
+    ])
+    func `it holds its nodes, and pages with what it owes`(
+        release: ReleasedStore.Release,
+        name: String,
+        node: String?,
+        owed: String
+    ) async throws {
+        let fixture = try await ReleasedStore(name, of: release)
+        let run = try fixture.run
+        #expect(try await fixture.selfheal("cancel", run, status: 1).complaint.contains("selfheal resume \(run)"))
+        #expect(try await fixture.selfheal("resume", run, status: 1).output == "\(run) escalated\n")
+        #expect(fixture.ledger == "")
+        let pages = try Self.pages(of: fixture)
+        #expect(pages.count == 1 && pages.first?.contains(owed) == true, "\(pages)")
+        let holds = try await fixture.selfheal("maintenance", "list").output
+        #expect(holds.contains(run) == (node != nil) && holds.contains(node ?? ""))
+        try await fixture.selfheal("retry", run, "--yes", status: 1)
+        #expect(fixture.ledger == "")
+    }
+
+    @Test func `doctor lists it before the upgrade, and changes nothing`() async throws {
+        for (release, isListed) in [(ReleasedStore.Release.fifth, true), (.sixth, false)] {
+            let fixture = try await ReleasedStore("mid_roll", of: release)
+            let report = try await fixture.start(["doctor", "--format", "json"]).end().output
+            #expect(report.contains("would end this run of 'rollout'") == isListed, "\(report)")
+            #expect(try StoreFile.olderSchema(in: "\(fixture.directory)/store") == 5)
+        }
+    }
+
+    @Test func `a daemon ends it and opens a problem, and a retry skips the finished work on request`() async throws {
+        let fixture = try await ReleasedStore("mid_roll", of: .fifth, setsClockBack: true)
+        let run = try fixture.run
+        let daemon = try fixture.start(["serve", "\(fixture.fixtures)/runbooks/alerted.yaml", "--format", "json"])
+        defer { daemon.signal(SIGKILL) }
+        try await waitUntil("the page") { try Self.pages(of: fixture).contains { $0.contains("kafka1 is drained") } }
+        try await waitUntil("the problem") {
+            try await fixture.start(["status", "--format", "json"]).end().output.contains(run)
+        }
+        #expect(fixture.ledger == "")
+
+        let token = try await fixture.selfheal("token", "create", "--for", "lin").output.trimmingCharacters(
+            in: .newlines
+        )
+        func post(_ path: String, _ body: String) async throws -> JSON {
+            let words = [
+                "curl", "-sS", "-H", "Authorization: Bearer \(token)", "--json", body,
+                "http://\(fixture.listen)/api/v1/runs/\(path)",
+            ]
+            return try JSON(parsing: await Running(words, program: "/usr/bin/env").end().output)
+        }
+        let answer = try await post("\(run)/retry", "{}")
+        let retry = try #require(answer["run"]?.stringValue, "\(answer.text)")
+        try await waitUntil("the question") {
+            try await fixture.selfheal("show", retry).output.contains("cannot compare it")
+        }
+        #expect(fixture.ledger == "")
+        try await fixture.selfheal("resume", retry, "--skip")
+        let rest = "undrain kafka1\ndrain kafka2\ninstall kafka2\nundrain kafka2\naccept\n"
+        try await waitUntil("the rest of the roll") { fixture.ledger == rest }
+    }
+
+    @Test(arguments: ["half_approved", "stale_vote"])
+    func `it wakes no one if it has changed nothing`(name: String) async throws {
+        let fixture = try await ReleasedStore(name, of: .first, setsClockBack: true)
+        let run = try fixture.run
+        let daemon = try fixture.start(["serve", "\(fixture.fixtures)/runbooks/alerted.yaml", "--format", "json"])
+        defer { daemon.signal(SIGKILL) }
+        try await daemon.writes("run_ended")
+        let shown = try await fixture.selfheal("show", run).output
+        #expect(shown.contains("outcome      escalated") && shown.contains("vote of dana at ask: granted"))
+        #expect(!(try await fixture.start(["status", "--format", "json"]).end().output.contains(run)))
+        let queued = try await fixture.selfheal("notify", "queue", "--format", "json").output
+        #expect(
+            !queued.contains("escalated") && !(try Self.pages(of: fixture).contains { $0.contains(run) }),
+            "\(queued)"
+        )
+        #expect(fixture.ledger == "")
+    }
+}
