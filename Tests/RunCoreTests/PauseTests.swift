@@ -4,6 +4,7 @@
 import RunActions
 import RunCore
 import RunPlan
+import RunTestSupport
 import RunVocabulary
 import Testing
 
