@@ -94,10 +94,8 @@ import Testing
         #expect(shown.contains("outcome      escalated") && shown.contains("vote of dana at ask: granted"))
         #expect(!(try await fixture.start(["status", "--format", "json"]).end().output.contains(run)))
         let queued = try await fixture.selfheal("notify", "queue", "--format", "json").output
-        #expect(
-            !queued.contains("escalated") && !(try Self.pages(of: fixture).contains { $0.contains(run) }),
-            "\(queued)"
-        )
+        let pages = try Self.pages(of: fixture)
+        #expect(!queued.contains("escalated") && !pages.contains { $0.contains(run) }, "\(queued)")
         #expect(fixture.ledger == "")
     }
 }
