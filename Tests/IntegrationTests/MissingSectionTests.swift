@@ -17,11 +17,17 @@ import Testing
     func `one pasted block completes a first configuration`(command: String) async throws {
         let text = Self.cluster + "recovery: { actions: [restart_service] }\n"
         let project = try Project(["selfheal.yaml": text])
-        let first = try await command == "check" ? project.run("config", "check") : project.run("serve")
+        let running = try Running(project.arguments(command == "check" ? ["config", "check"] : ["serve"]))
+        if command == "serve" {
+            try await running.says("monitoring 2 nodes")
+            running.signal(SIGTERM)
+        }
+        let first = try await running.end()
         let shown = command == "check" ? first.output : first.complaint
         let start = try #require(shown.firstRange(of: "# Add this"), "\(first)").lowerBound
-        let second = try await Project(["selfheal.yaml": text + shown[start...]]).run("config", "check")
-        #expect(first.status != 0 && second.status == 0, "\(second)")
+        let end = shown.firstRange(of: "monitoring 2 nodes")?.lowerBound ?? shown.endIndex
+        let second = try await Project(["selfheal.yaml": text + shown[start..<end]]).run("config", "check")
+        #expect((first.status != 0) == (command == "check") && second.status == 0, "\(second)")
     }
 
     private static let incomplete = [

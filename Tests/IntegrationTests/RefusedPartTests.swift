@@ -46,8 +46,8 @@ import Testing
         ),
         Fault(
             testDescription: "two runbooks with one name, and channels only in a cluster",
-            broken: "watch: { manual: [good.yaml, twin.yaml] }\n\(ownClusters)",
-            corrected: "watch: { manual: [good.yaml] }\n\(ownClusters)",
+            broken: "watch: { runbooks: [good.yaml, twin.yaml] }\n\(ownClusters)",
+            corrected: "watch: { runbooks: [good.yaml] }\n\(ownClusters)",
             page: ["selfheal.yaml, line 4", "rename one of them"]
         ),
         Fault(
@@ -144,9 +144,9 @@ import Testing
         let project = try Self.project(pager, fault.broken)
         let daemon = try Running(project.arguments(["serve"]))
         defer { daemon.signal(SIGKILL) }
+        try await daemon.says("watched runbooks: good")
         #expect(try await project.run("config", "check").status != 0)
         try await Self.expectPage(fault.page, on: pager) {
-            #expect(try await project.run("library", "list", "--project").output.contains("good"))
             let text = Self.configuration(pager, fault.corrected.replacing("PORT", with: "\(port.port)"))
             _ = try Selfheal.write(text, "selfheal.yaml", in: project.directory)
         }

@@ -67,8 +67,7 @@ extension Incident.Account {
             }
             let names = counts.map { $0.times == 1 ? $0.node : "\($0.node) ×\($0.times)" }
             let most = together[command]?.values.max() ?? 0
-            // The arguments of an inline script follow its last line.
-            let shown = command.lastIndex(of: "\n").map { "script\(command[$0...].dropFirst())" } ?? command
+            let shown = command.contains("\n") ? "script" : command
             return "\(shown) on \(names.joined(separator: ", "))" + (most > 1 ? " (\(most) at once)" : "")
         }
     }

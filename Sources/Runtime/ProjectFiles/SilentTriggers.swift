@@ -14,7 +14,7 @@ package enum SilentTriggers {
     /// It does if the runbook has no other way to start, or if a broker's monitor reports another symptom that the
     /// trigger names. Otherwise the trigger is only a faster alternative, as in `restart_service`.
     package static func error(of plan: Plan, at path: String, in clusters: [SelfhealConfiguration]) -> Diagnostic? {
-        clusters.lazy.compactMap { self.error(of: plan, at: path, in: $0) }.first
+        clusters.compactMap { self.error(of: plan, at: path, in: $0) }.first
     }
 
     private static func error(of plan: Plan, at path: String, in cluster: SelfhealConfiguration) -> Diagnostic? {
@@ -45,7 +45,7 @@ extension CELNode {
     /// Returns one of these symptoms without which the condition is false.
     fileprivate func requiredSymptom(among names: Set<String>) -> String? {
         switch self.kind {
-        case .all(let operands): return operands.lazy.compactMap { $0.requiredSymptom(among: names) }.first
+        case .all(let operands): return operands.compactMap { $0.requiredSymptom(among: names) }.first
         case .any(let operands):
             let required = operands.map { $0.requiredSymptom(among: names) }
             return required.contains(nil) ? nil : required.first ?? nil

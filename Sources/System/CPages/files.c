@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// Generated from console, console/style, docs/language, examples/incidents, runbooks, runbooks/superseded by 'make generate'. Do not edit.
+// Generated from console, console/style, docs/language, examples/incidents, runbooks by 'make generate'. Do not edit.
 
 #include "CPages.h"
 
