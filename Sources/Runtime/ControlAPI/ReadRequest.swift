@@ -44,18 +44,20 @@ package struct Document: Hashable, Sendable, Codable {
     package var notes: [String]
     /// Whether a diagnosis found a failing node or a cause.
     package var hasFindings = false
+    /// The reason that the text is incomplete, or `nil`.
+    package var problem: String?
 
-    package init(_ text: String, notes: [String] = []) {
+    package init(_ text: String, notes: [String] = [], problem: String? = nil) {
         self.text = text
         self.notes = notes
-
+        self.problem = problem
     }
 
     private enum CodingKeys: String, CodingKey {
         case text = "text"
         case notes = "notes"
         case hasFindings = "has_findings"
-
+        case problem = "problem"
     }
 }
 

@@ -13,7 +13,7 @@ extension Console {
             return HTTPAnswer(200, report.text + "\n", contentType: "text/plain; charset=utf-8")
         }
         let fields: Fields = [
-            "isRuns": true, "id": id, "address": "runs/\(id.percentEncoded)",
+            "isRuns": true, "id": id, "address": "runs/\(id.percentEncoded)", "problem": report.problem,
             "blocks": ReportBlock.all(in: report.text).map { Self.fields(ofBlock: $0) },
         ]
         return visit.page("report", title: "Report on \(id)", fields)

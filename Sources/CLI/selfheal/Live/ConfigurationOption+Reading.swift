@@ -101,6 +101,9 @@ extension Document {
             isJSON ? Terminal.output(self.text) : writeText(self.text.printableLines)
         }
 
+        if let problem = self.problem {
+            Terminal.printMessage(problem.printableLines)
+        }
         if self.hasFindings {
             throw ExitCode.negativeResult
         }

@@ -127,10 +127,13 @@ extension RetryPlan {
 }
 
 extension RetryProgress {
-    /// The later runs that no answer has allowed the retry to overwrite.
+    /// Whether no answer has allowed the retry to change the nodes that may have changed since the earlier run.
+    var hasUnacceptedWork: Bool {
+        self.trace.laterRuns?.targets.contains(where: self.mustAsk(beforeChanging:)) == true
+    }
+
     var unacceptedRuns: [RunID] {
-        let later = self.trace.laterRuns
-        return later?.targets.contains(where: self.mustAsk(beforeChanging:)) == true ? later?.runs ?? [] : []
+        self.hasUnacceptedWork ? self.trace.laterRuns?.runs ?? [] : []
     }
 
     /// Whether a later run has changed a target, and no answer has allowed the retry to change it too.

@@ -68,6 +68,8 @@ extension RunWork {
         self.inherited = log.inheritedCommands
         self.inheritedBlocks = log.progress?.finished.sorted() ?? []
         self.unacceptedRuns = log.progress?.unacceptedRuns ?? []
+        // A question about work that could not be compared has no run to name, and is asked again until it is answered.
+        self.isPartial = log.progress?.hasUnacceptedWork == true && self.unacceptedRuns.isEmpty
         self.cleanups = log.inheritedCleanups + context.undoneCleanup.map(log.place)
         self.failedPlace = log.place(of: StepKey(context.failedStep))
         self.drains = context.ledger.drains.map { Drain($0, in: log) }

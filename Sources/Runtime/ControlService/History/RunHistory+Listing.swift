@@ -101,7 +101,7 @@ extension RunHistory {
                     + (known.isEmpty ? "the run has sent none" : "these have: \(known)")
             )
         }
-        return Document(output.text)
+        return Document(output.text, problem: story.journal.state.gapText)
     }
 
     func counts() async throws -> Document {

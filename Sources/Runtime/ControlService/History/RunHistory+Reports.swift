@@ -21,13 +21,14 @@ extension RunHistory {
     private static let failureJournalLimit = 2_000
 
     func report(on summary: RunSummary, isJSON: Bool) async throws -> Document {
+        let journal = try await self.journal(of: summary)
         let report = IncidentReport(
-            try await self.journal(of: summary),
+            journal,
             requestedAt: Instant(milliseconds: summary.createdAt),
             trigger: try await self.store.trigger(ofRun: summary.id),
             diagnosis: try await self.store.diagnosis(ofRun: summary.id)
         )
-        return Document(isJSON ? report.json.prettyText : report.markdown)
+        return Document(isJSON ? report.json.prettyText : report.markdown, problem: journal.state.gapText)
     }
 
     func test(of summary: RunSummary, isJSON: Bool) async throws -> Document {

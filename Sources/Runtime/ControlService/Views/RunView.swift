@@ -149,7 +149,7 @@ struct RunView: Sendable {
                 return line
             },
             timelineLength: lines.count,
-            problem: self.state.gap.map { "from record \($0.record) on, only the stored records are shown: \($0.text)" }
+            problem: self.state.gapText
         )
         (detail.commit, detail.filesDiffer) = (
             self.binding.revision?.commit, self.binding.revision?.filesDiffer
@@ -174,5 +174,12 @@ struct RunView: Sendable {
         detail.decisions = self.decisions.latest.isEmpty ? nil : self.decisions.latest
         detail.retryOf = self.binding.retry?.run.text
         return detail
+    }
+}
+
+extension RecordedState {
+    /// The reason that the views of a converted run are incomplete, if they are.
+    var gapText: String? {
+        self.gap.map { "from record \($0.record) on, only the run's records are shown, because \($0.text)" }
     }
 }
