@@ -37,7 +37,7 @@ import Testing
         let pages = try Self.pages(of: fixture)
         #expect(pages.count == 1 && pages.first?.contains(owed) == true, "\(pages)")
         let holds = try await fixture.selfheal("maintenance", "list").output
-        #expect(holds.contains(run) == (node != nil) && holds.contains(node ?? ""))
+        #expect(node.map { holds.contains("\($0) was left drained by run \(run)") } ?? !holds.contains(run), "\(holds)")
         try await fixture.selfheal("retry", run, "--yes", status: 1)
         #expect(fixture.ledger == "")
     }
@@ -62,20 +62,20 @@ import Testing
         }
         #expect(fixture.ledger == "")
 
-        let token = try await fixture.selfheal("token", "create", "--for", "lin").output.trimmingCharacters(
-            in: .newlines
-        )
-        func post(_ path: String, _ body: String) async throws -> JSON {
-            let words = [
-                "curl", "-sS", "-H", "Authorization: Bearer \(token)", "--json", body,
-                "http://\(fixture.listen)/api/v1/runs/\(path)",
-            ]
-            return try JSON(parsing: await Running(words, program: "/usr/bin/env").end().output)
+        // A retry asks only if it was confirmed at a terminal.
+        let command = "echo y | SHELL=/bin/sh script -qc '\(Selfheal.path) retry \(run)' /dev/null"
+        let terminal = try fixture.start(["sh", "-c", command], program: "/usr/bin/env")
+        defer { terminal.signal(SIGKILL) }
+
+        var retry = run
+        try await waitUntil("the retry") {
+            retry =
+                try JSON(parsing: await fixture.selfheal("runs", "--format", "json").output)[0]?["run"]?.stringValue
+                ?? run
+            return retry != run
         }
-        let answer = try await post("\(run)/retry", "{}")
-        let retry = try #require(answer["run"]?.stringValue, "\(answer.text)")
         try await waitUntil("the question") {
-            try await fixture.selfheal("show", retry).output.contains("cannot compare it")
+            try await fixture.selfheal("show", retry).output.contains("paused: ")
         }
         #expect(fixture.ledger == "")
         try await fixture.selfheal("resume", retry, "--skip")

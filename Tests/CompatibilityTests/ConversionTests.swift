@@ -80,10 +80,8 @@ import Testing
             let shown = StepOutput(of: action.step.text, in: story).text
             let report = command.ending?.report
             for stream in [report?.standardOutput, report?.standardError] {
-                #expect(
-                    shown.contains(stream?.shownOutput(isOfFileStep: action.setting.file != nil) ?? ""),
-                    "\(action.effect)"
-                )
+                let text = stream?.shownOutput(isOfFileStep: action.setting.file != nil) ?? ""
+                #expect(text.isEmpty || shown.contains(text), "\(action.effect)")
             }
         }
         for case .voted(_, let vote, _) in journal.events {

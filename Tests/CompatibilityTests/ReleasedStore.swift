@@ -109,9 +109,14 @@ final class ReleasedStore: Sendable {
         (try? String(contentsOfFile: "\(self.directory)/ledger", encoding: .utf8)) ?? ""
     }
 
-    func start(_ words: [String], environment: [String: String] = [:]) throws -> Running {
+    func start(
+        _ words: [String],
+        program: String = Selfheal.path,
+        environment: [String: String] = [:]
+    ) throws -> Running {
         try Running(
             words,
+            program: program,
             environment: [
                 "SELFHEAL_CONFIG": "\(self.fixtures)/selfheal.yaml", "FIXTURE_DIRECTORY": self.directory,
                 "FIXTURE_LEDGER": "\(self.directory)/ledger", "FIXTURE_LISTEN": self.listen,

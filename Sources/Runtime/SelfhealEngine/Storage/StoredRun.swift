@@ -51,8 +51,8 @@ package struct StoredRun: ReachableRun {
         } catch {
             throw ControlFailure(
                 .conflict,
-                "this version cannot continue run \(self.id) (\(error))",
-                help: "'selfheal resume \(self.id)' or the next daemon ends it without sending anything, "
+                "this version cannot continue run \(self.id) (\(error)); "
+                    + "'selfheal resume \(self.id)' or the next daemon ends it without sending anything, "
                     + "and 'selfheal retry \(self.id)' then continues its work"
             )
         }
