@@ -62,25 +62,14 @@ import Testing
         }
         #expect(fixture.ledger == "")
 
-        // A retry asks only if it was confirmed at a terminal.
-        let command = "echo y | SHELL=/bin/sh script -qc '\(Selfheal.path) retry \(run)' /dev/null"
-        let terminal = try fixture.start(["sh", "-c", command], program: "/usr/bin/env")
-        defer { terminal.signal(SIGKILL) }
-
-        var retry = run
-        try await waitUntil("the retry") {
-            retry =
-                try JSON(parsing: await fixture.selfheal("runs", "--format", "json").output)[0]?["run"]?.stringValue
-                ?? run
-            return retry != run
+        // A retry asks only at a terminal.
+        let command = "printf 'skip\\ny\\n' | SHELL=/bin/sh script -qec '\(Selfheal.path) retry \(run)' /dev/null"
+        let terminal = try await fixture.start(["sh", "-c", command], program: "/usr/bin/env").end()
+        #expect(terminal.status == 0 && terminal.output.contains("cannot compare it"), "\(terminal)")
+        #expect(fixture.ledger == "undrain kafka1\ndrain kafka2\ninstall kafka2\nundrain kafka2\naccept\n")
+        try await waitUntil("the end of the problem") {
+            try await !fixture.start(["status", "--format", "json"]).end().output.contains(run)
         }
-        try await waitUntil("the question") {
-            try await fixture.selfheal("show", retry).output.contains("paused: ")
-        }
-        #expect(fixture.ledger == "")
-        try await fixture.selfheal("resume", retry, "--skip")
-        let rest = "undrain kafka1\ndrain kafka2\ninstall kafka2\nundrain kafka2\naccept\n"
-        try await waitUntil("the rest of the roll") { fixture.ledger == rest }
     }
 
     @Test(arguments: ["half_approved", "stale_vote"])

@@ -12,7 +12,7 @@ extension Fields {
     private static let stepSymbols = [
         "succeeded": "✓", "yes": "◆", "no": "◇", "skipped": "–", "running": "▶", "failed": "✗", "timed_out": "✗",
         "refused": "✗", "in_doubt": "?", "cancelled": "■", "interrupted": "■", "timed_out_as_expected": "◇",
-        "undecided": "◇", "unknown": "?",
+        "undecided": "◇",
     ]
     /// The states of iterations, in the order of a loop's progress bar.
     private static let iterationTones = [

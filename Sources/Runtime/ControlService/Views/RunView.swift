@@ -45,7 +45,7 @@ struct RunView: Sendable {
         self.state.add(entry)
         self.lines += self.timeline.lines(for: entry)
         if entry.gap != nil {
-            self.log.endKnownSteps(at: event.moment)
+
             self.steps = self.steps.filter { $0.value != "running" }
         }
         self.decisions.record(event, causing: effects)
@@ -79,7 +79,11 @@ struct RunView: Sendable {
         (self.steps[step.stepName.text], self.keys[step.stepName.text]) = ("running", step)
     }
 
+    /// Returns `nil` if the run is known only from its records, because the steps that they lack would seem not to have run.
     func chart(now: Instant, opening: Set<Int>, recent: [EffectID: RecentOutput.Streams]) -> RunChart? {
+        guard self.state.gap == nil else {
+            return nil
+        }
         let tree = StepTree(of: self.log, in: self.binding.plan)
         var chart = self.log.chart(of: self.binding.plan, as: tree, now: now.milliseconds)
         // A command or a wait of its own explains the run better.
@@ -145,7 +149,8 @@ struct RunView: Sendable {
                     text: lines[$0].text,
                     source: lines[$0].source
                 )
-                line.pageText = lines[$0].pageText
+                // Without a chart, a page has no other place for output.
+                line.pageText = self.state.gap == nil ? lines[$0].pageText : nil
                 return line
             },
             timelineLength: lines.count,

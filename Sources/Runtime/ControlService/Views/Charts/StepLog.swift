@@ -97,14 +97,6 @@ struct StepLog: Sendable {
         self.updateActivities(at: now, isPaused: isPaused)
     }
 
-    /// Ends the open visits, because the decisions of the run are unknown from here on.
-    mutating func endKnownSteps(at moment: Instant) {
-        for index in self.open {
-            self.close(index, as: nil, at: moment.milliseconds)
-            (self.visits[index].state, self.visits[index].reason) = ("unknown", "its result cannot be reconstructed")
-        }
-    }
-
     /// Returns the position of the latest visit with this key, or else of the innermost one around it.
     func position(of step: StepKey) -> Int? {
         self.positions[step] ?? self.positions[step.firstAttempt] ?? self.owner(among: step.enclosing)?.index
