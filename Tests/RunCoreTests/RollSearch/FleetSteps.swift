@@ -34,10 +34,10 @@ enum FleetSteps {
 
 extension ModelFleet {
     /// Creates a fleet with an engine that keeps the drains of its runs.
-    init(_ steps: [String], size: Int = 3, head: String = "") throws {
+    init(_ steps: [String], size: Int = 3, head: String = "", hasObligations: Bool = true) throws {
         var roll = GeneratedRoll()
         roll.size = size
-        self.init(try roll.binding(steps: steps.filter { !$0.isEmpty }, head: head))
+        self.init(try roll.binding(steps: steps.filter { !$0.isEmpty }, head: head), hasObligations: hasObligations)
         self.engine = GuardedEngine()
     }
 

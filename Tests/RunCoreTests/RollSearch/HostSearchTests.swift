@@ -19,7 +19,7 @@ private typealias Steps = FleetSteps
         fleet.incidents += dice.one(in: 3) ? [(Milliseconds(dice.pick(Array(0..<250)) * 610), .crash)] : []
     }
 
-    private static func switchover(seed: Int) throws -> String? {
+    private static func switchover(seed: Int, hasObligations: Bool) throws -> String? {
         var dice = Dice(seed: seed)
         let isFence = dice.one(in: 2)
         let fence =
@@ -44,7 +44,7 @@ private typealias Steps = FleetSteps
             rejoins ? Steps.step(Steps.start, on: Steps.first, undo: Steps.stop) : "",
             Steps.step(Steps.command("repoint"), on: "'[web[2]]'"),
         ]
-        var fleet = try ModelFleet(steps, head: "on_failure: undo")
+        var fleet = try ModelFleet(steps, head: "on_failure: undo", hasObligations: hasObligations)
         fleet.processes["web1"] = ModelFleet.Server(isSick: dice.one(in: 2), isPrimary: true)
         self.disturb(&fleet, &dice)
         switch dice.pick(Array(0..<5)) {
@@ -62,7 +62,7 @@ private typealias Steps = FleetSteps
         return split.map { "two writers after \($0.command.verb) (seed \(seed): \(fleet.sent))" }
     }
 
-    private static func roll(seed: Int) throws -> String? {
+    private static func roll(seed: Int, hasObligations: Bool) throws -> String? {
         var dice = Dice(seed: seed)
         let (size, drains) = (dice.pick([2, 2, 3]), dice.one(in: 2))
         let work = dice.pick([
@@ -76,7 +76,7 @@ private typealias Steps = FleetSteps
         let steps = [
             dice.pick(["", Steps.allServe]), dice.pick(["", Steps.approval]), Steps.loop(body.joined(separator: ", ")),
         ]
-        var fleet = try ModelFleet(steps, size: size)
+        var fleet = try ModelFleet(steps, size: size, hasObligations: hasObligations)
         self.disturb(&fleet, &dice)
         let names = (1...size).map { NodeName("web\($0)") }
         let fault = dice.pick(Array(0..<4))
@@ -109,11 +109,22 @@ private typealias Steps = FleetSteps
         }
     }
 
-    @Test func `there are never two writers, and no role is emptied without a declaration or an answer`() throws {
-        let violations = try Self.seeds.flatMap { try [Self.switchover(seed: $0), Self.roll(seed: $0)] }.compactMap {
-            $0
+    private static func violations(hasObligations: Bool) throws -> [String] {
+        try Self.seeds.flatMap { seed in
+            try [self.switchover, self.roll].compactMap { try $0(seed, hasObligations) }
         }
+    }
+
+    @Test func `there are never two writers, and no role is emptied without a declaration or an answer`() throws {
+        let violations = try Self.violations(hasObligations: true)
         #expect(violations.count == 0, "\(violations.prefix(8).joined(separator: "\n"))")
+    }
+
+    @Test func `the search finds the faults of a core that does not check its nodes`() throws {
+        let violations = try Self.violations(hasObligations: false)
+        for kind in ["two writers after promote", "start script", "sick node"] {
+            #expect(violations.contains { $0.hasPrefix(kind) }, "\(kind)")
+        }
     }
 
     private static let (blue, green) = ("'[web[0], web[1]]'", "'[web[2], web[3]]'")

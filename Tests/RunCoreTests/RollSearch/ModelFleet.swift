@@ -73,8 +73,12 @@ struct ModelFleet {
     private var queue: [(at: Instant, what: Pending)] = []
     private var receipts: [EffectID: CommandReport] = [:]
 
-    init(_ binding: RunBinding) {
-        self.machine = RunMachine(binding: binding)
+    /// Whether the run checks its nodes; a search without that must find faults.
+    private let hasObligations: Bool
+
+    init(_ binding: RunBinding, hasObligations: Bool = true) {
+        self.hasObligations = hasObligations
+        self.machine = RunMachine(binding: binding, hasObligations: hasObligations)
     }
 
     var hasAsked: Bool { !self.pauses.isEmpty }
@@ -119,7 +123,7 @@ struct ModelFleet {
         switch incident {
         case .crash:
             self.queue.removeAll { if case .incident = $0.what { false } else { true } }
-            self.machine = RunMachine(binding: self.machine.binding)
+            self.machine = RunMachine(binding: self.machine.binding, hasObligations: self.hasObligations)
             for event in self.journal {
                 _ = try self.machine.handle(RunEvent(event.record))
             }

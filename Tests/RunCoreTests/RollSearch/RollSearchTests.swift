@@ -16,10 +16,10 @@ import Testing
     /// Returns what is wrong with the roll of a seed.
     ///
     /// Every second fleet is healthy.
-    private static func violation(seed: Int) throws -> String? {
+    private static func violation(seed: Int, hasObligations: Bool = true) throws -> String? {
         var dice = Dice(seed: seed)
         let roll = GeneratedRoll(&dice)
-        var fleet = ModelFleet(try roll.binding())
+        var fleet = ModelFleet(try roll.binding(), hasObligations: hasObligations)
         fleet.startTime = dice.pick([Milliseconds(200), .seconds(4), .seconds(70)])
         fleet.drainFailsHealth = dice.pick([true, false])
         fleet.crashAt = dice.pick([nil, Instant(milliseconds: dice.pick(Array(0..<200)) * 510)])
@@ -86,6 +86,13 @@ import Testing
     @Test func `no roll goes on or succeeds over its damage, and no healthy roll asks or fails`() throws {
         let violations = try Self.seeds.compactMap { try Self.violation(seed: $0) }
         #expect(violations.count == 0, "\(violations.prefix(8).joined(separator: "\n"))")
+    }
+
+    @Test func `the search finds the faults of a core that does not check its nodes`() throws {
+        let violations = try Self.seeds.compactMap { try Self.violation(seed: $0, hasObligations: false) }
+        for kind in ["the roll succeeds over", "the roll goes on after", "too many servers"] {
+            #expect(violations.contains { $0.hasPrefix(kind) }, "\(kind)")
+        }
     }
 
     @Test(arguments: [100, 1_000])

@@ -102,7 +102,8 @@ package struct Candidate: Sendable {
         }
         defer { started.cancel() }
         let election = self.election
-        let follower = Follower(configuration: self.configuration, view: { election.view }, logger: self.logger) {
+        let view: @Sendable () -> InstanceView = { election.view }
+        let follower = Follower(configuration: self.configuration, view: view, logger: self.logger) {
             notice in
             self.reloader.listenerProblem = notice
             if notice == nil {

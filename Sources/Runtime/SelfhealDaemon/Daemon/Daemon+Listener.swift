@@ -21,7 +21,8 @@ extension Daemon {
     }
 
     func listenerOpening(_ httpRoutes: HTTPRoutes) -> ListenerOpening {
-        ListenerOpening(configuration: { self.engine.configuration }, logger: self.logger) { notice in
+        let configuration: @Sendable () -> SelfhealConfiguration = { self.engine.configuration }
+        return ListenerOpening(configuration: configuration, logger: self.logger) { notice in
             self.dependencies.reloader?.listenerProblem = notice
             self.health.update { $0.listenerProblem = notice }
             if let notice {

@@ -16,7 +16,11 @@ extension Store {
     /// decoding it.
     ///
     /// - Throws: `StoreError`, or `ReplayError` naming the record that cannot be read.
-    package func journal(of run: RunID, boundTo known: RunBinding? = nil, audit: AuditKeys? = nil) async throws -> RunJournal {
+    package func journal(
+        of run: RunID,
+        boundTo known: RunBinding? = nil,
+        audit: AuditKeys? = nil
+    ) async throws -> RunJournal {
         let row = try await self.run(run.text)
         let binding = try known ?? row.binding
         var reader = DecisionReader(of: binding)
