@@ -135,6 +135,18 @@ import Testing
         }
     }
 
+    @Test func `a run is readable but not converted while its audit records cannot be decrypted`() async throws {
+        let fixture = try await ReleasedStore("failed", of: .third)
+        try await fixture.withStore { store in
+            let runs = try await store.runs(.latest(10))
+            let sealed = AuditRow(at: runs[0].updatedAt, hash: "", body: "c2VhbGVk")
+            try await store.appendAudit([sealed], with: nil)
+            await #expect(throws: EngineError.self) { try await store.convert(runs, audit: fixture.auditKeys) }
+            #expect(try await store.lacksDecisions(RunID(runs[0].id)))
+            #expect(try await store.journal(of: RunID(runs[0].id), audit: fixture.auditKeys).state.outcome == .failed)
+        }
+    }
+
     @Test func `a command that takes the store converts its other runs`() async throws {
         let fixture = try await ReleasedStore("retried", of: .third)
         try await fixture.selfheal("run", "\(fixture.fixtures)/runbooks/alerted.yaml")

@@ -6,10 +6,10 @@ package struct DaemonSetup: Hashable, Sendable, Codable {
     /// The absolute path of the main configuration file.
     package let path: String
     package let environment: String?
-    /// The newest format of a plan that it can run.
-    package let planFormat: Int
+    /// The version of its program, or `nil` if it does not say.
+    package let version: String?
 
-    package init(path: String, environment: String?, planFormat: Int) {
-        (self.path, self.environment, self.planFormat) = (path, environment, planFormat)
+    package init(path: String, environment: String?, version: String) {
+        (self.path, self.environment, self.version) = (path, environment, version)
     }
 }

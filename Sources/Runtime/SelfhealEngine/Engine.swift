@@ -359,7 +359,7 @@ package final class Engine: Sendable {
             try await self.store.convert(run, audit: self.auditTrail.keys)
         }
         // Read the secrets before taking the locks, so that a run without them blocks no other.
-        let secrets = try await RunSecrets.read(for: binding, configured: self.configuration.secrets)
+        let secrets = try await self.secrets(toResume: binding)
         // A run that has started already holds its locks. A new run accepts no operator input while it waits for them.
         let records = isFresh ? [] : try await self.store.records(of: run.text, from: 1, limit: 1)
         let isNew = records.isEmpty
@@ -385,6 +385,18 @@ package final class Engine: Sendable {
             memory: StoredIncarnations(store: self.store, run: run, isShared: self.lease != nil),
             observer: observer
         )
+    }
+
+    /// Reads the secrets of a run, of which one that is about to be abandoned needs none.
+    private func secrets(toResume binding: RunBinding) async throws -> RunSecrets {
+        do {
+            return try await RunSecrets.read(for: binding, configured: self.configuration.secrets)
+        } catch {
+            guard (try? await self.store.journal(of: binding.run, boundTo: binding))?.difference != nil else {
+                throw error
+            }
+            return RunSecrets(of: binding, parameters: [:], configured: self.configuration.secrets)
+        }
     }
 
     func execute(

@@ -74,7 +74,7 @@ struct RetryCommand: AsyncParsableCommand {
             let order = try await self.order(in: configuration) {
                 try await OperatorOptions.answerOfEngine(to: $0, configuration)
             }
-            try await RemoteSession(configuration, isQuiet: self.quiet).submit(order)
+            try await RemoteSession(configuration, isQuiet: self.quiet).submit(.carryOut(order))
             Terminal.printMessage(
                 "the retry was not started: \(await StoreState(configuration: configuration).holder())"
             )
@@ -174,7 +174,9 @@ struct RetryCommand: AsyncParsableCommand {
             Terminal.printMessage("\n" + preview.lines.joined(separator: "\n").printableLines)
         }
         if !self.yes {
-            try self.confirm("Start the retry?", or: "there is no terminal to confirm at; add --yes")
+            let advice =
+                preview.hasCertainQuestion ? "it must ask a question, so use a terminal or the console" : "add --yes"
+            try self.confirm("Start the retry?", or: "there is no terminal to confirm at; \(advice)")
         }
         return options
     }

@@ -14,6 +14,7 @@ import RunVocabulary
 import RunbookCompiler
 import SelfhealConfiguration
 import SelfhealEngine
+import SocketAPI
 import Synchronization
 import SystemIO
 
@@ -240,7 +241,7 @@ struct Run: AsyncParsableCommand {
     private func submit(_ order: ManualRunOrder, _ configuration: SelfhealConfiguration) async throws {
         let session = RemoteSession(configuration, isQuiet: self.quiet, showsExpressions: self.expressions.isSet)
         try await self.configuration.refuseSettings(ignoredBy: session)
-        try await session.submit(order)
+        try await session.submit(.carryOut(order))
     }
 
     private func printDryRun(of binding: RunBinding, _ configuration: SelfhealConfiguration) async throws {

@@ -4,7 +4,6 @@
 import ControlAPI
 import ControlService
 import Glibc
-import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
@@ -16,7 +15,7 @@ extension ConfigurationOption {
         DaemonSetup(
             path: self.resolvedPath.absolutePath,
             environment: self.layers.sources.overlay,
-            planFormat: Plan.formatVersion
+            version: Selfheal.version
         )
     }
 
@@ -77,14 +76,14 @@ extension DaemonSetup {
         self = try JSONDecoding.decode(from: JSON(parsing: Array(text.utf8)))
     }
 
-    /// Exits if the store's daemon is too old for the plan, because it would ignore the parts that it does not know.
-    static func requireSupport(for plan: Plan, byDaemonOf configuration: SelfhealConfiguration) async throws {
+    /// Exits if the store's daemon has another version, because both must derive the same questions from a run.
+    static func requireSameVersion(asDaemonOf configuration: SelfhealConfiguration) async throws {
         let reason: String
         do {
-            guard try await Self(ofStoreOf: configuration).planFormat < plan.format else {
+            guard try await Self(ofStoreOf: configuration).version != Selfheal.version else {
                 return
             }
-            reason = "the daemon is too old for this runbook"
+            reason = "this command is Selfheal \(Selfheal.version), and the daemon has another version"
         } catch let failure as ControlFailure {
             guard failure.kind == .unavailable else {
                 return

@@ -59,13 +59,8 @@ final class RemoteSession: Sendable {
     /// Returns without doing anything if no daemon is running.
     ///
     /// - Throws: The run's exit status.
-    func submit(_ order: ManualRunOrder) async throws {
-        try await DaemonSetup.requireSupport(for: order.plan, byDaemonOf: self.configuration)
-        try await self.submit(.carryOut(order))
-    }
-
-    /// Does the same for any request that starts a run.
     func submit(_ request: StartRunRequest) async throws {
+        try await DaemonSetup.requireSameVersion(asDaemonOf: self.configuration)
         var viewerTasks = ViewerTasks()
         defer { viewerTasks.leave() }
         var isTaken = true

@@ -125,7 +125,7 @@ package struct RunChart: Hashable, Sendable {
         package var counts: [String: Int] = [:]
         /// The number of iterations that the retried run had completed.
         package var reused = 0
-        /// The number of elements; `nil` in runs of the first release.
+        /// The number of elements, or `nil` if no iteration has begun.
         package var total: Int?
 
         package init(title: String) {

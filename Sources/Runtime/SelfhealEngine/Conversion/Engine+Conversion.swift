@@ -47,7 +47,9 @@ extension Engine {
         }
         for run in urgent where !Task.isCancelled {
             // A run that cannot be read is reported when it is driven or shown.
-            try? await self.store.convert(run, audit: keys)
+            if (try? await self.store.lacksDecisions(run)) == true {
+                try? await self.store.convert([self.store.run(run.text).summary], audit: keys)
+            }
         }
         var before: String?
         while case let runs = try await self.store.runs(.withoutDecisions(before: before, limit: Self.conversionBatch)),

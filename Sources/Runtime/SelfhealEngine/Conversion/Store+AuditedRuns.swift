@@ -11,8 +11,11 @@ extension Store {
     /// The time by which the records may be out of order, as after a change of the clock.
     private static var auditSlack: Int64 { Milliseconds.minutes(60).count }
 
-    /// Reads the log backwards to the creation of the oldest run; a record that is pruned or cannot be decrypted is missing.
-    func audited(_ runs: [RunSummary], keys: AuditKeys) async throws -> [RunID: AuditedRun] {
+    /// Reads the log backwards to the creation of the oldest run; a record that is pruned is missing.
+    ///
+    /// So is one that cannot be decrypted, unless `requiringKey` makes that an error.
+    func audited(_ runs: [RunSummary], keys: AuditKeys, requiringKey: Bool = false) async throws -> [RunID: AuditedRun]
+    {
         guard let start = runs.map(\.createdAt).min(), let end = runs.map(\.updatedAt).max() else {
             return [:]
         }
@@ -23,7 +26,11 @@ extension Store {
         var (found, pending) = ([RunID: AuditedRun](), Set(runs.map(\.id)))
         while !pending.isEmpty, case let rows = try await self.auditRows(.before(cursor)), let last = rows.last {
             for row in rows {
-                guard let json = row.record(decryptedBy: cipher).flatMap({ try? JSON(parsing: $0) }),
+                let record = row.record(decryptedBy: cipher)
+                guard record != nil || row.body == nil || !requiringKey else {
+                    throw EngineError("audit record \(row.number) cannot be decrypted with \(keys.encryptionFile)")
+                }
+                guard let json = record.flatMap({ try? JSON(parsing: $0) }),
                     let run = json["run"]?.stringValue, pending.contains(run),
                     let kind = json["kind"]?.stringValue.flatMap(AuditEvent.Kind.init)
                 else {

@@ -12,15 +12,21 @@ import RunVocabulary
 extension Store {
     /// Converts a run unless it has its decisions, which it needs before anything is added to its journal.
     func convert(_ run: RunID, audit keys: AuditKeys?) async throws {
-        guard let first = try await self.records(of: run.text, from: 1, limit: 1).first, first.decisions == nil else {
+        guard try await self.lacksDecisions(run) else {
             return
         }
         try await self.addDecisions(try await self.journal(of: run, audit: keys).decisions, to: run.text)
     }
 
+    func lacksDecisions(_ run: RunID) async throws -> Bool {
+        try await self.records(of: run.text, from: 1, limit: 1).contains { $0.decisions == nil }
+    }
+
     /// Converts runs with one reading of the audit log; one that is damaged or was pruned is left as it is.
+    ///
+    /// A conversion is final, so none is stored while the key of an audit record is missing.
     func convert(_ runs: [RunSummary], audit keys: AuditKeys) async throws {
-        let audited = try await self.audited(runs, keys: keys)
+        let audited = try await self.audited(runs, keys: keys, requiringKey: true)
         // The writes share their commits, and each run is converted whole or not at all.
         try await withThrowingDiscardingTaskGroup { writes in
             for summary in runs where !Task.isCancelled {
