@@ -249,11 +249,11 @@ class Stories(Story):
     def test_daemon_cannot_start(self) -> None:
         self.configure(Shop(self).configuration(), [RESTART])
         with self.play(pages=1):
-            self.narrate("The daemon is stopped, and its configuration gets a misspelled section")
+            self.narrate("The daemon is stopped, and its configuration gets a misspelled key")
             self.daemon.terminate()
             self.daemon.wait(TIME_LIMIT)
             configuration = json.loads(self.read("selfheal.yaml"))
-            self.write("selfheal.yaml", configuration | {"monitorin": {}})
+            self.write("selfheal.yaml", configuration | {"monitoring": {"intervall": "1s"}})
             for _ in range(3):
                 self.narrate("The service manager starts the daemon")
                 daemon = self.start("daemon.log", SELFHEAL, "serve", env=self.environment)
@@ -264,7 +264,7 @@ class Stories(Story):
             self.write("selfheal.yaml", configuration)
             self.phone.recovery = lambda: True
             self.serve()
-        self.check_first_messages("cannot start.*monitorin", "For details: (selfheal|journalctl) ")
+        self.check_first_messages("cannot start.*intervall", "For details: (selfheal|journalctl) ")
 
 
 def leads(member: str) -> bool:
