@@ -83,12 +83,14 @@ import Testing
         ),
     ])
     func `a planted bug makes a case fail`(mutant: Mutant) throws {
-        let text = try TestFixture.text("runbooks/\(mutant.runbook).yaml")
+        let path = "runbooks/\(mutant.runbook).yaml"
+        let text = try TestFixture.text(path)
         try #require(text.contains(mutant.original))
-        let plan = try TestFixture.plan(text: text.replacing(mutant.original, with: mutant.planted, maxReplacements: 1))
+        let planted = text.replacing(mutant.original, with: mutant.planted, maxReplacements: 1)
+        let plan = try TestFixture.plan(text: planted, path: path)
         let tests = SourceFile(path: "x.test.yaml", text: try TestFixture.text("runbooks/\(mutant.runbook).test.yaml"))
         var report = TestReport()
-        _ = report.run(try #require(TestFixture.read(tests).file), at: tests.path, of: plan)
+        _ = report.run(try #require(TestFixture.read(tests, for: plan).file), at: tests.path, of: plan)
         #expect(report.failed > 0)
     }
 
