@@ -49,6 +49,7 @@ import Testing
             try run.start()
             // After a tolerated failure, the last step fails too.
             try run.run(on: &hosts) { $0 == failing || $0 > failing && $1.summary == "announce" }
+            try Self.end(&run, on: &hosts)
             for interlude in [.nothing, Interlude.allCases[1 + generated.draw(Interlude.allCases.count - 1)]] {
                 let version = interlude == .edit ? edited : original
                 let isPlain = generated.isPlain && [.nothing, .secondFailure].contains(interlude)
@@ -58,6 +59,15 @@ import Testing
                     "\(interlude) after \(run.acts.map(\.line)), of which \(failing) failed: \(generated.files)"
                 )
             }
+        }
+    }
+
+    /// Leaves stopped the nodes that a rollback asks about, because only a run that has ended can be retried.
+    private static func end(_ run: inout Transcript, on hosts: inout ModelHosts) throws {
+        while run.finish == nil {
+            try #require(run.machine.pause != nil)
+            try run.unpause(.skip)
+            try run.run(on: &hosts)
         }
     }
 
@@ -90,6 +100,7 @@ import Testing
         case .secondFailure:
             failed = try retry(isUnattended: true)
             try failed.run(on: &hosts) { $0 == 1 || $1.summary == "announce" }
+            try Self.end(&failed, on: &hosts)
         }
         var run = failed.finish?.outcome == .succeeded ? failed : try retry()
         try run.run(on: &hosts)
