@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Explains the results of conditions .
+/// Explains the results of conditions.
 extension RunContext {
     /// Describes the values that decide a condition, or returns `nil` if the run is terse.
     func values(of condition: Expression, with extra: NamedValues = [:], isRequired: Bool = false) -> String? {
@@ -45,7 +45,7 @@ extension RunContext {
             ?? "its requirement is not met: \(self.explanation(ofFalse: requirement))"
     }
 
-    /// Returns an expression in quotes after a space, or nothing if it is more than a name .
+    /// Returns an expression in quotes after a space, or nothing if it is more than a name.
     func mention(of expression: Expression) -> String {
         let isName = expression.text.allSatisfy { $0.isLetter || $0.isNumber || $0 == "_" }
         return isName ? " '\(expression.text)'" : ""

@@ -83,7 +83,7 @@ struct RetryQuestion {
 }
 
 extension RunContext {
-    /// `nil` unless the run is a retry .
+    /// `nil` unless the run is a retry.
     var progress: RetryProgress? {
         self.work?.value.progress
     }
