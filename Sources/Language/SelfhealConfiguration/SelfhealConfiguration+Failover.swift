@@ -4,7 +4,7 @@
 package import RunPlan
 import RunbookSource
 
-/// What the configuration says about the failover between two clusters.
+/// The settings for a failover between two clusters.
 extension SelfhealConfiguration {
     /// Whether the configuration names two Kafka clusters and a coordinator, as the built-in steps need.
     package var hasBuiltInFailover: Bool {

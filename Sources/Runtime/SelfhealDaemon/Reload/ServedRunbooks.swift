@@ -110,7 +110,7 @@ struct ServedRunbooks {
     /// A runbook that has an error keeps its `previous` version or is left out. At a reload, the error is fatal if the
     /// configuration cannot be used with that version either, or if the file is in a git checkout, whose files change
     /// together. `rejected` has the rejections that are in effect, which are not fatal again. It is `nil` at a start,
-    /// where no runbook's error is fatal, because there is no earlier configuration to keep.
+    /// where an error in a runbook is never fatal, because there is no earlier configuration to keep.
     mutating func load(
         adding more: [String],
         previous: [FileSnapshot.Runbook]?,
