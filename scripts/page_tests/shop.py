@@ -4,10 +4,12 @@ import itertools
 import os
 import pwd
 import shutil
+import signal
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 
-from deploy_tests.support import Case, get, run
+from deploy_tests.support import Case, get, run, wait_until
 
 SITE = Path(__file__).parent / "site"
 NODES = ["web1", "web2", "web3"]
@@ -61,6 +63,12 @@ class Shop:
 
     def control(self, node: str, *words: str) -> None:
         run(SITE / "bin/webctl", *words, env={"HOME": str(self.case.directory / node)})
+
+    def kill(self, nodes: Sequence[str]) -> None:
+        """Kills several servers at the same moment. On a busy machine, each `webctl stop` takes seconds."""
+        processes = [int(wait_until(f"{node} has a pid", partial(self.case.read, f"{node}/pid"))) for node in nodes]
+        for process in processes:
+            os.kill(process, signal.SIGKILL)
 
     def release(self, node: str) -> str | None:
         """Returns the release that a node serves, or None if it is down."""

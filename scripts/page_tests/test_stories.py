@@ -234,7 +234,7 @@ class Stories(Story):
                 self.narrate(f"nginx is killed on {', '.join(wave)}")
                 for node in wave:
                     self.write(f"{node}/error.log", "[emerg] out of memory\n")
-                    shop.control(node, "stop")
+                shop.kill(wave)
                 self.wait_for_health(wave[-1], is_up=False)
             # The triggers of the last nodes fire too.
             self.observe(TIME_TO_READ_LOG)
