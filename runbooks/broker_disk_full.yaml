@@ -92,7 +92,7 @@ steps:
                 set -f; IFS=,; most=-1
                 folders=$(host_paths "$1") || exit 2
                 for folder in $folders; do
-                  used=$(df -P -- "$folder" | awk 'NR == 2 { sub(/%/, "", $5); print $5 }') || exit 2
+                  used=$(df -P -- "$folder" | sed -n '2s/.* \([0-9][0-9]*\)% .*/\1/p') || exit 2
                   case $used in '' | *[!0-9]*) exit 2 ;; esac
                   [ "$used" -le "$most" ] || { most=$used; fullest=$folder; }
                 done
@@ -244,7 +244,7 @@ steps:
                 }
                 printf '%s\n' "$folders" | tr , '\n' | while read -r folder; do
                   { ls -- "$folder" >/dev/null && table=$(df -Pk -- "$folder"); } || { echo "unreadable $folder"; continue; }
-                  printf '%s\n' "$table" | sed -n '2s/^/disk /p'
+                  printf '%s\n' "$table" | sed -nE '2s/.*( [0-9]+ +[0-9]+ +-?[0-9]+ +[0-9]+% )/disk -\1/p'
                   for partition in "$folder/$topic"-*; do
                     case ${partition#"$folder/$topic"-} in '' | *[!0-9]*) continue ;; esac
                     if [ -r "$partition" ]; then echo partition; else echo "unreadable $partition"; fi

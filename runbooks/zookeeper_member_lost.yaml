@@ -130,7 +130,7 @@ steps:
               fi
             done
             # shellcheck disable=SC2012
-            ls -d -- "$DATA"/version-2.before-* "$LOGS"/version-2.before-* 2>/dev/null | sort -u
+            QUOTING_STYLE=literal ls -d -- "$DATA"/version-2.before-* "$LOGS"/version-2.before-* 2>/dev/null | sort -u
           env:
             RUN: ${{ run.id }}
             DATA: ${{ target.data_dir }}

@@ -64,7 +64,7 @@ import Testing
             (["logs"], nil, "has partitions but no meta.properties"), (["node"], nil, "belongs to node 21"),
             (["own", "cluster"], nil, "belongs to cluster 'c2'"), ([], nil, "set the label 'log_dirs'"),
         ]
-        try await self.withHost(files) { host in
+        try await self.withHost(files, login: "export QUOTING_STYLE=c BLOCK_SIZE=human-readable") { host in
             for row in rows {
                 var node = host
                 node.labels["log_dirs"] = row.directories.map { "\(host.dataDir ?? "")/\($0)" }.joined(separator: ", ")

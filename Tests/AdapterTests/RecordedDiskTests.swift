@@ -34,9 +34,9 @@ import Testing
         }
     }
 
-    @Test func `a new disk is empty`() async throws {
-        #expect(try await Self.read("new", after: "mkdir new") == .empty)
-        #expect(try await Self.read("new", after: "mkdir -p new/lost+found") == .empty)
+    @Test func `the settings of a profile change no reading`() async throws {
+        let profile = ["QUOTING_STYLE=c", "CDPATH=.", "POSIXLY_CORRECT=1"]
+        #expect(try await Self.read("intact", as: profile) == .copy(epoch: 9, offset: 121))
     }
 
     // The last batch has 72 bytes, of which 61 are its header.
@@ -68,6 +68,8 @@ import Testing
         let rows: [(disk: String, change: String, says: String)] = [
             ("absent", ":", "absent"), ("intact/meta.properties", ":", "meta.properties"),
             (".", ":", "at another level"), ("intact/\(Self.log)", ":", "at another level"),
+            ("new", "mkdir new", "disk is mounted"), ("new", "mkdir -p new/lost+found", "disk is mounted"),
+            ("new", "mkdir -p new/.orders-0", "has partitions but no metadata log"),
             ("broker", "rm -r broker/\(Self.log)", "has partitions but no metadata log"),
             ("intact", "rm \(segment); mkdir \(segment)", "cannot read"),
             ("intact", "truncate -s 30 \(segment)", "has had records"),
@@ -97,8 +99,10 @@ import Testing
     }
 
     @Test func `a broker's directory lists only the partitions with records`() async throws {
-        try await Self.withDisks(after: "mkdir broker/lost+found") { root in
-            for (disk, partitions) in [("broker", [Self.log, "orders-0"]), ("broker-started", [Self.log])] {
+        try await Self.withDisks(after: "mkdir broker/lost+found; cp -r broker/orders-0 broker/.hidden-0") { root in
+            for (disk, partitions) in [
+                ("broker", [Self.log, "orders-0", ".hidden-0"]), ("broker-started", [Self.log]),
+            ] {
                 let script = ToolSite.script(LogDirectory.script)
                 let outcome = try await Self.run(["sh", "-c", script, "kafka-storage", disk, "all"], in: root)
                 let line = try #require(outcome.output.split(separator: "\n").first)

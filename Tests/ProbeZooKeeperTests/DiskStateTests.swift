@@ -103,6 +103,20 @@ import Testing
         #expect(state.notes == ["only the header and the end of snapshot.100000003 were checked"])
     }
 
+    @Test(arguments: Self.shells)
+    func `the settings of a profile change no reading`(shell: [String]) async throws {
+        let directory = try self.whole()
+        let profile = ["TIME_STYLE=long-iso", "QUOTING_STYLE=c", "BLOCK_SIZE=human-readable", "POSIXLY_CORRECT=1"]
+        let state = try await self.state(of: directory, shell: shell, as: ["/usr/bin/env"] + profile)
+        #expect(state.verdict == .intact && state.lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
+    }
+
+    @Test func `a log that is no file is unknown`() async throws {
+        let directory = try Folder()
+        try directory.write("version-2/log.1/file", [])
+        #expect(try await self.state(directory).verdict == .unknown("log.1 is not a file"))
+    }
+
     @Test func `a preallocated log is read quickly wherever its data ends`() async throws {
         for megabytes in [0, 3, 40] {
             let directory = try self.whole()

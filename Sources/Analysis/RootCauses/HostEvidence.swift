@@ -11,7 +11,7 @@ package struct HostEvidence {
 
     /// Each line of its output starts with a keyword; a line is missing if its source cannot be read.
     private static let script = #"""
-        LC_ALL=C; export LC_ALL; PATH=$PATH:/usr/sbin:/sbin
+        LC_ALL=C; export LC_ALL; unset GREP_OPTIONS; PATH=$PATH:/usr/sbin:/sbin
         exec 2>/dev/null
         host=$1 port=$2 minutes=$3; shift 3
         usage() {

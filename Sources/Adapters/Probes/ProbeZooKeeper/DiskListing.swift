@@ -20,7 +20,8 @@ struct DiskListing: Hashable, Sendable {
     struct File: Hashable {
         var name: String
         var zxid: Zxid
-        var size: Int
+        /// `nil` if the file is too old to be inspected.
+        var size: Int?
         /// The byte ranges that the script sent, in order.
         var parts: [Part] = []
     }
@@ -83,9 +84,10 @@ struct DiskListing: Hashable, Sendable {
         case ("began", 2): self.firstRecordTime = Int64(words[1], radix: 16).flatMap { $0 > 0 ? $0 : nil }
         case ("unfinished", 2): self.hasUnfinishedEpoch = true
         case ("initialize", 2): self.initializeMarkers.append(words[1])
-        case ("snapshot", 3), ("log", 3):
+        case ("snapshot", 2...3), ("log", 2...3):
+            let size = words.dropFirst(2).first.flatMap(Self.size)
             guard let kind = Kind(rawValue: words[0]), let zxid = Self.zxid(of: words[1], kind),
-                let size = Self.size(words[2])
+                size != nil || words.count == 2
             else { return false }
             let file = File(name: words[1], zxid: zxid, size: size)
             if kind == .log { self.logs.append(file) } else { self.snapshots.append(file) }

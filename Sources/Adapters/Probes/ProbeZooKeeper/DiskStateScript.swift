@@ -3,9 +3,12 @@
 
 /// A shell script that inspects a member's disk.
 ///
-/// It is read-only and needs only `sh`, `ls`, `dd`, `tr`, `od`, `sort`, `head` and `base64`, which both coreutils and
-/// busybox provide. Logs are preallocated with zeros, so the script finds the last non-empty block by bisection, and
-/// sends the log up to there, or only its last part if it is long.
+/// It is read-only and needs only `sh`, `ls`, `dd`, `tr`, `od`, `sort`, `head`, `tail`, `base64` and `stat` or `wc`, which
+/// both coreutils and busybox provide. Logs are preallocated with zeros, so the script finds the last non-empty block by
+/// bisection, and sends the log up to there, or only its last part if it is long.
+///
+/// Names come from globs, because the host's profile can change the output of `ls`. A glob hides a read error, so the
+/// exit status of `ls` confirms each directory.
 ///
 /// Every failed command prints a `problem` line, and the output ends with `done`. If `done` is missing or there is any
 /// problem, the disk state is unknown.
@@ -33,6 +36,7 @@ package enum DiskStateScript {
     package static let text = #"""
         LC_ALL=C
         export LC_ALL
+        set +f
         data=$1
         logs=$2
         block=65536
@@ -46,7 +50,7 @@ package enum DiskStateScript {
         # Says "absent" only of what is seen to be absent; the caller has looked at the parent.
         state_of() {
             if [ -d "$1" ]; then
-                if [ -r "$1" ] && [ -x "$1" ]; then echo ok; else echo unreadable; fi
+                if [ -x "$1" ] && ls -- "$1" >/dev/null 2>&1; then echo ok; else echo unreadable; fi
             elif [ -e "$1" ] || [ -L "$1" ]; then
                 echo not-a-directory
             else
@@ -64,20 +68,23 @@ package enum DiskStateScript {
             fi
         }
 
-        # The files of a long listing on standard input whose names are $1, a dot and a zxid: newest first, with sizes.
+        # The names in $2 that are $1, a dot and a zxid: newest first, each after the length of its zxid.
         newest_first() {
-            while read -r mode _ _ _ size _ _ _ name; do
-                case $mode/$name in
-                -*/"$1".*) zxid=${name#"$1".} ;;
-                *) continue ;;
-                esac
-                plain=${zxid%.gz}
+            for path in "$2/$1".*; do
+                name=${path#"$2/"}
+                plain=${name#"$1".}
+                plain=${plain%.gz}
                 plain=${plain%.snappy}
                 case $plain in
                 '' | *[!0-9a-f]*) continue ;;
                 esac
-                printf '%s %s %s\n' "${#plain}" "$name" "$size"
+                printf '%s %s\n' "${#plain}" "$name"
             done | sort -k 1,1nr -k 2,2r
+        }
+
+        # The wc of busybox reads the whole file.
+        size_of() {
+            stat -L -c %s -- "$1" 2>/dev/null || wc -c <"$1"
         }
 
         # Whether any byte of $3 blocks from block $2 on is not zero, in a file of $4 bytes. A failed read counts as data: it
@@ -145,22 +152,26 @@ package enum DiskStateScript {
 
         # Lists what is of kind $1 in $2, and sends the newest.
         look_into() {
-            if ! listing=$(ls -lnAL "$2" 2>/dev/null); then
+            if ! sorted=$(newest_first "$1" "$2"); then
                 problem "cannot list $2"
                 return
             fi
-            sorted=$(printf '%s\n' "$listing" | newest_first "$1")
             [ -n "$sorted" ] || return 0
             printf '%s\n' "$sorted" | {
                 count=0
                 enough=no
-                while read -r _ name size; do
+                while read -r _ name; do
                     count=$((count + 1))
                     oldest=$name
-                    [ "$count" -le 100 ] && printf '%s %s %s\n' "$1" "$name" "$size"
-                    if [ "$count" -le 3 ] && [ "$enough" = no ]; then
-                        [ -r "$2/$name" ] || problem "cannot read $name"
-                        "send_$1" "$name" "$2" "$size"
+                    if [ ! -f "$2/$name" ]; then
+                        problem "$name is not a file"
+                    elif [ "$count" -gt 3 ] || [ "$enough" = yes ]; then
+                        [ "$count" -gt 100 ] || printf '%s %s\n' "$1" "$name"
+                    elif [ -r "$2/$name" ] && size=$(size_of "$2/$name"); then
+                        printf '%s %s %s\n' "$1" "$name" $((size))
+                        "send_$1" "$name" "$2" $((size))
+                    else
+                        problem "cannot read $name"
                     fi
                 done
                 printf 'count %s %s\n' "$1" "$count"
@@ -189,9 +200,9 @@ package enum DiskStateScript {
                 small_text currentEpoch "$data/version-2/currentEpoch"
                 small_text acceptedEpoch "$data/version-2/acceptedEpoch"
                 [ -e "$data/version-2/currentEpoch.tmp" ] && echo 'unfinished currentEpoch'
-                look_into snapshot "$data/version-2"
+                look_into snapshot "$data/version-2" || problem "cannot read the snapshots"
             fi
-            [ "$log_state" = ok ] && look_into log "$logs/version-2"
+            [ "$log_state" != ok ] || look_into log "$logs/version-2" || problem "cannot read the logs"
         fi
         echo 'done'
         """#

@@ -170,6 +170,7 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
             )
         }
         for file in listing.snapshots.prefix(DiskStateScript.newestLimit) {
+            guard let size = file.size else { return (nil, .unknown("\(file.name) was not inspected")) }
             let check: SnapshotFile.Check =
                 if file.name.hasSuffix(".gz") || file.name.hasSuffix(".snappy") {
                     .nameOnly
@@ -178,7 +179,7 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
                 } else {
                     SnapshotFile.check(head: file.parts.first?.bytes ?? [], tail: nil)
                 }
-            self.snapshots.append(SnapshotFile(name: file.name, zxid: file.zxid, size: file.size, check: check))
+            self.snapshots.append(SnapshotFile(name: file.name, zxid: file.zxid, size: size, check: check))
         }
         guard let used = self.snapshots.first(where: { !$0.isBroken }) else {
             if listing.snapshotCount > self.snapshots.count {

@@ -8,6 +8,7 @@ extension ServerProcess {
     static let script = #"""
         LC_ALL=C
         export LC_ALL
+        unset GREP_OPTIONS
         exec 2>/dev/null
         say() { printf '%s=%s\n' "$1" "$2" | head -n 1; }
         words() { tr '\n\000' ' \n' <"/proc/$1/cmdline"; }

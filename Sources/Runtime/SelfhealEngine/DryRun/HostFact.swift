@@ -50,7 +50,7 @@ enum HostFact {
                 above=${at%/}
                 [ ! -w "${above%/*}/" ] || rights=${rights}p
                 printf 'path %s %s ' "$rights" "$at"
-                [ "$at" = "$2" ] || ls -A "$at/" 2>/dev/null | head -n \#(HostFact.nameLimit) | tr '\n' /
+                [ "$at" = "$2" ] || QUOTING_STYLE=literal ls -A "$at/" 2>/dev/null | head -n \#(HostFact.nameLimit) | tr '\n' /
                 echo ;;
             esac
             shift 2

@@ -47,7 +47,7 @@ struct WriteFacts {
         case $4 in /*) copies=$4 ;; *) copies=$HOME/$4 ;; esac
         until [ -e "$copies" ]; do copies=$(dirname "$copies"); done
         [ -d "$copies" ] && [ -w "$copies" ] || echo noCopies
-        df -Pk "$directory" | { read -r _ && read -r _ total _ free _ && [ "$total" -gt 0 ] && echo freeKibibytes "$free"; }
+        df -Pk "$directory" | sed -nE '2s/.* [1-9][0-9]* +[0-9]+ +([0-9]+) +[0-9]+% .*/freeKibibytes \1/p'
         exit 0
         """#
 

@@ -15,41 +15,58 @@ struct LogDirectory {
     /// Prints a line for each path in `$1`.
     ///
     /// Its fields are separated by tabs: state, node id, cluster id, the partitions with records unless `$2` is empty,
-    /// usage, mount point.
+    /// usage, mount point. Names come from globs, which hide a read error, so the exit status of `ls` confirms them.
     static let script = #"""
         LC_ALL=C
         export LC_ALL
+        unset CDPATH
         value() {
             printf '%s\n' "$meta" | sed -n "s/^ *$1\.id *[=:] *//p" | tail -n 1 | tr -d '\r\t '
         }
-        with_records() (
-            cd -- "$1" || exit
-            set +f
-            for partition in *-[0-9]*; do
-                for segment in "./$partition"/*.log; do
-                    [ ! -s "$segment" ] || { printf '%s ' "$partition"; break; }
-                done
+        # The name of a topic may begin with a dot.
+        partitions() {
+            for partition in *-[0-9]* .*-[0-9]*; do
+                [ ! -e "$partition" ] || "$1" "$partition"
             done
+        }
+        with_records() {
+            for segment in "./$1"/*.log; do
+                [ ! -s "$segment" ] || { printf '%s ' "$1"; break; }
+            done
+        }
+        inside() (
+            set +f
+            cd -- "$1" && partitions "$2"
+        )
+        # A path is missing only if its nearest existing ancestor can be searched.
+        is_missing() (
+            [ ! -e "$1" ] || exit
+            until [ -e "$1" ] || [ "$1" = . ]; do above=$(dirname -- "$1") || exit; set -- "$above"; done
+            [ -d "$1" ] && [ -x "$1" ]
         )
         directories=$(host_paths "$1") || exit
         set -f
         IFS=,
         for directory in $directories; do
-            meta=
-            if ! names=$(ls -A -- "$directory/." 2>&1); then
-                case $names in *'No such file'*) state=missing ;; *) state=unreadable ;; esac
+            meta= records=
+            if ! ls -- "$directory/." >/dev/null; then
+                if is_missing "$directory"; then state=missing; else state=unreadable; fi
             elif meta=$(cat -- "$directory/meta.properties"); then
                 state=formatted
+                [ -z "$2" ] || records=$(inside "$directory" with_records) || state=unreadable
+            elif [ -e "$directory/meta.properties" ] || [ -L "$directory/meta.properties" ] ||
+                ! names=$(inside "$directory" echo); then
+                state=unreadable
+            elif [ -n "$names" ]; then
+                state=unformatted
             else
-                state=$(printf '%s\n' "$names" | awk '
-                    /^meta\.properties$/ { meta = 1 }
-                    /-[0-9]+$/ { logs = 1 }
-                    END { print (meta ? "unreadable" : logs ? "unformatted" : "empty") }')
+                state=empty
             fi
             node=$(value node)
-            printf '%s\t%s\t%s\t%s\t%s\n' "$state" "${node:-$(value broker)}" "$(value cluster)" \
-                "${2:+$(with_records "$directory")}" \
-                "$(df -P -- "$directory" | awk 'NR == 2 { printf "%d\t%s (%s)", $5, $6, $1 }')"
+            printf '%s\t%s\t%s\t%s\t%s\n' "$state" "${node:-$(value broker)}" "$(value cluster)" "$records" \
+                "$(df -Pk -- "$directory" | awk 'NR == 2 && match($0, / +[0-9]+ +[0-9]+ +-?[0-9]+ +[0-9]+% +/) {
+                    split(substr($0, RSTART, RLENGTH), numbers, " ")
+                    printf "%d\t%s (%s)", numbers[4], substr($0, RSTART + RLENGTH), substr($0, 1, RSTART - 1) }')"
         done
         """#
 

@@ -18,10 +18,16 @@ struct MetadataLogListing {
     static let script = #"""
         LC_ALL=C
         export LC_ALL
-        directory=$(host_paths "$1") && cd -- "$directory" && names=$(ls -A) || exit
+        unset CDPATH
+        set +f
+        # A glob hides a read error, so the exit status of ls confirms each directory.
+        directory=$(host_paths "$1") && cd -- "$directory" && ls >/dev/null || exit
         log=__cluster_metadata-0
-        if ! printf '%s\n' "$names" | grep -q -x "$log"; then
-            ! printf '%s\n' "$names" | grep -q -e '-[0-9][0-9]*$' || echo elsewhere
+        if [ ! -e "$log" ] && [ ! -L "$log" ]; then
+            [ -e meta.properties ] || echo unformatted
+            for file in *-[0-9]* .*-[0-9]*; do
+                [ ! -d "$file" ] || { echo elsewhere; break; }
+            done
             for file in */meta.properties quorum-state; do
                 [ -e meta.properties ] || [ ! -e "$file" ] || echo misplaced
             done
@@ -58,6 +64,8 @@ struct MetadataLogListing {
     private var hasOnlyPartitions = false
     /// Whether the path is one level above a formatted directory, or is the metadata log itself.
     private var isMisplaced = false
+    /// Whether the directory has neither a metadata log nor a `meta.properties`, as a mount point without its disk.
+    private var isUnformatted = false
     /// Whether a segment begins after offset 0, so that the log has had records.
     private var hasLaterSegment = false
 
@@ -70,6 +78,7 @@ struct MetadataLogListing {
             switch words.first {
             case "elsewhere": self.hasOnlyPartitions = true
             case "misplaced": self.isMisplaced = true
+            case "unformatted": self.isUnformatted = true
             case "later": self.hasLaterSegment = true
             case "snapshot":
                 let numbers = words.last?.split(separator: "-").compactMap { Int64($0) } ?? []
@@ -92,6 +101,11 @@ struct MetadataLogListing {
         }
         guard !self.isMisplaced else {
             return .unknown("\(path) has Kafka's files at another level (give the directory that has meta.properties)")
+        }
+        guard !self.isUnformatted else {
+            return .unknown(
+                "\(path) has none of Kafka's files (check that its disk is mounted, and that the path is right)"
+            )
         }
         var ends = self.snapshots
         search: for (name, bytes) in self.segments {

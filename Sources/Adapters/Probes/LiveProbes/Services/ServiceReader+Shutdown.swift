@@ -37,6 +37,6 @@ extension ServiceReader {
     /// Returns the last start or stop request in a log.
     private func lastEvent(in command: [String]) async throws(NoReply) -> Substring? {
         let pattern = (Self.starts + ["\(Self.stopRequest) SIG(TERM|INT)"]).joined(separator: "|")
-        return try await self.readLog(command, through: "grep -aoE '\(pattern)' | tail -n 1").lines.last
+        return try await self.readLog(command, through: "GREP_OPTIONS= grep -aoE '\(pattern)' | tail -n 1").lines.last
     }
 }
