@@ -2,6 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import RunActions
+import RunCore
+import RunPlan
+import RunStorage
 import RunVocabulary
 import SQLiteStorage
 import ServerFixtures
@@ -40,6 +44,37 @@ import Testing
         #expect(node.map { holds.contains("\($0) was left drained by run \(run)") } ?? !holds.contains(run), "\(holds)")
         try await fixture.selfheal("retry", run, "--yes", status: 1)
         #expect(fixture.ledger == "")
+    }
+
+    @Test func `it ends although one of its secrets is gone`() async throws {
+        let project = try Project([
+            "selfheal.yaml": "cluster: {}\nstore: { folder: store }", "token": "a-token-of-the-test",
+            "job.yaml": """
+            runbook: job
+            parameters: { token: { type: secret } }
+            steps:
+              - { id: one, run: { local: true, command: ["true"], effect: changes } }
+              - { id: two, run: { local: true, command: ["true"], env: { T: "${{ parameters.token }}" }, effect: changes } }
+            """,
+        ])
+        let words = project.arguments(["run", "job.yaml", "--param-file", "token=\(project.directory)/token"])
+        try #require(
+            try await Selfheal.run(words, environment: ["SELFHEAL_CRASH_AFTER_RECORD": "2"]).status == -SIGKILL
+        )
+        try FileManager.default.removeItem(atPath: "\(project.directory)/token")
+        #expect(try await project.run("resume").complaint.contains("a secret that the run needs is unavailable"))
+
+        // This record claims that the end of the first command decided nothing.
+        let store = try SQLiteStore.open(directory: "\(project.directory)/store", mode: .engine)
+        let run = try #require(try await store.runs(.unfinished).first).id
+        var record = try #require(try await store.records(of: run, from: 2).first)
+        let effect = EffectID(try #require(JSON(parsing: record.body)["effect"]?.stringValue))
+        let event = RunEvent.ended(effect, CommandReport(.exited(status: 0)), at: Instant(milliseconds: record.at))
+        (record.sequence, record.kind, record.body) = (3, event.record.kind, event.record.body)
+        try await store.append([record], runUpdate: nil, audit: [])
+        await store.close()
+        let ending = try await project.run("resume")
+        #expect(ending.output == "\(run) escalated\n", "\(ending)")
     }
 
     @Test func `doctor lists it before the upgrade, and changes nothing`() async throws {
