@@ -8,6 +8,7 @@ import RunPlan
 import RunPorts
 import RunTestSupport
 import RunVocabulary
+import Synchronization
 import Testing
 
 /// Tests the forecast with which the driver opens a gate.
@@ -23,6 +24,45 @@ import Testing
             await self.clock.sleep(for: .minutes(1))
             return []
         }
+    }
+
+    private final class CountedProbes: ProbeRunner {
+        let count = Atomic(0)
+
+        func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
+            self.count.add(1, ordering: .relaxed)
+            return await self.observe(order.targets, in: inventory)
+        }
+
+        func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport] {
+            nodes.map { ProbeReport(target: $0, facts: ["answered": .bool(true), "open": .bool(true)]) }
+        }
+    }
+
+    @Test func `a forecast sends a probe once, although two steps have it`() async throws {
+        let looks = zip(["look", "other", "again"], ["app", "8080", "app"]).map {
+            "  - { id: \($0), probe: { targets: nodes, tcp: { port: \($1) } } }\n"
+        }
+        let text = Sample.gate.replacing("  - id: act", with: looks.joined() + "  - id: act")
+        let (probes, witness) = (CountedProbes(), RecordingObserver())
+        var dependencies = RunDriver.Dependencies(
+            log: MemoryJournal([], fault: nil),
+            commands: FakeHosts(),
+            probes: probes,
+            messenger: FakeNotifier(),
+            observer: witness,
+            clock: ManualClock()
+        )
+        dependencies.forecastTime = .seconds(4)
+        let driver = RunDriver(binding: try PlanFixture.binding(text, nodes: 1), dependencies: dependencies)
+        async let outcome = driver.run()
+        await witness.wait { if case .openGate = $0 { true } else { false } }
+        let gate = try #require(await driver.handle.snapshot()?.openGates.first?.gate)
+        #expect(gate.briefing(request: nil).contains("Selfheal expects to run 'act' on "))
+        let count = probes.count.load(ordering: .relaxed)
+        #expect(count == 2)
+        #expect(await driver.handle.submit { .cancelRequested(by: "ada", because: "", at: $0) })
+        #expect(try await outcome == .cancelled)
     }
 
     @Test(arguments: [false, true])

@@ -35,9 +35,14 @@ extension RunDriver.Dependencies {
     private func dryRun(from gate: Gate, of machine: RunMachine) async -> GateDryRun {
         let inventory = machine.binding.inventory
         var dryRun = GateDryRun(approving: gate, of: machine)
+        // A dry run neither waits nor changes anything between its probes, so a repeated probe gets the same answer.
+        var answers: [ProbeRequest: [ProbeReport]] = [:]
         while !Task.isCancelled, let effect = dryRun.nextProbe() {
             if case .probe(_, let order) = effect {
-                dryRun.receive(self.secrets.mask(await self.probes.probe(order, in: inventory)), for: effect)
+                if answers[order] == nil {
+                    answers[order] = self.secrets.mask(await self.probes.probe(order, in: inventory))
+                }
+                dryRun.receive(answers[order] ?? [], for: effect)
             } else if case .observe(_, let nodes) = effect {
                 dryRun.receive(self.secrets.mask(await self.probes.observe(nodes, in: inventory)), for: effect)
             }
