@@ -11,17 +11,20 @@ package import RunVocabulary
 /// Probes nodes with their monitors, each of which is a probe and a health rule.
 extension LiveProbeRunner: ProbeRunner {
     package func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport] {
-        await self.each(nodes) { target in
+        let runner = self.forOneReading()
+        return await self.each(nodes) { target in
             guard let node = inventory[target], !node.allMonitors.isEmpty else {
                 return ["problem": .string("\(target) has no monitor in the inventory")]
             }
             let monitors = node.allMonitors
             guard monitors.count > 1 else {
-                return await self.healthCheck(at: node, by: monitors[0], in: inventory, within: nil)
+                return await runner.healthCheck(at: node, by: monitors[0], in: inventory, within: nil)
             }
             let words = await withTaskGroup(of: (Int, [String: Fact]).self) { group in
                 for (index, monitor) in monitors.enumerated() {
-                    group.addTask { (index, await self.healthCheck(at: node, by: monitor, in: inventory, within: nil)) }
+                    group.addTask {
+                        (index, await runner.healthCheck(at: node, by: monitor, in: inventory, within: nil))
+                    }
                 }
                 return await group.reduce(into: [[String: Fact]](repeating: [:], count: monitors.count)) {
                     $0[$1.0] = $1.1

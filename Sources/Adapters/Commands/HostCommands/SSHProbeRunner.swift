@@ -23,9 +23,16 @@ package final class SSHProbeRunner: Sendable {
 
     package struct Problem: Error {
         package let message: String
-        package var kind = ProbeFailureKind.silent
+        package let kind: ProbeFailureKind
         /// The bytes of standard output that arrived before the command was given up.
-        package var outputCount = 0
+        package let outputCount: Int
+        /// Whether the command is known to have started, which proves that the host answers.
+        package let hasStarted: Bool
+
+        package init(message: String, kind: ProbeFailureKind = .silent, outputCount: Int = 0, hasStarted: Bool = false)
+        {
+            (self.message, self.kind, self.outputCount, self.hasStarted) = (message, kind, outputCount, hasStarted)
+        }
     }
 
     private struct Key: Hashable {
@@ -81,14 +88,15 @@ package final class SSHProbeRunner: Sendable {
             )
         case .timedOut, .stopped, .signalled:
             self.remember(nil, for: key)
-            throw Problem(message: timedOut, outputCount: result.standardOutput.head.count)
+            throw Problem(message: timedOut, outputCount: result.standardOutput.head.count, hasStarted: true)
         case .notStarted(let reason), .unknown(let reason):
             self.remember(result.session ?? program.previous, for: key)
             let isLate = result.session != nil && ContinuousClock.now >= deadline
             throw Problem(
                 message: isLate ? "\(timedOut); the host kills it" : reason,
                 kind: result.failure,
-                outputCount: result.standardOutput.head.count
+                outputCount: result.standardOutput.head.count,
+                hasStarted: result.session != nil
             )
         }
     }

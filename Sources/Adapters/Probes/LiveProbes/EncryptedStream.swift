@@ -19,7 +19,14 @@ struct EncryptedStream: ByteStream {
         _ timeout: Duration,
         _ prober: SocketProber
     ) async throws(TransferError) {
-        let deadline = ContinuousClock.now + timeout
+        let start = ContinuousClock.now
+        let deadline = start + timeout
+        self.peer = "\(WebURL.bracketed(address)):\(port)"
+        switch await prober.silence(at: address, port: port, within: timeout) {
+        case .unreachable(let reason)?: throw TransferError(.unreachable, reason, host: address)
+        case let outcome?: throw TransferError(.timedOut, "\(self.peer): \(outcome)", host: address)
+        case nil: break
+        }
         let handshake = TLSHandshake(
             address: address,
             port: port,
@@ -31,9 +38,11 @@ struct EncryptedStream: ByteStream {
         do throws(TransferError) {
             self.connection = try await TLSConnection.open(handshake, as: identity)
         } catch {
-            throw await prober.confirming(error, at: address, port: port, by: deadline)
+            let failure = await prober.confirming(error, at: address, port: port, by: deadline)
+            prober.record(failure.outcome(in: .connect), after: .now - start, at: address, port: port)
+            throw failure
         }
-        self.peer = "\(WebURL.bracketed(address)):\(port)"
+        prober.record(.completed, after: .now - start, at: address, port: port)
     }
 
     func exchange(_ bytes: [UInt8], receiving count: Int, timeout: Duration) async throws(SocketFailure) -> [UInt8] {

@@ -91,7 +91,15 @@ extension LiveProbeRunner {
         if asksProcess, report.answered != nil || facts["registered"] == .bool(true) {
             facts["hung"] = .bool(false)
         } else if asksProcess, report.isSilent, facts["registered"] == .bool(false) {
-            facts["hung"] = (try? await earlyStatus.value).map { .bool(!$0) }
+            var hasExited: Bool?
+            // A port that is known to be silent fails before the early reading of the service has begun.
+            if ContinuousClock.now - start < timeout.duration - witnessTime.duration {
+                earlyStatus.cancel()
+                hasExited = await self.process(of: node, in: inventory, by: start + timeout.duration).hasExited
+            } else {
+                hasExited = try? await earlyStatus.value
+            }
+            facts["hung"] = hasExited.map { .bool(!$0) }
         }
         return facts
     }

@@ -4,6 +4,7 @@
 import CommandReceipts
 import HostCommands
 import ProbeZooKeeper
+import Probes
 import RunPlan
 import RunVocabulary
 
@@ -21,7 +22,7 @@ extension LiveProbeRunner {
         }
         let start = ContinuousClock.now
         do {
-            let output = try await self.ssh.run(
+            let output = try await self.run(
                 command,
                 on: node,
                 local: self.localEnvironment,
@@ -41,6 +42,36 @@ extension LiveProbeRunner {
             return facts
         } catch {
             return .failed(error.kind, error.message)
+        }
+    }
+
+    /// Runs a command, unless the host's SSH port is still silent.
+    private func run(
+        _ command: [ShellWord],
+        on node: Node,
+        local: LocalEnvironment? = nil,
+        timeout: Milliseconds,
+        outputLimit: Int
+    ) async throws(SSHProbeRunner.Problem) -> SSHProbeRunner.Output {
+        // A host behind a jump host has no port that the prober could try.
+        guard local == nil, let access = node.ssh, access.jumps?.isEmpty ?? true,
+            let port = UInt16(exactly: access.port)
+        else {
+            return try await self.ssh.run(command, on: node, local: local, timeout: timeout, outputLimit: outputLimit)
+        }
+        if let outcome = await self.prober.silence(at: access.address, port: port, within: timeout.duration) {
+            throw SSHProbeRunner.Problem(message: "cannot log in to \(node.name) (port \(port)): \(outcome)")
+        }
+        let start = ContinuousClock.now
+        do {
+            let output = try await self.ssh.run(command, on: node, timeout: timeout, outputLimit: outputLimit)
+            self.prober.record(.completed, after: .now - start, at: access.address, port: port)
+            return output
+        } catch {
+            if error.kind == .silent, !error.hasStarted {
+                self.prober.record(.timedOut(phase: .connect), after: .now - start, at: access.address, port: port)
+            }
+            throw error
         }
     }
 
@@ -66,7 +97,7 @@ extension LiveProbeRunner {
         let arguments = DiskStateScript.arguments(dataDirectory: data, logDirectory: node.logDir)
         let command = ReceiptCommand.script(DiskStateScript.text, arguments: arguments.map { ShellWord($0) })
         do {
-            let output = try await self.ssh.run(
+            let output = try await self.run(
                 command,
                 on: node,
                 timeout: timeout,

@@ -20,7 +20,7 @@ package struct LiveProbeRunner: Sendable {
     package static let width = Inventory.probeConcurrency
     /// The lower limit for brokers, whose responses about a large cluster are long.
     private static let brokerWidth = 32
-    let prober: SocketProber
+    private(set) var prober: SocketProber
     let ssh: SSHProbeRunner
     let kafkaKeys = KafkaKeys()
     let witnesses = BrokerWitnesses()
@@ -75,7 +75,7 @@ package struct LiveProbeRunner: Sendable {
     package var executor: (any TaskExecutor)? { self.prober.executor }
 
     package func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
-        let runner = self.keeping(order.outputLimit)
+        let runner = (order.question.readsCluster ? self.forOneReading() : self).keeping(order.outputLimit)
         guard !order.targets.isEmpty else {
             let facts = await runner.ask(revealing: order.question, of: nil, in: inventory, order.timeout)
             return [ProbeReport(target: nil, facts: facts)]
@@ -92,7 +92,7 @@ package struct LiveProbeRunner: Sendable {
                 if case .generic(let call) = order.question { call.descriptor == .mirror } else { false }
             let inventory = spansClusters ? inventory : inventory.cluster(of: node)
             if case .kafka(let questions) = order.question {
-                var runner = self
+                var runner = runner
                 runner.sharing = .request(rounds)
                 return await runner.askKafka(questions, of: node, in: inventory, order.timeout)
             }
@@ -106,6 +106,13 @@ package struct LiveProbeRunner: Sendable {
             }
             return await runner.ask(revealing: question, of: node, in: inventory, order.timeout)
         }
+    }
+
+    /// Returns a runner that tries each port that is known to be silent only once, and briefly.
+    package func forOneReading() -> Self {
+        var runner = self
+        runner.prober = self.prober.forOneReading()
+        return runner
     }
 
     /// Returns a runner with another output limit, or with the same if it is `nil`.
@@ -225,6 +232,19 @@ package struct LiveProbeRunner: Sendable {
         var facts = await probe.report(from: answers, otherVoters: others, using: self.prober).facts
         facts["latency"] = .span(latency)
         return facts
+    }
+}
+
+extension ProbeRequest.Question {
+    /// Whether it reads the servers of a Kafka cluster, which a repair does several times before its first start.
+    ///
+    /// The other probes keep their whole timeout, because a step may use it to wait for a host or to prove an outage.
+    fileprivate var readsCluster: Bool {
+        switch self {
+        case .kafka, .zookeeper: true
+        case .generic(let call): call.descriptor == .kraftLog || call.descriptor == .kafkaStorage
+        case .tcp, .http, .ssh: false
+        }
     }
 }
 

@@ -36,6 +36,9 @@ package final class SocketProber: Sendable {
     private let nextID = Atomic<UInt64>(0)
     /// An executor on the prober's thread, for tasks that never block or compute for long.
     package let executor: any TaskExecutor
+    let silentPorts: SilentPorts
+    /// Set in a prober from ``forOneReading()``.
+    let reading: Reading?
 
     /// Starts the thread.
     package init(limits: Limits = Limits()) throws(ProbeError) {
@@ -53,10 +56,20 @@ package final class SocketProber: Sendable {
         self.executor = executor
         self.inbox = inbox
         self.limits = limits
+        self.silentPorts = SilentPorts()
+        self.reading = nil
+    }
+
+    init(for reading: Reading) {
+        self.executor = reading.owner.executor
+        self.inbox = reading.owner.inbox
+        self.limits = reading.owner.limits
+        self.silentPorts = reading.owner.silentPorts
+        self.reading = reading
     }
 
     deinit {
-        self.inbox.close()
+        if self.reading == nil { self.inbox.close() }
     }
 
     /// Completes all active calls with `notTried`, closes all sockets, and waits until that is done.
@@ -92,6 +105,25 @@ package final class SocketProber: Sendable {
         if let refusal = Self.refusal(of: exchange, isOpen: token != nil) {
             return JobResult(reply: SocketReply(outcome: refusal, totalDuration: .zero))
         }
+        guard token == nil else {
+            return await self.submit(exchange, at: token, keepsSocket: keepsSocket, since: submitted)
+        }
+        if let outcome = await self.silence(at: exchange.address, port: exchange.port, within: exchange.timeout) {
+            let duration = MonotonicTime.now().duration(since: submitted)
+            return JobResult(reply: SocketReply(outcome: outcome, totalDuration: duration))
+        }
+        let result = await self.submit(exchange, at: nil, keepsSocket: keepsSocket, since: submitted)
+        let connecting = result.reply.connectDuration == nil ? result.reply.outcome : .completed
+        self.record(connecting, after: result.reply.totalDuration, at: exchange.address, port: exchange.port)
+        return result
+    }
+
+    private func submit(
+        _ exchange: SocketExchange,
+        at token: SocketToken?,
+        keepsSocket: Bool,
+        since submitted: MonotonicTime
+    ) async -> JobResult {
         let place: JobRequest.Place =
             if let token {
                 .open(token)
@@ -100,7 +132,8 @@ package final class SocketProber: Sendable {
             } else {
                 .name(exchange.address, port: exchange.port)
             }
-        let id = JobID(rawValue: self.nextID.wrappingAdd(1, ordering: .relaxed).newValue)
+        let owner = self.reading?.owner ?? self
+        let id = JobID(rawValue: owner.nextID.wrappingAdd(1, ordering: .relaxed).newValue)
         let cancellation = CancellationFlag()
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in

@@ -27,8 +27,13 @@ extension LiveProbeRunner {
             lifetime.map { age < $0 } ?? true
         } ask: { previous in
             let nodes = positions.flatMap { inventory.nodes[$0].servers }
-            return await KafkaObserver(runner: self, inventory: inventory, nodes: nodes, timeout: timeout)
-                .round(after: previous)
+            return await KafkaObserver(
+                runner: self.forOneReading(),
+                inventory: inventory,
+                nodes: nodes,
+                timeout: timeout
+            )
+            .round(after: previous)
         }.assessment
     }
 
