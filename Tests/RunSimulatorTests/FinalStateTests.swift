@@ -97,6 +97,7 @@ import Testing
             """
             runbook: wipe
             targets: { brokers: { role: kafka_broker } }
+            assume: { full_stop: [brokers] }
             steps:
               - { id: ask, approve: { message: Go on?, from: [role:sre], timeout: 5m, on_timeout: refused } }
               - id: wipe

@@ -26,6 +26,7 @@ import Testing
             text: """
                 runbook: both
                 targets: { brokers: { role: kafka_broker }, ensemble: { role: zookeeper } }
+                assume: { full_stop: [brokers] }
                 steps:
                   - id: both
                     parallel:

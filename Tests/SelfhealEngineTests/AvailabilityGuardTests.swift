@@ -78,9 +78,10 @@ import Testing
         _ inventory: Inventory,
         kept: Int? = nil,
         threshold: Int? = nil,
-        records: SharedRecords = SharedRecords()
+        records: SharedRecords = SharedRecords(),
+        runbook: String = "{ runbook: one, steps: [{ id: rest, pause: 1s }] }"
     ) throws -> AdmissionGuard {
-        let plan = try PlanFixture.plan("{ runbook: one, steps: [{ id: rest, pause: 1s }] }")
+        let plan = try PlanFixture.plan(runbook)
         let binding = RunBinding(run: "r", plan: plan, parameters: [:], inventory: inventory, requestedBy: "ada")
         return AdmissionGuard(
             Admission(binding, isUnattended: threshold != nil, panicThreshold: threshold ?? 0),
@@ -287,18 +288,23 @@ import Testing
 
     // MARK: Brokers
 
-    private static func brokers() -> Inventory {
+    static let brokerMonitors: [ProbeSpecification?] = [.kafka(ask: [.metadata]), .tcp(port: "broker"), nil]
+
+    private static func brokers(_ monitor: ProbeSpecification?) -> Inventory {
         let nodes = (1...3).map { number in
             var node = Node(name: NodeName("zk\(number)"), host: "b", roles: ["kafka_broker"])
-            node.monitor = .kafka(ask: [.metadata])
+            node.monitor = monitor
             return node
         }
         return Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: [])
     }
 
-    @Test(arguments: [(nil, true), (0, true), (12, false)] as [(Int?, Bool)])
-    func `a broker is not stopped if partitions need it for writes`(kept: Int?, isSent: Bool) async throws {
-        let inventory = Self.brokers()
+    @Test(arguments: [nil, 0, 12] as [Int?], brokerMonitors)
+    func `a broker is not stopped if partitions need it for writes`(
+        kept: Int?,
+        monitor: ProbeSpecification?
+    ) async throws {
+        let (inventory, isSent) = (Self.brokers(monitor), kept != 12)
         let commands = ActionPipeline(
             [try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: kept)],
             commands: BlockingRunner()
@@ -310,8 +316,30 @@ import Testing
         }
     }
 
-    @Test func `the second of two concurrent broker actions is not sent`() async throws {
-        let inventory = Self.brokers()
+    @Test(arguments: [("zk1", nil, true), ("zk2", nil, false), ("zk1", 100, false)] as [(String, Int?, Bool)])
+    func `a full stop exempts only its own brokers, and not in an unattended run`(
+        declared: String,
+        threshold: Int?,
+        isSent: Bool
+    ) async throws {
+        let inventory = Self.brokers(.tcp(port: "broker"))
+        let runbook = """
+            runbook: one
+            targets: { all: { role: kafka_broker }, stopped: { nodes: [\(declared)] } }
+            assume: { full_stop: [stopped] }
+            steps:
+              - { id: look, probe: { targets: all, tcp: { port: broker } } }
+              - { id: stop, run: { targets: stopped, command: ["true"], effect: stops }, timeout: 20s }
+            """
+        let probes = ProbeSources(serving: ["zk1": true, "zk2": true, "zk3": true])
+        let rails = try Self.guardRails(probes, inventory, kept: 12, threshold: threshold, runbook: runbook)
+        let report = await rails.send(try Self.act("stops", on: inventory)) { CommandReport(Self.done) }
+        #expect(report.wasNeverSent != isSent, "\(report.ending)")
+    }
+
+    @Test(arguments: brokerMonitors)
+    func `the second of two concurrent broker actions is not sent`(monitor: ProbeSpecification?) async throws {
+        let inventory = Self.brokers(monitor)
         let records = SharedRecords()
         let first = try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: 0, records: records)
         let second = try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: 0, records: records)

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunActions
+import RunCore
 import RunPlan
 import RunVocabulary
 
@@ -106,18 +107,14 @@ extension Rules {
     }
 
     struct Partitions: Rule {
-        private static let unmonitoredName = "partitions without a monitor"
-
         let name = "partitions"
-        let otherNames = [Self.unmonitoredName]
         let text =
-            "A command is refused if it would take down a broker that partitions need to accept writes. A broker without a "
-            + "`kafka` monitor is protected only from triggered runs.¹"
+            "A command is refused if it would take down a broker that partitions need to accept writes, or while another "
+            + "broker is being taken down. The brokers of `assume.full_stop` are exempt in a manual run, and in an "
+            + "approved `mass_failure` runbook."
 
         private func covers(_ node: Node, in run: Admission) -> Bool {
-            let applicant = run.applicant(for: nil)
-            return node.isBroker
-                && (node.hasPartitionMonitor || applicant.origin != .manual && !applicant.isApprovedForMassFailure)
+            node.isBroker && (run.isUnattended || !run.holdRules.binding.fullStopNodes.contains(node.name))
         }
 
         func addChecks(for nodes: [Node], _ act: Action, of run: Admission, to checks: inout Admission.Checks) {
@@ -125,13 +122,10 @@ extension Rules {
         }
 
         func answer(to command: PendingCommand) -> Answer {
-            func answer(isMonitored: Bool) -> Answer {
-                command.refusingTakedown { node, seen in
-                    self.covers(node, in: command.run) && node.hasPartitionMonitor == isMonitored
-                        ? self.refusal(node, kept: seen.partitionsKept[node.name], command) : nil
-                }
+            command.refusingTakedown { node, seen in
+                self.covers(node, in: command.run)
+                    ? self.refusal(node, kept: seen.partitionsKept[node.name], command) : nil
             }
-            return answer(isMonitored: true).or(answer(isMonitored: false).named(Self.unmonitoredName))
         }
 
         /// An unknown count refuses nothing: without a controller it is always unknown, and brokers may have to be stopped then.
@@ -139,9 +133,7 @@ extension Rules {
             let others = command.ticket.inProgress.sorted().compactMap { command.run.inventory[$0] }.filter {
                 $0.cluster == broker.cluster
             }
-            if count != nil || broker.hasPartitionMonitor,
-                let other = others.first(where: { $0.name != broker.name && $0.isBroker })
-            {
+            if let other = others.first(where: { $0.name != broker.name && $0.isBroker }) {
                 return "\(other.name) is being stopped, so the in-sync replicas are unknown until that has finished"
             }
             guard let count, count > 0 else {
@@ -155,13 +147,22 @@ extension Rules {
 }
 
 extension Node {
+    /// Whether it has the role of a broker, or a kafka monitor without being a dedicated controller.
     fileprivate var isBroker: Bool {
-        self.hasPartitionMonitor || self.has(.kafkaBroker)
+        self.has(.kafkaBroker)
+            || !self.has(.kraftController)
+                && self.allMonitors.contains { if case .kafka = $0.probe { true } else { false } }
     }
+}
 
-    /// Whether it is a broker, or a combined node, with a kafka monitor.
-    fileprivate var hasPartitionMonitor: Bool {
-        self.allMonitors.contains { if case .kafka = $0.probe { true } else { false } }
-            && (self.has(.kafkaBroker) || !self.has(.kraftController))
+extension RunBinding {
+    /// The nodes that the runbook means to have down together.
+    fileprivate var fullStopNodes: [NodeName] {
+        guard let names = self.plan.assumptions?.fullStop else {
+            return []
+        }
+        var plan = self.plan
+        plan.selections.removeAll { !names.contains($0.name) }
+        return Array(plan.selectedNodes(parameters: self.parameters, in: self.inventory))
     }
 }
