@@ -51,6 +51,8 @@ extension LiveProbeRunner {
         facts["answered"] = report.answered.map { .bool($0) }
         if report.problem == nil {
             (facts["accepted"], facts["refuses_clients"]) = (.bool(true), .bool(false))
+        } else if report.isWritten, report.problem?.reason == .throttled {
+            facts["refuses_clients"] = .bool(false)
         } else if report.affectsClients {
             let isAlive = await self.isAlive(node, needsAnswer: !isBrokerPort, in: inventory, reserve)
             facts["refuses_clients"] = isAlive.map { .bool($0) }

@@ -40,7 +40,7 @@ extension ProbeFailureKind {
         // A listener closes the connection if the TLS or SASL settings do not match.
         case .connectionClosed, .encryption, .login, .forbidden: self = .refused
         case .refused(let code): self = code.isDenial ? .refused : .incomplete
-        case .notKafka, .malformed, .unexpected, .tooLarge, .withheld, .needsZooKeeper: self = .incomplete
+        case .notKafka, .malformed, .unexpected, .tooLarge, .withheld, .needsZooKeeper, .throttled: self = .incomplete
         }
     }
 

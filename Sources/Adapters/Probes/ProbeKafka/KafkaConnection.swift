@@ -32,6 +32,8 @@ package struct KafkaProblem: Error, Hashable, Sendable, CustomStringConvertible 
         case withheld
         /// The request was not sent, because it would block until ZooKeeper has a quorum.
         case needsZooKeeper
+        /// A delay that the broker has announced leaves too little time, which is no fault of the broker.
+        case throttled
     }
 
     package var reason: Reason
@@ -62,6 +64,9 @@ package struct KafkaProblem: Error, Hashable, Sendable, CustomStringConvertible 
                 "the user may not describe all \(resources), so the counts are unknown; grant it DESCRIBE on all \(resources)"
             case .withheld: "not sent, because the broker has not answered an earlier request of this kind"
             case .needsZooKeeper: "not sent, because ZooKeeper has no quorum and the request would block the broker"
+            case .throttled:
+                "a Kafka quota delays Selfheal's requests beyond the timeout; raise the quota of its user or of the "
+                    + "client id '\(KafkaConnection.client)'"
             }
         return "\(self.peer): \(self.action): \(what)"
     }
@@ -70,14 +75,18 @@ package struct KafkaProblem: Error, Hashable, Sendable, CustomStringConvertible 
 /// One connection to a broker, with negotiated API versions.
 ///
 /// The type is noncopyable, which enforces one request at a time. All requests share one deadline. After an unreadable
-/// response, further requests fail.
+/// response, further requests fail. A request waits for the throttle time of the previous response.
 struct KafkaConnection: ~Copyable {
-    private static let client = "selfheal"
+    fileprivate static let client = "selfheal"
 
     /// `nil` if `stream` is used.
     private var socket: SocketConnection?
     private let stream: (any ByteStream)?
     private var lastCorrelation: Int32 = 0
+    /// The end of the delay that the last response has announced.
+    private var throttledUntil: ContinuousClock.Instant?
+    /// The total time spent in such delays.
+    private var throttledTime = Duration.zero
     private(set) var versions = ApiVersionsRequest.Reply(error: .none, versions: [:])
     var deadline: ContinuousClock.Instant
     let peer: String
@@ -177,7 +186,20 @@ struct KafkaConnection: ~Copyable {
         guard let version = self.versions.version(of: Request.api) else {
             throw self.problem(.noCommonVersion, Request.api.name)
         }
-        return try await self.exchange(request, version: version)
+        // Each repetition follows a delay, so the deadline ends the loop.
+        while true {
+            let reply = try await self.exchange(request, version: version)
+            if !request.mustRepeat(after: reply) { return reply }
+        }
+    }
+
+    /// Waits until the broker takes requests again, and fails at once if that is after the deadline.
+    mutating func waitForQuota(_ action: String) async throws(KafkaProblem) {
+        guard let end = self.throttledUntil else { return }
+        guard end < self.deadline else { throw self.problem(.throttled, action) }
+        self.throttledTime += max(ContinuousClock.now.duration(to: end), .zero)
+        guard (try? await Task.sleep(until: end)) != nil else { throw self.problem(.connection(.cancelled), action) }
+        self.throttledUntil = nil
     }
 
     func problem(_ reason: KafkaProblem.Reason, _ action: String) -> KafkaProblem {
@@ -189,6 +211,7 @@ struct KafkaConnection: ~Copyable {
         version: Int16
     ) async throws(KafkaProblem) -> Request.Reply {
         let action = Request.api.name
+        try await self.waitForQuota(action)
         self.lastCorrelation &+= 1
         let frame = request.frame(version: version, correlation: self.lastCorrelation, client: Self.client)
         let head = try await self.receive(after: frame, 4, action)
@@ -204,7 +227,9 @@ struct KafkaConnection: ~Copyable {
         }
         let answer = try await self.receive(after: [], length, action)
         do throws(KafkaWireError) {
-            return try request.reply(in: answer, version: version, correlation: self.lastCorrelation)
+            let response = try request.response(in: answer, version: version, correlation: self.lastCorrelation)
+            self.throttledUntil = response.throttleTime > .zero ? .now + response.throttleTime : nil
+            return response.reply
         } catch {
             throw self.problem(.malformed("\(error.message) (version \(version))"), action)
         }
@@ -215,8 +240,8 @@ struct KafkaConnection: ~Copyable {
         _ count: Int,
         _ action: String
     ) async throws(KafkaProblem) -> [UInt8] {
+        let timeout = ContinuousClock.now.duration(to: self.deadline)
         do throws(SocketFailure) {
-            let timeout = ContinuousClock.now.duration(to: self.deadline)
             if let stream = self.stream {
                 return try await stream.exchange(request, receiving: count, timeout: timeout)
             }
@@ -224,6 +249,8 @@ struct KafkaConnection: ~Copyable {
         } catch {
             switch error.outcome {
             case .endedEarly, .reset: throw self.problem(.connectionClosed, action)
+            // The delays have taken more time than the broker had left for its answer.
+            case .timedOut where self.throttledTime > max(timeout, .zero): throw self.problem(.throttled, action)
             default: throw self.problem(.connection(error.outcome), action)
             }
         }

@@ -101,6 +101,7 @@ extension KafkaProbe {
         _ exchange: (inout KafkaConnection) async throws(KafkaProblem) -> Reply
     ) async throws(KafkaProblem) -> Reply {
         var connection = try await self.open(endpoint, by: deadline, using: prober)
+        try await connection.waitForQuota(request.api.name)
         let withheld = connection.problem(.withheld, request.api.name)
         guard let (claim, earlier) = await self.claim(Self.key(request.api, endpoint), by: deadline) else {
             throw withheld

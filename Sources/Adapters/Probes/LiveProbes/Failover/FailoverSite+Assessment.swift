@@ -100,7 +100,7 @@ extension FailoverSite {
                 if isReturn {
                     guard let source else {
                         throw FailoverProblem(
-                            "\(direction.source) cannot be measured: \(found.outage ?? "the login is refused")"
+                            "\(direction.source) cannot be measured: \(found.outage ?? "the login is refused, or a quota delays the requests")"
                         )
                     }
                     let ports = try? await target.clientPorts()
@@ -128,7 +128,7 @@ extension FailoverSite {
             return isReadable ? source : nil
         } catch {
             switch error.cause?.reason {
-            case .login: break
+            case .login, .throttled: break
             case .connection(.reset), .connection(.endedEarly): found.outage = error.message
             case .connection:
                 (found.outage, found.isSourceLost) = (error.message, true)

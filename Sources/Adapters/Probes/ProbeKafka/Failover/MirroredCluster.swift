@@ -56,7 +56,7 @@ package final class MirroredCluster {
         quick.timeout = min(quick.timeout, Self.contactTime * 3)
         let endpoints = self.client.brokers.compactMap { broker in quick.locate(broker).map { (broker.id, $0) } }
         let answering = await quick.contact(endpoints.map(\.1), all: true, using: self.prober).filter {
-            $0.problem == nil
+            $0.problem == nil || $0.problem?.reason == .throttled
         }
         return Set(endpoints.filter { endpoint in answering.contains { $0.broker == endpoint.1 } }.map(\.0))
     }

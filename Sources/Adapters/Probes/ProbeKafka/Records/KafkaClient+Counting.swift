@@ -22,7 +22,11 @@ extension KafkaClient {
             var position = range.lowerBound
             while position < range.upperBound, budget > 0, ContinuousClock.now < deadline,
                 let leader = try? self.leader(of: partition),
-                let reply = try? await self.ask(FetchRequest(partition: partition, offset: position), at: leader),
+                let reply = try? await self.ask(
+                    FetchRequest(partition: partition, offset: position),
+                    at: leader,
+                    by: deadline
+                ),
                 let last = reply.batches.last?.lastOffset, (position..<Int64.max).contains(last)
             {
                 guard position > range.lowerBound || reply.batches.contains(where: \.isTransactional) else {

@@ -54,14 +54,18 @@ final class KafkaClient {
         return link
     }
 
+    /// Sends a request; `deadline` can give it less time than the client has.
     func ask<Request: KafkaRequest>(
         _ request: Request,
-        at endpoint: KafkaEndpoint
+        at endpoint: KafkaEndpoint,
+        by deadline: ContinuousClock.Instant? = nil
     ) async throws(KafkaProblem) -> Request.Reply {
         let link = try await self.link(to: endpoint)
         // A connection is unusable after a failure, so it is kept only after a response.
         self.links[endpoint] = nil
+        link.connection.deadline = deadline ?? self.deadline
         let reply = try await link.connection.ask(request)
+        link.connection.deadline = self.deadline
         self.links[endpoint] = link
         return reply
     }

@@ -10,6 +10,8 @@ package struct ListenerReport: Hashable, Sendable {
     package var problem: KafkaProblem?
     /// Whether every client would have the problem, which is not so for a wrong password or a missing right.
     package var affectsClients = false
+    /// Whether the broker has acknowledged the record.
+    package var isWritten = false
 }
 
 /// Tests the listener at the probe's endpoint with a canary record.
@@ -44,7 +46,7 @@ extension KafkaProbe {
             if let partition = partitions.first(where: { client.leaders[$0] == id }) {
                 isWriting = true
                 do throws(KafkaProblem) {
-                    _ = try await canary.roundTrip(partition, client)
+                    _ = try await canary.roundTrip(partition, client) { _ in report.isWritten = true }
                 } catch  where client.leaders[partition] != id {
                     // A failure at the partition's next leader says nothing about this broker.
                     throw client.problem(.unexpected("its leader has changed"), "write \(partition.text)")

@@ -25,7 +25,7 @@ struct DescribeACLsRequest: KafkaRequest {
         from reader: inout KafkaReader,
         version: Int16
     ) throws(KafkaWireError) -> (error: KafkaErrorCode, rules: [ClientAccess.Rule]) {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         let error = try reader.readErrorCode()
         try reader.skipString()  // error message
         var rules: [ClientAccess.Rule] = []
@@ -60,7 +60,7 @@ struct DescribeUsersRequest: KafkaRequest {
         from reader: inout KafkaReader,
         version: Int16
     ) throws(KafkaWireError) -> (error: KafkaErrorCode, users: [String]) {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         let error = try reader.readErrorCode()
         try reader.skipString()  // error message
         let users = try reader.readList(ofAtLeast: 6) { reader throws(KafkaWireError) in

@@ -44,7 +44,7 @@ struct ApiVersionsRequest: KafkaRequest {
             return Reply(error: error, versions: versions)
         }
         let versions = try Self.versions(from: &reader)
-        if version >= 1 { _ = try reader.readInt32() }  // throttle time
+        if version >= 1 { try reader.readThrottleTime() }
         var reply = Reply(error: error, versions: versions)
         guard var features = try reader.readTags(keeping: Self.finalizedFeaturesTag) else { return reply }
         for _ in 0..<(try features.readCount(ofAtLeast: 6) ?? 0) {

@@ -136,7 +136,7 @@ struct DescribeClusterRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         let error = try reader.readErrorCode()
         try reader.skipString()  // error message
         if version >= 1 { _ = try reader.readInt8() }
@@ -174,7 +174,7 @@ struct ListReassignmentsRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         var reply = Reply(error: try reader.readErrorCode(), adding: [:])
         try reader.skipString()  // error message
         for _ in 0..<(try reader.readCount(ofAtLeast: 3) ?? 0) {

@@ -16,7 +16,7 @@ struct FindCoordinatorRequest: KafkaRequest {
         from reader: inout KafkaReader,
         version: Int16
     ) throws(KafkaWireError) -> (error: KafkaErrorCode, broker: KafkaBroker) {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         let error = try reader.readErrorCode()
         try reader.skipString()  // error message
         let broker = KafkaBroker(
@@ -59,7 +59,7 @@ struct OffsetCommitRequest: KafkaRequest {
 
     /// Returns the first error of a partition.
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> KafkaErrorCode {
-        if version >= 3 { _ = try reader.readInt32() }  // throttle time
+        if version >= 3 { try reader.readThrottleTime() }
         var first = KafkaErrorCode.none
         for _ in 0..<(try reader.readCount(ofAtLeast: 6) ?? 0) {
             try reader.skipString()

@@ -45,7 +45,7 @@ struct DescribeConfigsRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> [Answer] {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         let answers = try reader.readList(ofAtLeast: 6) { reader throws(KafkaWireError) in
             let error = try reader.readErrorCode()
             try reader.skipString()  // error message

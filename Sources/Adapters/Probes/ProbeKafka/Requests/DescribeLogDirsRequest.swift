@@ -21,7 +21,7 @@ struct DescribeLogDirsRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         var reply = Reply(error: version >= 3 ? try reader.readErrorCode() : .none)
         for _ in 0..<(try reader.readCount(ofAtLeast: 5) ?? 0) {
             let (error, path) = (try reader.readErrorCode(), try reader.readString())

@@ -31,7 +31,7 @@ struct EligibleReplicasRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         var reply = Reply()
         for _ in 0..<(try reader.readCount(ofAtLeast: 26) ?? 0) {
             _ = try reader.readErrorCode()

@@ -29,7 +29,7 @@ struct ListGroupsRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
-        if version >= 1 { _ = try reader.readInt32() }  // throttle time
+        if version >= 1 { try reader.readThrottleTime() }
         let error = try reader.readErrorCode()
         var states: [String: String] = [:]
         let groups = try reader.readList(ofAtLeast: 2) { reader throws(KafkaWireError) in
@@ -67,7 +67,7 @@ struct OffsetFetchRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
-        if version >= 3 { _ = try reader.readInt32() }  // throttle time
+        if version >= 3 { try reader.readThrottleTime() }
         var reply = Reply(error: .none, committed: [:], partitionError: .none)
         for _ in 0..<(try reader.readCount(ofAtLeast: 3) ?? 0) {
             let topic = try reader.readString()

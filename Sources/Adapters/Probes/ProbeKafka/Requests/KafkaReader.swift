@@ -17,6 +17,8 @@ struct KafkaReader {
     private let bytes: [UInt8]
     private var position: Int
     let isFlexible: Bool
+    /// The time for which the broker will take no further request on this connection, because of a quota.
+    private(set) var throttleTime = Duration.zero
 
     init(_ bytes: [UInt8], from start: Int = 0, isFlexible: Bool = false) {
         self.bytes = bytes
@@ -53,6 +55,10 @@ struct KafkaReader {
 
     mutating func readErrorCode() throws(KafkaWireError) -> KafkaErrorCode {
         KafkaErrorCode(rawValue: try self.readInt16())
+    }
+
+    mutating func readThrottleTime() throws(KafkaWireError) {
+        self.throttleTime = .milliseconds(max(try self.readInt32(), 0))
     }
 
     /// Reads an unsigned varint of at most five bytes.

@@ -114,10 +114,14 @@ protocol KafkaRequest: Sendable {
 
     func write(to writer: inout KafkaWriter, version: Int16)
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply
+    /// Whether the broker has announced a delay instead of answering; most requests are answered in spite of a quota.
+    func mustRepeat(after reply: Reply) -> Bool
 }
 
 extension KafkaRequest {
     static var replyLimit: Int { 4 << 20 }
+
+    func mustRepeat(after reply: Reply) -> Bool { false }
 
     /// The request with its header and length, as it goes over the wire.
     func frame(version: Int16, correlation: Int32, client: String) -> [UInt8] {
@@ -137,7 +141,11 @@ extension KafkaRequest {
     }
 
     /// Reads an answer without its length: the correlation id, which must be the request's, then the body to its last byte.
-    func reply(in frame: [UInt8], version: Int16, correlation: Int32) throws(KafkaWireError) -> Reply {
+    func response(
+        in frame: [UInt8],
+        version: Int16,
+        correlation: Int32
+    ) throws(KafkaWireError) -> (reply: Reply, throttleTime: Duration) {
         let isFlexible = version >= Self.api.firstFlexibleVersion
         var head = KafkaReader(frame, isFlexible: isFlexible)
         let number = try head.readInt32()
@@ -148,6 +156,6 @@ extension KafkaRequest {
         if Self.api != .apiVersions { try head.skipTags() }
         let reply = try self.read(from: &head, version: version)
         guard head.remaining == 0 else { throw KafkaWireError(message: "\(head.remaining) bytes too many") }
-        return reply
+        return (reply, head.throttleTime)
     }
 }

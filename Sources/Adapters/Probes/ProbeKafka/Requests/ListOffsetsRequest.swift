@@ -80,7 +80,7 @@ struct ListOffsetsRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> [Answer] {
-        if version >= 2 { _ = try reader.readInt32() }  // throttle time
+        if version >= 2 { try reader.readThrottleTime() }
         var answers: [Answer] = []
         for _ in 0..<(try reader.readCount(ofAtLeast: 3) ?? 0) {
             let topic = try reader.readString()

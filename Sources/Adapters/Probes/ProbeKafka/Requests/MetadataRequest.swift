@@ -109,7 +109,7 @@ struct MetadataRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
-        if version >= 3 { _ = try reader.readInt32() }  // throttle time
+        if version >= 3 { try reader.readThrottleTime() }
         var racks: [Int32: String] = [:]
         let brokers = try reader.readList(ofAtLeast: 9, limit: Self.brokerLimit) { reader throws(KafkaWireError) in
             let broker = KafkaBroker(

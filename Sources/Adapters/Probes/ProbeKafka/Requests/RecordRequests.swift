@@ -7,6 +7,7 @@ struct FetchRequest: KafkaRequest {
     /// A broker always returns the first batch whole, even if it exceeds `size`.
     static let replyLimit = 16 << 20
     private static let size: Int32 = 1 << 20
+    private static let noTopics: [UInt8] = [0, 0, 0, 0]
 
     struct Reply: Sendable {
         var error: KafkaErrorCode
@@ -16,6 +17,8 @@ struct FetchRequest: KafkaRequest {
         var aborted: [(producer: Int64, offset: Int64)]
         var batches: [RecordBatch]
         var byteCount: Int
+        /// Whether the broker has sent only a delay, because the client is above its read quota.
+        var isThrottled = false
 
         /// The batches without transaction markers and aborted transactions.
         var committed: [RecordBatch] {
@@ -46,7 +49,10 @@ struct FetchRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
+        if reader.throttleTime > .zero, reader.skip(ifNext: Self.noTopics) {
+            return Reply(error: .none, stableOffset: -1, aborted: [], batches: [], byteCount: 0, isThrottled: true)
+        }
         try reader.expect(only: self.partition)
         let error = try reader.readErrorCode()
         _ = try reader.readInt64()  // high watermark
@@ -63,6 +69,8 @@ struct FetchRequest: KafkaRequest {
             byteCount: bytes.count
         )
     }
+
+    func mustRepeat(after reply: Reply) -> Bool { reply.isThrottled }
 }
 
 /// Appends one record batch to a partition.
@@ -88,7 +96,8 @@ struct ProduceRequest: KafkaRequest {
     ) throws(KafkaWireError) -> (error: KafkaErrorCode, offset: Int64) {
         try reader.expect(only: self.partition)
         let reply = (error: try reader.readErrorCode(), offset: try reader.readInt64())
-        try reader.skip(12)  // append time and throttle time
+        _ = try reader.readInt64()  // append time
+        try reader.readThrottleTime()
         return reply
     }
 }
@@ -119,7 +128,7 @@ struct CreateTopicRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> KafkaErrorCode {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         guard try reader.readInt32() == 1, try reader.readString() == self.name else {
             throw KafkaWireError(message: "it is about another topic")
         }

@@ -24,7 +24,7 @@ struct ShareGroupOffsetsRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         guard try reader.readCount(ofAtLeast: 6) == 1, try reader.readString() == self.group else {
             throw KafkaWireError(message: "it describes other groups than the requested one")
         }

@@ -20,7 +20,7 @@ struct DescribeProducersRequest: KafkaRequest {
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         var reply = Reply()
         for _ in 0..<(try reader.readCount(ofAtLeast: 3) ?? 0) {
             let topic = try reader.readString()
@@ -66,7 +66,7 @@ struct ListTransactionsRequest: KafkaRequest {
         from reader: inout KafkaReader,
         version: Int16
     ) throws(KafkaWireError) -> (error: KafkaErrorCode, ids: [String]) {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         let error = try reader.readErrorCode()
         for _ in 0..<(try reader.readCount(ofAtLeast: 1) ?? 0) {
             try reader.skipString()  // unknown states
@@ -98,7 +98,7 @@ struct DescribeTransactionsRequest: KafkaRequest {
         from reader: inout KafkaReader,
         version: Int16
     ) throws(KafkaWireError) -> [(error: KafkaErrorCode, transaction: CoordinatedTransaction)] {
-        _ = try reader.readInt32()  // throttle time
+        try reader.readThrottleTime()
         let answers = try reader.readList(ofAtLeast: 28) { reader throws(KafkaWireError) in
             let error = try reader.readErrorCode()
             try reader.skipString()  // transactional id
