@@ -144,6 +144,12 @@ extension LiveProbeRunner {
         probe.asksAsController = node.isProbedAsController(asking: questions)
         probe.zooKeeperQuorum = { await self.zooKeeperQuorum(in: inventory, Milliseconds(timeout.count / 5)) }
         probe.ledger = self.requests
+        for monitor in node.scheduledMonitors {
+            if case .generic(let call) = monitor.probe, call.descriptor == .kafkaCanary, let topic = call.texts["topic"]
+            {
+                probe.canaryTopics.insert(topic.text)
+            }
+        }
         if case .monitor(let lifetime) = self.sharing {
             let cluster = "\(inventory.clusterName) \(inventory.home == nil ? node.datacenter : "")"
             probe.views = SharedViews(self.kafkaMemory.views, cluster: cluster, lifetime: lifetime)

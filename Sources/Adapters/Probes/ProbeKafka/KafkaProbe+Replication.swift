@@ -195,16 +195,16 @@ extension KafkaProbe {
         let names = topics.map(\.name)
         return await self.send(request, to: self.endpoint, by: crossCheck.deadline, using: crossCheck.prober) {
             connection throws(KafkaProblem) in
-            try await Self.minimums(of: names, over: &connection)
+            try await self.minimums(of: names, over: &connection)
         }
     }
 
-    private static func minimums(
+    private func minimums(
         of topics: [String],
         over connection: inout KafkaConnection
     ) async throws(KafkaProblem) -> [String: Int32] {
         var least: [String: Int32] = [:]
-        for (topic, values) in try await Self.settings([Self.minISR], of: topics, over: &connection) {
+        for (topic, values) in try await self.settings([Self.minISR], of: topics, over: &connection) {
             guard let text = values[Self.minISR], let number = Int32(text) else {
                 throw connection.problem(.malformed("no \(Self.minISR)"), "settings of the topic '\(topic)'")
             }
@@ -213,8 +213,8 @@ extension KafkaProbe {
         return least
     }
 
-    /// Returns some settings of each of the topics.
-    static func settings(
+    /// Returns some settings of each of the topics; a canary's topic has the minimum that the canary needs.
+    func settings(
         _ keys: [String],
         of topics: [String],
         over connection: inout KafkaConnection
@@ -233,6 +233,9 @@ extension KafkaProbe {
                     throw connection.problem(.refused(answer.error), "settings of the topic '\(answer.name)'")
                 }
                 settings[answer.name] = answer.values
+                if self.canaryTopics.contains(answer.name), keys.contains(Self.minISR) {
+                    settings[answer.name]?[Self.minISR] = KafkaCanary.minimumInSync
+                }
             }
             guard names.allSatisfy({ settings[$0] != nil }) else {
                 throw connection.problem(.malformed("some topics are missing"), KafkaAPI.describeConfigs.name)

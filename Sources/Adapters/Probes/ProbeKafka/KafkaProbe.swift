@@ -72,6 +72,8 @@ package struct KafkaProbe: Sendable {
     package var ledger = RequestLedger()
     /// The views that a monitor shares with others; `nil` to read all partitions afresh.
     package var views: SharedViews?
+    /// The topics of canaries, which need one in-sync replica whatever their setting is.
+    package var canaryTopics: Set = [KafkaCanary.defaultTopic]
 
     package init(
         endpoint: KafkaEndpoint,

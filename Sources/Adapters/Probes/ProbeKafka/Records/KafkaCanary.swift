@@ -38,10 +38,13 @@ package struct CanaryReport: Hashable, Sendable {
 }
 
 /// Writes one record through each broker that leads a partition of the canary topic, and reads it back.
+///
+/// It tests brokers, so one in-sync replica is enough, whatever minimum its topic has inherited from the cluster.
 package struct KafkaCanary: Sendable {
     package static let defaultTopic = "selfheal-canary"
     /// The replication factor of a new topic, if the cluster has that many brokers.
     static let replicas = 3
+    static let minimumInSync = "1"
     private static let topicSettings = [
         (name: "retention.ms", value: "86400000"), (name: "compression.type", value: "uncompressed"),
     ]
@@ -125,19 +128,26 @@ package struct KafkaCanary: Sendable {
     }
 
     /// Returns the request that creates a canary topic, with a partition for each broker.
-    static func creation(of topic: String, brokerCount: Int) -> CreateTopicRequest {
+    ///
+    /// A cluster's policy for new topics may forbid a minimum of in-sync replicas below its own.
+    static func creation(of topic: String, brokerCount: Int, setsMinimum: Bool) -> CreateTopicRequest {
         CreateTopicRequest(
             name: topic,
             partitions: Int32(clamping: brokerCount),
             replicas: Int16(min(brokerCount, Self.replicas)),
-            settings: Self.topicSettings
+            settings: Self.topicSettings + (setsMinimum ? [(name: KafkaProbe.minISR, value: Self.minimumInSync)] : [])
         )
     }
 
     /// Creates the topic with a partition for each live broker; `option` is the caller's way to name another topic.
     func createTopic(_ client: KafkaClient, option: String) async throws(KafkaProblem) -> [TopicPartition] {
         do throws(KafkaProblem) {
-            try await client.create(Self.creation(of: self.topic, brokerCount: client.brokers.count))
+            let count = client.brokers.count
+            do throws(KafkaProblem) {
+                try await client.create(Self.creation(of: self.topic, brokerCount: count, setsMinimum: true))
+            } catch  where error.reason == .refused(.policyViolation) {
+                try await client.create(Self.creation(of: self.topic, brokerCount: count, setsMinimum: false))
+            }
         } catch {
             // This is not a refused write: the controller may be down, or the user may lack the right to create topics.
             let text = "\(error); create the topic, or name an existing one with \(option)"
@@ -165,16 +175,17 @@ package struct KafkaCanary: Sendable {
         }
     }
 
-    /// Writes a record, reads it back unless a fence is tested, and returns the broker that took it.
+    /// Writes a record, reads it back if all in-sync replicas have it, and returns the broker that took it.
     func roundTrip(
         _ partition: TopicPartition,
         _ client: KafkaClient,
         didWrite: (_ offset: Int64) -> Void = { _ in }
     ) async throws(KafkaProblem) -> KafkaEndpoint {
         let value = Self.uniqueValue()
-        let (leader, offset) = try await self.send(self.request(partition, value: value), client)
+        var request = self.request(partition, value: value)
+        let (leader, offset) = try await self.send(&request, client)
         didWrite(offset)
-        guard !self.testsFence else { return leader }
+        guard request.needsAllReplicas else { return leader }
         guard try await client.records(of: partition, offset..<offset + 1).first?.value == value else {
             let text = "the record at offset \(offset) is not the one that was written"
             throw client.problem(.unexpected(text), "read \(partition.text)", at: leader)
@@ -182,9 +193,11 @@ package struct KafkaCanary: Sendable {
         return leader
     }
 
-    /// Sends the record, and repeats it only after an error that shows that it was not written.
+    /// Sends the record, and repeats it only after an error that shows that it was not committed.
+    ///
+    /// Below the topic's minimum of in-sync replicas, it changes the request to need only the leader.
     private func send(
-        _ request: ProduceRequest,
+        _ request: inout ProduceRequest,
         _ client: KafkaClient
     ) async throws(KafkaProblem) -> (leader: KafkaEndpoint, offset: Int64) {
         let action = "write \(request.partition.text)"
@@ -193,7 +206,11 @@ package struct KafkaCanary: Sendable {
             do throws(KafkaProblem) {
                 if attempts > 0 { _ = try await client.partitions(of: [self.topic]) }
                 let leader = try client.leader(of: request.partition)
-                let reply = try await client.ask(request, at: leader)
+                var reply = try await client.ask(request, at: leader)
+                if [.notEnoughReplicas, .notEnoughReplicasAfterAppend].contains(reply.error) {
+                    request.needsAllReplicas = false
+                    reply = try await client.ask(request, at: leader)
+                }
                 try client.check(reply.error, action, at: leader)
                 guard (0..<Int64.max).contains(reply.offset) else {
                     throw client.problem(.malformed("the offset \(reply.offset)"), action, at: leader)

@@ -46,11 +46,14 @@ extension KafkaProbe {
             throw connection.problem(.needsZooKeeper, action)
         }
         // The topic's rights omit Create on the whole cluster, and the cluster's policy for new topics.
-        var request = KafkaCanary.creation(of: topic, brokerCount: reply.brokers.count)
-        request.validatesOnly = true
         let controller = reply.brokers.first { $0.id == reply.controller }.flatMap(self.locate) ?? self.endpoint
         var link = try await self.open(controller, by: deadline, using: prober)
-        let answer = try await link.ask(request)
+        var answer = KafkaErrorCode.policyViolation
+        for setsMinimum in [true, false] where answer == .policyViolation {
+            var request = KafkaCanary.creation(of: topic, brokerCount: reply.brokers.count, setsMinimum: setsMinimum)
+            request.validatesOnly = true
+            answer = try await link.ask(request)
+        }
         if answer == .topicAuthorizationFailed || answer == .clusterAuthorizationFailed {
             return .missing(["Create"])
         }

@@ -16,6 +16,8 @@ package struct KafkaErrorCode: RawRepresentable, Hashable, Sendable, CustomStrin
     package static let coordinatorLoadInProgress = Self(rawValue: 14)
     package static let coordinatorNotAvailable = Self(rawValue: 15)
     package static let notCoordinator = Self(rawValue: 16)
+    package static let notEnoughReplicas = Self(rawValue: 19)
+    package static let notEnoughReplicasAfterAppend = Self(rawValue: 20)
     package static let unknownMemberID = Self(rawValue: 25)
     package static let topicAuthorizationFailed = Self(rawValue: 29)
     package static let groupAuthorizationFailed = Self(rawValue: 30)
@@ -24,6 +26,7 @@ package struct KafkaErrorCode: RawRepresentable, Hashable, Sendable, CustomStrin
     package static let topicAlreadyExists = Self(rawValue: 36)
     package static let invalidReplicationFactor = Self(rawValue: 38)
     package static let invalidRequest = Self(rawValue: 42)
+    package static let policyViolation = Self(rawValue: 44)
     package static let transactionalIDAuthorizationFailed = Self(rawValue: 53)
 
     /// Whether the user lacks a right.

@@ -165,7 +165,7 @@ extension KafkaProbe {
         )
         let result = await self.send(request, to: self.endpoint, by: .now + self.timeout, using: prober) {
             connection throws(KafkaProblem) in
-            try await Self.settings([Self.minISR, unclean], of: topics, over: &connection)
+            try await self.settings([Self.minISR, unclean], of: topics, over: &connection)
         }
         return try? result.get().mapValues {
             KafkaObservations.TopicSettings(
