@@ -104,6 +104,31 @@ class States(UnitCase):
         self.systemctl("stop")
         self.assertIn("'web' is stopped;", self.probe()["cause"])
 
+    def test_the_start_limit_follows_the_restart_policy(self) -> None:
+        for ending, state, *policy in (
+            ("kill -KILL $$$$", "start_limit", "Restart=on-abnormal"),
+            ("exit 1", "crashed", "Restart=on-abnormal"),
+            ("exit 9", "start_limit", "Restart=on-failure", "RestartPreventExitStatus=6 SIGKILL"),
+            ("exit 6", "crashed", "Restart=on-failure", "RestartPreventExitStatus=6 SIGKILL"),
+            ("kill -KILL $$$$", "crashed", "Restart=on-failure", "RestartPreventExitStatus=6 SIGKILL"),
+            ("exit 3", "start_limit", "RestartForceExitStatus=3"),
+        ):
+            with self.subTest(ending=ending, policy=policy):
+                self.unit(f"ExecStart=/bin/sh -c '{ending}'", "RestartSec=0", *policy, limit=2)
+                self.host.attempt("systemctl", "reset-failed", self.name)
+                self.systemctl("start")
+                wait_until("systemd gives up", lambda: (self.show("ActiveState"), self.show("Job")) == ("failed", ""))
+                self.assertEqual(self.probe()["state"], state)
+
+    def test_a_frozen_unit_is_stopped(self) -> None:
+        self.unit(SLEEP)
+        self.systemctl("start")
+        self.systemctl("freeze")
+        frozen = self.probe()
+        self.systemctl("thaw")
+        self.assertEqual((frozen["state"], frozen["running"], self.probe()["state"]), ("stopped", False, "running"))
+        self.assertIn("systemctl thaw", frozen["cause"])
+
     def test_a_unit_is_missing(self) -> None:
         self.configure({"systemctl": "nothing"})
         self.assertEqual(self.probe()["state"], "missing")

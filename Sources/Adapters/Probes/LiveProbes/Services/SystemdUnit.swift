@@ -12,8 +12,13 @@ package struct SystemdUnit: Sendable {
         "ExecMainExitTimestampMonotonic", "ActiveExitTimestampMonotonic", "InactiveEnterTimestampMonotonic",
         "InactiveExitTimestampMonotonic", "Type", "RemainAfterExit", "NeedDaemonReload", "TimeoutStopUSec",
         "TriggeredBy", "StandardOutput", "ControlGroup", "ConditionResult",
-        "ConditionTimestampMonotonic",
+        "ConditionTimestampMonotonic", "RestartForceExitStatus", "FreezerState",
     ]
+    /// The names of Linux's signals from number 1, as systemd prints them in a list of exit statuses.
+    private static let signals = """
+        HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU URG \
+        XCPU XFSZ VTALRM PROF WINCH IO PWR SYS
+        """.split(separator: " ")
 
     /// Shows a unit, and adds `HasProcess=yes` if a process has outlived its command; systemd does not always count them.
     private static let script = #"""
@@ -58,6 +63,8 @@ package struct SystemdUnit: Sendable {
     private func state(of unit: String, at now: String) -> ServiceReading? {
         let restarts = self.number("NRestarts")
         switch (self["ActiveState"], self["LoadState"]) {
+        case ("active", _) where self.isFrozen, ("reloading", _) where self.isFrozen:
+            return ServiceReading(.stopped, "is frozen; 'systemctl thaw \(unit)' resumes it")
         // With `RemainAfterExit=yes`, which every init script has, a unit stays active after its daemon has died.
         case ("active", _) where self.isActiveWithoutProcess && self["Type"] != "oneshot":
             return ServiceReading(isRunning: false, "has no process, although its unit is active")
@@ -93,10 +100,31 @@ package struct SystemdUnit: Sendable {
             return ServiceReading(stoppedOnRequest: self.wasAskedToStop, self.exit)
         }
         // At the limit, systemd keeps the result of the last crash. Nothing else ends these restarts.
-        if ["always", "on-failure"].contains(self["Restart"]), self["RestartPreventExitStatus"].isEmpty {
+        if self.restartsAfterExit {
             return ServiceReading(.startLimit, "crashed (\(self.exit)), and is at systemd's start limit")
         }
         return ServiceReading(crashedWith: self.exit, status: self.status)
+    }
+
+    /// Whether the unit's policy asks for a restart after this failure.
+    private var restartsAfterExit: Bool {
+        if self.isExitListed(in: "RestartPreventExitStatus") { return false }
+        if self.isExitListed(in: "RestartForceExitStatus") { return true }
+        return switch self["Restart"] {
+        case "always", "on-failure": true
+        case "on-abnormal": self["Result"] != "exit-code"
+        case "on-abort": ["signal", "core-dump"].contains(self["Result"])
+        case "on-watchdog": self["Result"] == "watchdog"
+        default: false
+        }
+    }
+
+    /// Whether a list such as "1 6 KILL" has the exit status or the signal of the main process.
+    private func isExitListed(in property: Substring) -> Bool {
+        self[property].split(separator: " ").contains { word in
+            let number = self.wasSignalled ? Self.signals.firstIndex(of: word).map { Int64($0 + 1) } : Int64(word)
+            return number != nil && number == self.number("ExecMainStatus")
+        }
     }
 
     /// Whether a request to stop has left a trace.
@@ -114,6 +142,8 @@ package struct SystemdUnit: Sendable {
         return leftFirst || self["Result"] == "timeout" || ServiceReading.stopStatuses.contains(self.status)
     }
 
+    /// Newer versions also have "frozen-by-parent".
+    private var isFrozen: Bool { self["FreezerState"].hasPrefix("frozen") }
     private var wasEndedByFault: Bool { ["oom-kill", "watchdog"].contains(self["Result"]) }
     private var status: Int64 { (self.number("ExecMainStatus") ?? 0) + (self.wasSignalled ? 128 : 0) }
     private var activationTime: Int64 { self.number("InactiveExitTimestampMonotonic") ?? 0 }
