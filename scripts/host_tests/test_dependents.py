@@ -57,6 +57,22 @@ class Dependents(FleetCase):
         self.assertNotIn("paused:", self.selfheal("run", "job.yaml"))
         self.assertEqual(states(), ["active", "inactive"])
 
+    def test_a_restart_counts_the_conflicts_of_the_units_that_it_pulls_in(self) -> None:
+        host, sleep = self.hosts[0], "[Service]\nExecStart=/bin/sleep infinity\n"
+        self.nodes.pop()
+        host.add_unit("helper", f"[Unit]\nConflicts=broker.service\n{sleep}")
+        host.add_unit("between", f"[Unit]\nPartOf=keeper.service\nWants=helper.service\n{sleep}")
+        self.add_role("broker")
+        before = self.processes("broker")
+        self.nodes += [{"name": f"broker{n}", "host": "operator", "port": n, "roles": ["broker"]} for n in (2, 3)]
+        self.configure(roles=QUORUM)
+        for command in ("start between", "restart between", "restart keeper"):
+            self.write_job({"run": {"targets": "keepers", "script": f"sudo -n systemctl {command}", "effect": "changes"}})
+            self.assertIn("without broker1", self.selfheal("run", "job.yaml", status=1))
+        self.assertEqual(self.processes("broker"), before)
+        host.run("systemctl", "restart", "keeper")
+        wait_until("systemd stops the broker", lambda: host.unit_property("broker", "ActiveState") == "inactive")
+
     def test_the_quorum_of_a_dependent_refuses_the_run_and_its_dry_run(self) -> None:
         # Two more voters, which are down.
         self.nodes += [{"name": f"broker{n}", "host": "operator", "port": n, "roles": ["broker"]} for n in (2, 3)]

@@ -31,9 +31,11 @@ package struct UnitDependents: Sendable {
         """#
 
     /// Prints the units that conflict with its arguments or with the units that their start pulls in.
+    ///
+    /// systemd pulls in the dependencies of a named unit even if that is active, but not those of other active units.
     package static let conflictsScript = #"""
         set -f
-        seen=' ' count=0
+        seen=' ' count=0 named=" $* "
         while [ $# -gt 0 ]; do
             unit=$1 pulled= conflicts= state=
             shift
@@ -44,7 +46,8 @@ package struct UnitDependents: Sendable {
                 case $word in *=*) key=${word%%=*} word=${word#*=} ;; esac
                 case $key in ActiveState) state=$word ;; Conflict*) conflicts="$conflicts $word" ;; *) pulled="$pulled $word" ;; esac
             done
-            case $state in inactive | failed) set -- "$@" $pulled; printf '%s\n' $conflicts ;; esac
+            case $named in *" $unit "*) state=named ;; esac
+            case $state in named | inactive | failed) set -- "$@" $pulled; printf '%s\n' $conflicts ;; esac
         done
         """#
 

@@ -38,8 +38,11 @@ struct DependentUnits: ActionStage {
             return act
         }
         var act = act
-        act.dependents = await self.nodes(dependingOn: takedown.units, on: target)
-        let displaced = await self.nodes(conflictingWith: takedown.startedUnits, on: target)
+        let reached = await self.dependents(of: takedown.units, on: target)
+        act.dependents = reached.nodes
+        // A restart is passed on, and each restarted unit pulls in its own dependencies.
+        let restarted = takedown.units.contains(where: takedown.startedUnits.contains) ? reached.units : []
+        let displaced = await self.nodes(conflictingWith: takedown.startedUnits, and: restarted, on: target)
         act.dependents += displaced.filter { !act.dependents.contains($0) }
         if takedown.hasUnknownUnits {
             let all = UnitDependents(of: ["*"], on: target, in: self.binding.inventory)?.possibleNodes ?? []
@@ -53,17 +56,28 @@ struct DependentUnits: ActionStage {
 
     /// Asks the host, unless no node of its machine has another unit; without an answer, all such nodes count.
     func nodes(dependingOn units: [String], on target: NodeName) async -> [NodeName] {
+        await self.dependents(of: units, on: target).nodes
+    }
+
+    /// Returns those nodes, and the running units that a stop reaches.
+    private func dependents(of units: [String], on target: NodeName) async -> (nodes: [NodeName], units: [String]) {
         guard let query = UnitDependents(of: units, on: target, in: self.binding.inventory) else {
-            return []
+            return ([], [])
         }
-        return await self.output(of: UnitDependents.script, query.units, on: target)
-            .map { query.found(in: $0).map(\.node) } ?? query.possibleNodes
+        guard let output = await self.output(of: UnitDependents.script, query.units, on: target) else {
+            return (query.possibleNodes, [])
+        }
+        return (query.found(in: output).map(\.node), output.split(whereSeparator: \.isNewline).map(String.init))
     }
 
     /// Returns the nodes that systemd would stop to start some units; a host that does not answer starts nothing.
-    private func nodes(conflictingWith units: [String], on target: NodeName) async -> [NodeName] {
+    private func nodes(
+        conflictingWith units: [String],
+        and restarted: [String],
+        on target: NodeName
+    ) async -> [NodeName] {
         guard let query = UnitDependents(of: units, on: target, in: self.binding.inventory),
-            let conflicts = await self.output(of: UnitDependents.conflictsScript, query.units, on: target),
+            let conflicts = await self.output(of: UnitDependents.conflictsScript, query.units + restarted, on: target),
             case let names = Set(conflicts.split(whereSeparator: \.isNewline).map(String.init)).sorted(), !names.isEmpty
         else {
             return []
