@@ -27,6 +27,20 @@ cases:
       commands: [{ redis1: stop redis }, { redis1: script }, { redis3: script }, { redis2: script }]
       notices: [..., { says: redis3 is the Redis primary now }]
 
+  - case: replica-priority comes before the amount of data
+    table:
+      - row: the most current replica must never be promoted
+        answers: [{ redis: main, on: redis3, role: replica, link_up: false, offset: 200, priority: 0, from: 1s }]
+      - row: another replica is preferred
+        answers: [{ redis: main, on: redis2, role: replica, link_up: false, offset: 100, priority: 10, from: 1s }]
+    answers:
+      - { redis: main, on: redis2, role: primary, from: 111s }
+      - { redis: main, on: redis3, role: replica, link_up: true, from: 111s }
+    expect:
+      outcome: succeeded
+      commands: [{ redis1: stop redis }, { redis1: script }, { redis2: script }, { redis3: script }]
+      notices: [..., redis2 is the Redis primary now]
+
   - case: a primary that the requester has fenced is not contacted
     parameters: { primary_is_fenced: true }
     table:
@@ -79,6 +93,11 @@ cases:
       - row: the replicas follow different primaries
         answers: [{ redis: main, on: redis2, role: replica, link_up: false, primary_address: "other:6379", from: 1s }]
         expect: { path: [..., links_are_down, ...], reason: No replica was promoted }
+      - row: every replica has the priority 0
+        answers:
+          - { redis: main, on: redis2, role: replica, link_up: false, priority: 0, from: 1s }
+          - { redis: main, on: redis3, role: replica, link_up: false, priority: 0, from: 1s }
+        expect: { notices: [none reports a replica-priority above 0] }
       - row: the approver denies it
         people: { ada: { answer: deny } }
         expect: { path: [..., may_i, ...], reason: No replica was promoted }
@@ -110,6 +129,12 @@ cases:
       - row: another replica has more data now
         answers: [{ redis: main, on: redis2, role: replica, link_up: false, offset: 300, from: 40s }]
         expect: { reason: the replicas have changed since the approval }
+      - row: the chosen replica has the priority 0 now
+        answers: [{ redis: main, on: redis3, role: replica, link_up: false, offset: 200, priority: 0, from: 40s }]
+        expect: { reason: the replicas have changed since the approval }
+      - row: a replica that must never be promoted has more data now
+        answers: [{ redis: main, on: redis2, role: replica, link_up: false, offset: 300, priority: 0, from: 40s }]
+        expect: { reason: the replicas have changed since the approval }
       - row: another replica was promoted in the meantime
         answers: [{ redis: main, on: redis2, role: primary, from: 40s }]
         expect: { reason: the replicas have changed since the approval }
@@ -138,3 +163,4 @@ cases:
 
 cannot_be_walked:
   - { step: can_be_fenced, on: "false", because: a primary that answers has already ended the run }
+  - { step: has_candidate, on: unknown, because: a replica reports its priority together with its link }

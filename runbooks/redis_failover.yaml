@@ -1,10 +1,11 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 runbook: redis_failover
-title: Promote the most current Redis replica after its primary has failed
+title: Promote a Redis replica after its primary has failed
 severity: critical
 description: |
-  Replaces a failed Redis primary with the replica that has received the most data. Two writable primaries would accept
-  conflicting writes, so a replica is promoted only after the old primary is stopped, or its host is fenced.
+  Replaces a failed Redis primary with the replica that has the lowest replica-priority other than 0, and among equals the
+  most data. Two writable primaries would accept conflicting writes, so a replica is promoted only after the old primary
+  is stopped, or its host is fenced.
 
 parameters:
   primary: { type: string, description: The name of the failed primary in the configuration }
@@ -36,6 +37,12 @@ properties:
   - every_path: { notifies: oncall, unless: not_needed }
   - every_path: { ends_within: 1h5m }      # the deadline, plus the time to send the notification
   - possible: { ends: succeeded }
+
+define:
+  # The replicas that may be promoted, in Sentinel's order.
+  candidates: steps.links_are_down.results.filter(r, r.priority > 0).sortBy(r, -r.offset).sortBy(r, r.priority)
+  candidates_now: steps.look_again.results.filter(r, r.priority > 0).sortBy(r, -r.offset).sortBy(r, r.priority)
+  most_current: steps.links_are_down.results.sortBy(r, -r.offset)[0]
 
 report_to: [oncall]
 steps:
@@ -97,10 +104,19 @@ steps:
           consecutive: 2
         timeout: 90s                       # a replica notices a silent primary after repl-timeout, 60s by default
         if_timed_out: &not_promoted { escalate: "No replica was promoted. Stopped: ${{ run.reason }}" }
-      - title: Select the replica with the most data
+      - id: has_candidate
+        title: A replica may be promoted
+        ensure: size(candidates) > 0
+        else:
+          escalate: >-
+            No replica was promoted: none reports a replica-priority above 0. To allow a promotion, run
+            'CONFIG SET replica-priority 100' on that replica, and run the failover again.
+      - title: Select the replica by its priority and its data
         set:
-          chosen: "[steps.links_are_down.results.sortBy(r, -r.offset)[0].target]"
-          others: steps.links_are_down.results.sortBy(r, -r.offset).slice(1, size(replicas)).map(r, r.target)
+          chosen: "[candidates[0].target]"
+          others: replicas.filter(n, n != candidates[0].target)
+          chosen_offset: candidates[0].offset
+          highest_offset: most_current.offset
       - id: may_i
         title: Promote the replica?
         approve:
@@ -109,7 +125,8 @@ steps:
             ? 'the requester says is fenced' : 'will be stopped or powered off' }}?
             The replicas have lost ${{ steps.links_are_down.results[0].primary_address }}.
             Risk: writes that did not reach ${{ chosen[0].name }} are lost. Offsets: ${{
-            steps.links_are_down.results.map(r, '%s %d'.format([r.target.name, r.offset])).join(', ') }}.
+            steps.links_are_down.results.map(r, '%s %d'.format([r.target.name, r.offset])).join(', ') }}.${{
+            highest_offset > chosen_offset ? ' replica-priority prefers it, although %s has more data.'.format([most_current.target.name]) : '' }}
           from: [role:sre]
           timeout: 15m
           on_timeout: refused
@@ -174,10 +191,11 @@ steps:
       - id: look_again
         title: Read the state of the replicas again
         probe: { targets: replicas, redis: *login }
-      - title: The chosen replica still has the most data
+      - title: The chosen replica is still the first choice, and lacks no more data
         ensure: >-
           steps.look_again.results.all(r, r.role == 'replica' && !r.loading && !r.link_up)
-          && steps.look_again.results.sortBy(r, -r.offset)[0].target == chosen[0]
+          && size(candidates_now) > 0 && candidates_now[0].target == chosen[0] && candidates_now[0].offset >= chosen_offset
+          && steps.look_again.results.all(r, r.offset <= highest_offset || r.offset <= candidates_now[0].offset)
         else: &replicas_changed
           escalate: >-
             No replica was promoted: the replicas have changed since the approval was requested, or one does not answer.

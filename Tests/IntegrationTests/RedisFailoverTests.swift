@@ -84,6 +84,29 @@ struct RedisFailoverTests {
         #expect(try await site.send(1, "SET", "split", "brain").hasPrefix("READONLY"))
     }
 
+    @Test func `a replica with the priority 0 is passed over, and the approver is told that it has more data`()
+        async throws
+    {
+        let site = try await Site(password: "secret")
+        defer { site.host.stop() }
+        try await site.start()
+        try await site.send(3, "CONFIG", "SET", "replica-priority", "0")
+        try await site.send(2, "CONFIG", "SET", "masterauth", "wrong")
+        try await site.send(2, "CLIENT", "KILL", "TYPE", "master")
+        try await site.send(1, "SET", "last", "write")
+        try await waitUntil("replication") { try await site.send(3, "GET", "last") == "write\n" }
+        try await site.host.control("stop", "redis1")
+
+        let run = try site.failOver()
+        defer { run.signal(SIGKILL) }
+        try await site.host.approve(run)
+        let outcome = try await run.end()
+        let text = "\(outcome)".split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        #expect(outcome.status == 0 && text.contains("although redis3 has more data"), "\(outcome)")
+        #expect(try await site.send(2, "ROLE").hasPrefix("master"))
+        #expect(try await site.send(3, "ROLE").hasPrefix("slave"))
+    }
+
     @Test func `a primary that does not answer is replaced only after the fence program has succeeded`() async throws {
         let site = try await Site(password: nil)
         defer { site.host.stop() }

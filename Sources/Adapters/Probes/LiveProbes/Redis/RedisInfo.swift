@@ -25,6 +25,7 @@ struct RedisInfo {
         case "slave":
             facts["role"] = .string("replica")
             facts["offset"] = Self.offset(self.values["slave_repl_offset"]).map { .int($0) }
+            facts["priority"] = self.values["slave_priority"].flatMap { Int64($0) }.map { .int($0) }
             facts["link_up"] = self.values["master_link_status"].map { .bool($0 == "up") }
             if let host = self.values["master_host"], let port = self.values["master_port"] {
                 facts["primary_address"] = .string(MetricText.cut("\(WebURL.bracketed(String(host))):\(port)"))

@@ -22,6 +22,11 @@ extension ProbeDescriptor {
             ProbeField("replica_lag_bytes", .int, "The bytes that the slowest of these replicas is behind."),
             ProbeField("link_up", .bool, "On a replica, whether it is connected to its primary."),
             ProbeField("primary_address", .string, "On a replica, the host and port of its primary."),
+            ProbeField(
+                "priority",
+                .int,
+                "On a replica, its replica-priority: lower is preferred, and 0 forbids a promotion."
+            ),
             ProbeField("has_sentinel", .bool, "Whether a Sentinel watches this server."),
             .latency, .problem,
         ],
@@ -56,7 +61,8 @@ extension ProbeDescriptor {
             "version": .string("7.0.15"), "loading": .bool(false), "role": .string(role), "offset": .int(0),
             "replicas": .int(0), "has_sentinel": .bool(false),
         ]
-        let link: [String: Fact] = role == "replica" ? ["primary_address": .string("primary:6379")] : [:]
+        let link: [String: Fact] =
+            role == "replica" ? ["primary_address": .string("primary:6379"), "priority": .int(100)] : [:]
         return usual.merging(link) { $1 }.merging(facts) { _, given in given }
     }
 }
