@@ -204,7 +204,7 @@ extension MonitorMachine {
                 runbook: runbook.name,
                 situation: waiting == nil && !failing.isEmpty && !troubles.isEmpty
                     ? troubles : "\(troubles)Trigger: \(summary)",
-                cause: self.nodes.cause(among: suspects),
+                causes: self.nodes.causes(among: suspects),
                 objection: asked?.reasons
             )
             // The number of nodes that will be down at approval time is not known yet.

@@ -30,14 +30,18 @@ extension NodeStates {
 
     /// Returns a sentence, without its period, with the first findings or else the service manager's first cause.
     func cause(among nodes: [NodeName]) -> String? {
+        let causes = self.causes(among: nodes)
+        return causes.isEmpty ? nil : causes.joined(separator: "; ")
+    }
+
+    /// Returns the parts of that sentence, each with one finding.
+    func causes(among nodes: [NodeName]) -> [String] {
         var seen: Set<String> = []
-        let findings = nodes.compactMap { self[$0].finding?.printable }.filter { seen.insert($0).inserted }.prefix(
-            Self.findingsListed
-        )
-        guard findings.isEmpty else {
-            return "Cause: \(findings.joined(separator: "; "))"
+        let findings = nodes.compactMap { self[$0].finding?.printable }.filter { seen.insert($0).inserted }
+        if let first = findings.first {
+            return ["Cause: \(first)"] + findings.prefix(Self.findingsListed).dropFirst()
         }
-        return nodes.lazy.compactMap { node in self[node].serviceCause.map { "Cause on \(node): \($0.printable)" } }
-            .first
+        let causes = nodes.compactMap { node in self[node].serviceCause.map { "Cause on \(node): \($0.printable)" } }
+        return Array(causes.prefix(1))
     }
 }

@@ -20,7 +20,8 @@ struct StartQuestion {
     let runbook: String
     /// The failing nodes, or else the trigger.
     let situation: String
-    let cause: String?
+    /// The findings, of which the first begins with the word "Cause".
+    let causes: [String]
     /// The reason for asking, or `nil` if the runbook always asks.
     let objection: String?
 
@@ -41,15 +42,26 @@ struct StartQuestion {
         return Briefing(self.situation, error: cause, action: ordered).line
     }
 
-    /// Shortens the cause in the middle, because it begins with its node and ends with the log's error.
+    /// Returns as many whole findings as fit, or else a part of the first, so that no node gets the words of another.
     private func cause(within room: Int) -> String? {
-        guard var cause = self.cause.map(ServiceCause.init) else { return nil }
-        cause.removeRoutineLines()
-        guard !(self.situation + (self.objection ?? "")).contains(cause.text.trimmingPrefix("Cause: ")) else {
+        var causes = self.causes.map(ServiceCause.init)
+        for index in causes.indices { causes[index].removeRoutineLines() }
+        var text: String { causes.map(\.text).joined(separator: "; ") }
+        let stated = self.situation + (self.objection ?? "")
+        guard !causes.allSatisfy({ stated.contains($0.text.trimmingPrefix("Cause: ")) }) else {
             return nil
         }
+        while text.split(separator: " ").count > room {
+            guard causes.count > 1 else { return Self.shortening(causes[0], to: room) }
+            causes.removeLast()
+        }
+        return text
+    }
+
+    /// Shortens one finding in the middle, because it begins with its node and ends with the log's error.
+    private static func shortening(_ whole: ServiceCause, to room: Int) -> String? {
+        var cause = whole
         let words = cause.text.split(separator: " ")
-        guard words.count > room else { return cause.text }
         guard room >= Self.shortestCause else { return nil }
         let lead = words[0] == "Cause:" ? ["Cause", "on", words[1] + ":"] : words.prefix(3)
         guard !cause.lines.isEmpty else {
