@@ -2,6 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import KafkaAssessment
+import LabBrokers
+import ProbeZooKeeper
+import Probes
 import RunActions
 import RunCore
 import RunPlan
@@ -9,6 +13,8 @@ import RunVocabulary
 import SSHClient
 import ServerFixtures
 import Testing
+
+@testable import LiveProbes
 
 /// The probes that read the disk of a broker or a ZooKeeper member, through a real sshd.
 @Suite struct DiskProbeTests {
@@ -72,6 +78,94 @@ import Testing
                 #expect(facts["has_data"] == row.hasData.map(Fact.bool), "\(facts)")
                 #expect(facts.problemText.isEmpty == (row.hasData != nil), "\(facts)")
                 #expect(facts[row.hasData == nil ? "problem" : "details"]?.text.contains(row.says) == true, "\(facts)")
+            }
+        }
+    }
+
+    /// Calls the body with a runner that remembers directories in the node's home, and with an inventory of the node.
+    private func withRunner(for node: Node, _ body: (LiveProbeRunner, Inventory) async throws -> Void) async throws {
+        let (prober, client) = (try SocketProber(), try SSHClient())
+        let directories = LearnedDirectories(storeDirectory: node.dataDir)
+        let inventory = Inventory(clusterName: "practice", clusterID: "", nodes: [node], services: [])
+        try await body(LiveProbeRunner(prober: prober, client: client, directories: directories), inventory)
+        await client.shutDown()
+        await prober.shutdown()
+    }
+
+    /// A member that has `znodes`, and answers `conf` only if it has something to say.
+    private static func member(znodes: Int, conf: String = "") throws -> ScriptedServer {
+        let summary = "Zookeeper version: 3.8.0\nZxid: 0x200000000\nMode: follower\nNode count: \(znodes)\n"
+        return try ScriptedServer { connection, _ in
+            connection.send(connection.bytes(4) == Array("conf".utf8) ? conf : summary)
+        }
+    }
+
+    @Test func `a member's log directory is learned while it runs, and read after it has stopped`() async throws {
+        let files = ["myid": "2", "version-2/snapshot.5.gz": "x", "logs/version-2/log.6": "not a transaction log"]
+        try await self.withHost(files) { host in
+            let (home, closed) = (host.dataDir ?? "", try ClosedPort())
+            let member = try Self.member(
+                znodes: 50,
+                conf: "dataDir=\(home)/version-2\ndataLogDir=\(home)/logs/version-2\n"
+            )
+            defer { withExtendedLifetime(closed) { member.stop() } }
+            var (running, stopped) = (host, host)
+            (running.roles, running.ports["client"]) = (["zookeeper"], Int(member.port))
+            stopped.ports["client"] = Int(closed.port)
+            try await self.withRunner(for: running) { runner, inventory in
+                let unproven = await runner.readDisk(of: stopped, in: inventory, .minutes(1))
+                #expect("\(unproven.verdict)".contains("log_dir"), "\(unproven)")
+                for node in [running, stopped] {
+                    #expect(await runner.readDisk(of: node, in: inventory, .minutes(1)).logNames == ["log.6"])
+                }
+                #expect(
+                    await runner.diskFaults(of: running, in: inventory, .minutes(1)) == [
+                        .unconfiguredLogs("\(home)/logs")
+                    ]
+                )
+            }
+        }
+    }
+
+    @Test func `a first snapshot alone is lost only if the member has never joined, or serves nothing`() async throws {
+        let rows: [(epoch: String, znodes: Int, isLost: Bool)] = [("2", 50, false), ("2", 5, true), ("0", 50, true)]
+        try await self.withHost(["myid": "2", "version-2/snapshot.0.gz": "x"]) { host in
+            for row in rows {
+                try Data(row.epoch.utf8).write(to: URL(filePath: "\(host.dataDir ?? "")/version-2/currentEpoch"))
+                let member = try Self.member(znodes: row.znodes)
+                defer { member.stop() }
+                var node = host
+                node.ports["client"] = Int(member.port)
+                let facts = try await ProbeFixture.healthCheck(.zookeeper([.diskEpoch]), at: node)
+                #expect(facts["data"] == (row.isLost ? .string("lost") : nil), "\(row): \(facts)")
+            }
+        }
+    }
+
+    @Test func `a broker's directories are learned while it runs, and are unchecked until then`() async throws {
+        try await self.withHost(["own/meta.properties": Self.own, "new/lost+found/file": ""]) { host in
+            let path = "\(host.dataDir ?? "")/own"
+            let broker = try ScriptedBroker(ScriptedCluster(alive: [2], controller: 2), brokers: [2])
+            defer { broker.stop() }
+            // DescribeLogDirs, version 1: no throttling, and one directory without an error or a topic.
+            let length = [UInt8(path.utf8.count >> 8), UInt8(path.utf8.count & 255)]
+            let reply: [[UInt8]] = [[0, 0, 0, 0, 0, 0, 0, 1, 0, 0], length, Array(path.utf8), [0, 0, 0, 0]]
+            broker.offer(2, KafkaResponses.offered.merging([35: 1...1]) { $1 })
+            broker.trouble(2, 35, .body(reply.flatMap { $0 }))
+            var node = host
+            (node.roles, node.ports["broker"]) = (["kafka_broker"], Int(broker.port(2)))
+            try await self.withRunner(for: node) { runner, inventory in
+                var runner = runner
+                runner.sharing = .monitor(lifetime: .zero)
+                let observer = KafkaObserver(runner: runner, inventory: inventory, nodes: [node], timeout: .minutes(5))
+                let server = KafkaObservations.Server(node.name, id: 2, isBroker: true, isVoter: false)
+                #expect(await observer.inspectingClosed(server, node).storage == .unchecked)
+                await observer.learnDirectories(of: [server])
+                #expect(await observer.inspectingClosed(server, node).storage == .own)
+
+                node.labels["log_dirs"] = "\(host.dataDir ?? "")/new"
+                let faults = await runner.diskFaults(of: node, in: inventory, .minutes(1))
+                #expect("\(faults)".contains("new is empty"), "\(faults)")
             }
         }
     }

@@ -33,6 +33,18 @@ extension IntegrationTests {
             #expect(self.lab.ledger == before)
         }
 
+        @Test func `a member that serves data from another directory is a problem`() async throws {
+            let paths = try self.part(of: "zk1", /data_dir: "[^"]*", log_dir: "[^"]*"/)
+            let empty = try Project([:])
+            let configuration = try self.lab.configuration(
+                "elsewhere",
+                replacing: [paths: "data_dir: \(empty.directory)"]
+            )
+            let doctor = try await Selfheal.run("doctor", "--config", configuration)
+            #expect(doctor.status == 1 && doctor.output.contains("its disk reads as empty"), "\(doctor)")
+            withExtendedLifetime(empty) {}
+        }
+
         @Test func `the canary is recommended only where it is off`() async throws {
             let withCanary = try self.lab.configuration(
                 "canary",

@@ -57,6 +57,16 @@ import Testing
         }
     }
 
+    @Test(arguments: [true, false])
+    func `a disk that cannot be checked is a risk only if its broker could lead`(areAllDown: Bool) throws {
+        var observations = TrueCluster(areAllDown ? [.crashed, .crashed, .crashed] : [.crashed, .up, .up]).observations
+        observations.servers[0].storage = .unchecked
+        let assessment = KafkaAssessment(observations)
+        let finding = try #require(assessment.findings["b0"])
+        #expect(finding.objection != nil && assessment.startOrder.last == "b0")
+        #expect((finding.dataRisk?.contains("without the label 'log_dirs'") == true) == areAllDown)
+    }
+
     @Test func `a process that has not served may be recovering its logs`() {
         var observations = TrueCluster([.frozen, .up, .up]).observations
         #expect(KafkaAssessment(observations).findings["b0"]?.objection == nil)

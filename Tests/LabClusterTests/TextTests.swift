@@ -34,7 +34,7 @@ import Testing
                   id: "Q55aD2sDNyzSMOjr08sNnI"
                   zookeeper_nodes:
                     - { name: zk1, host: 127.0.7.1, port: 2181, datacenter: lab, voter: true, \
-                data_dir: "/tmp/lab/hosts/zk1/data", \
+                data_dir: "/tmp/lab/hosts/zk1/data", log_dir: "/tmp/lab/hosts/zk1/data", \
                 ssh: { port: 2222, user: "ada", host_key: "ssh-ed25519 AAAA1" } }
                   kafka_brokers:
                     - { name: kafka1, host: 127.0.7.11, port: 9092, id: 1, datacenter: lab, \

@@ -111,7 +111,7 @@ struct EngineConfiguration: Sendable {
 
     private func member(_ member: LabRecord.Host) -> String {
         let directory = self.layout.host(member.name)
-        let logs = self.record.separatesLogs ? ", log_dir: \(Self.quote(directory.separateLogs))" : ""
+        let logs = ", log_dir: \(Self.quote(self.record.separatesLogs ? directory.separateLogs : directory.data))"
         return """
                 - { name: \(member.name), host: \(member.address), port: \(self.record.ports.client), datacenter: lab, \
             voter: true, data_dir: \(Self.quote(directory.data))\(logs), ssh: \(self.ssh(member)) }

@@ -17,7 +17,9 @@ package struct KafkaObservations: Hashable, Sendable {
             case own
             case empty
             case unknown
-            /// The configuration names no directories.
+            /// It is a broker whose host could be read, but its directories are neither configured nor learned.
+            case unchecked
+            /// There are no directories to read, as in a pod, or in a simulation that names none.
             case unconfigured
         }
 

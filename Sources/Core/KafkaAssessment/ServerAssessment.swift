@@ -52,7 +52,7 @@ struct ServerAssessment {
             var finding = KafkaFinding(.unknownData, text)
             finding.risks = [VoterCopies(self.cluster).risk(of: server)].compactMap { $0 }
             return finding
-        case .own, .unconfigured: break
+        case .own, .unchecked, .unconfigured: break
         }
         // Only a leader can give a voter its log back, and until then its vote could elect a stale copy.
         if server.metadataLog == .empty, self.cluster.hasQuorum != true {
@@ -73,7 +73,8 @@ struct ServerAssessment {
             }
         let stale = StaleReplicas(server: server, cluster: self.cluster, survey: self.survey)
         let copies = VoterCopies(self.cluster)
-        finding.risks = [copies.risk(of: server), self.riskOfEmptyLeader, stale.risk].compactMap { $0 }
+        finding.risks = [copies.risk(of: server), self.riskOfEmptyLeader ?? self.riskOfUncheckedLeader, stale.risk]
+            .compactMap { $0 }
         let doubts = [
             finding.dataRisk ?? stale.doubt, copies.doubt(about: server), self.cluster.objection,
             server.lacksRecords ? "\(name) may not have its data: \(server.storageText)" : nil,
@@ -137,6 +138,17 @@ struct ServerAssessment {
             return nil
         }
         let explanation = "\(self.name) could lead partitions whose records it no longer has"
+        return DataRisk(.emptyLeader, to: [self.server.name.text], because: explanation)
+    }
+
+    private var riskOfUncheckedLeader: DataRisk? {
+        let brokers = self.cluster.servers.filter(\.isBroker)
+        let mayLead = self.replicas.hasLastCopy || !brokers.contains { $0.port == .open }
+        guard self.server.storage == .unchecked, mayLead, brokers.count > 1 else {
+            return nil
+        }
+        let explanation =
+            "\(self.name) could lead partitions, and its disk cannot be checked without the label 'log_dirs'"
         return DataRisk(.emptyLeader, to: [self.server.name.text], because: explanation)
     }
 

@@ -84,6 +84,7 @@ package struct Diagnoser: Sendable {
             transfer: transfer,
             observationTimeout: self.configuration.watch.timeout,
             requests: RequestLedger(storeDirectory: self.configuration.storeDirectory),
+            directories: LearnedDirectories(storeDirectory: self.configuration.storeDirectory),
             secrets: self.configuration.secrets
         )
         let checks = NodeChecks(

@@ -197,6 +197,7 @@ package final class Engine: Sendable {
             client: self.client,
             transfer: self.transfer,
             requests: self.requests,
+            directories: LearnedDirectories(storeDirectory: self.configuration.storeDirectory),
             kafkaMemory: self.kafkaMemory,
             secrets: self.configuration.secrets
         )
@@ -212,6 +213,7 @@ package final class Engine: Sendable {
             transfer: self.transfer,
             observationTimeout: self.configuration.watch.timeout,
             requests: self.requests,
+            directories: LearnedDirectories(storeDirectory: self.configuration.storeDirectory),
             kafkaMemory: self.kafkaMemory,
             secrets: self.configuration.secrets
         )

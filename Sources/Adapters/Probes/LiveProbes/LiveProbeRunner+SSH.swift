@@ -3,17 +3,12 @@
 
 import CommandReceipts
 import HostCommands
-import ProbeZooKeeper
 import Probes
 import RunPlan
 import RunVocabulary
 
 /// Probes that run a command on the node.
 extension LiveProbeRunner {
-    private static let diskRetryDelay = Duration.seconds(1)
-    /// The time that must be left for a second reading of a disk.
-    private static let diskRetryMinimum = Duration.seconds(10)
-
     /// Runs `words`; a first word that begins with `#!` is a script, and the other words are its arguments.
     func askSSH(_ words: [String], of node: Node, _ timeout: Milliseconds) async -> [String: Fact] {
         var command = words.map { ShellWord($0) }
@@ -46,7 +41,7 @@ extension LiveProbeRunner {
     }
 
     /// Runs a command, unless the host's SSH port is still silent.
-    private func run(
+    func run(
         _ command: [ShellWord],
         on node: Node,
         local: LocalEnvironment? = nil,
@@ -72,49 +67,6 @@ extension LiveProbeRunner {
                 self.prober.record(.timedOut(phase: .connect), after: .now - start, at: access.address, port: port)
             }
             throw error
-        }
-    }
-
-    /// Reads a member's disk, and repeats a failed reading once if enough time is left.
-    ///
-    /// A busy host may drop a connection, or fail to start a process.
-    func readDisk(of node: Node, _ timeout: Milliseconds) async -> ZooKeeperDiskState {
-        let deadline = ContinuousClock.now + timeout.duration
-        let first = await self.readDiskOnce(of: node, timeout)
-        let left = ContinuousClock.now.duration(to: deadline) - Self.diskRetryDelay
-        guard case .unknown = first.verdict, left >= Self.diskRetryMinimum,
-            (try? await Task.sleep(for: Self.diskRetryDelay)) != nil
-        else {
-            return first
-        }
-        return await self.readDiskOnce(of: node, Milliseconds(left))
-    }
-
-    private func readDiskOnce(of node: Node, _ timeout: Milliseconds) async -> ZooKeeperDiskState {
-        guard let data = node.dataDir else {
-            return .unknown("\(node.name) has no data_dir in the configuration")
-        }
-        let arguments = DiskStateScript.arguments(dataDirectory: data, logDirectory: node.logDir)
-        let command = ReceiptCommand.script(DiskStateScript.text, arguments: arguments.map { ShellWord($0) })
-        do {
-            let output = try await self.run(
-                command,
-                on: node,
-                timeout: timeout,
-                outputLimit: DiskStateScript.outputLimit
-            )
-            guard output.exitStatus == 0 else {
-                let words = String(decoding: output.standardError.prefix(200), as: UTF8.self)
-                return .unknown("the disk check exited with status \(output.exitStatus): \(words)")
-            }
-            guard !output.isOutputCut else {
-                return .unknown("the disk check printed more than \(DiskStateScript.outputLimit) bytes")
-            }
-            return ZooKeeperDiskState(scriptOutput: output.standardOutput)
-        } catch {
-            return .unknown(
-                error.message + (error.outputCount == 0 ? "" : " (\(error.outputCount) bytes of output arrived)")
-            )
         }
     }
 }

@@ -192,12 +192,10 @@ extension LiveProbeRunner {
             }
             return member
         }
-        let suffix = "/version-2"
-        let parent = { (path: String) in path.hasSuffix(suffix) ? String(path.dropLast(suffix.count)) : path }
         // A standalone server reports the id 0, whatever its myid.
         member.id = configuration.members.isEmpty ? nil : configuration.serverID
-        member.dataDirectory = configuration.dataDirectory.map(parent)
-        member.logDirectory = configuration.logDirectory.map(parent)
+        member.dataDirectory = configuration.dataDirectory.map(ServerConfiguration.setting)
+        member.logDirectory = configuration.logDirectory.map(ServerConfiguration.setting)
         member.isVoter = configuration.members.first { $0.id == member.id }?.isVoter ?? true
         member.ensemble = configuration.members.map(\.id)
         return member

@@ -27,6 +27,7 @@ package struct LiveProbeRunner: Sendable {
     let kafkaMemory: KafkaMemory
     var sharing = KafkaSharing.none
     let requests: RequestLedger
+    let directories: LearnedDirectories
     /// The libcurl client.
     ///
     /// Without it, TLS and `https` probes are unavailable.
@@ -58,6 +59,7 @@ package struct LiveProbeRunner: Sendable {
         resolverFile: String = "/etc/resolv.conf",
         observationTimeout: Milliseconds = Inventory.probeTimeout,
         requests: RequestLedger = RequestLedger(),
+        directories: LearnedDirectories = LearnedDirectories(),
         kafkaMemory: KafkaMemory = KafkaMemory(),
         secrets: ConfiguredSecrets = ConfiguredSecrets()
     ) {
@@ -68,6 +70,7 @@ package struct LiveProbeRunner: Sendable {
         self.resolverFile = resolverFile
         self.observationTimeout = observationTimeout
         self.requests = requests
+        self.directories = directories
         self.kafkaMemory = kafkaMemory
         self.secrets = secrets
     }
@@ -219,7 +222,7 @@ package struct LiveProbeRunner: Sendable {
         var answers: ZooKeeperAnswers
         let latency: Milliseconds
         if asked.contains(.diskEpoch) {
-            async let disk = self.readDisk(of: node, timeout)
+            async let disk = self.readDisk(of: node, in: inventory, timeout)
             answers = await probe.ask(asked, using: self.prober)
             latency = Milliseconds(ContinuousClock.now - start)
             answers.disk = await disk

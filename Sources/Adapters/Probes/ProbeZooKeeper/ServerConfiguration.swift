@@ -61,6 +61,12 @@ package struct ServerConfiguration: Hashable, Sendable {
         self.members = members.sorted { $0.id < $1.id }
     }
 
+    /// Returns a reported directory as `zoo.cfg` names it.
+    package static func setting(for directory: String) -> String {
+        let suffix = "/version-2"
+        return directory.hasSuffix(suffix) ? String(directory.dropLast(suffix.count)) : directory
+    }
+
     /// `server.N=host:quorumPort:electionPort[:role][;client]`, with `|` between several addresses.
     private static func member(key: Substring, value: Substring) -> Member? {
         guard let id = Int(key.dropFirst("server.".count)) else { return nil }

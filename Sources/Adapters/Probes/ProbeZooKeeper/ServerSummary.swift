@@ -14,6 +14,9 @@ package struct ServerSummary: Hashable, Sendable {
     /// Since the statistics were last reset, in milliseconds.
     package var averageLatencyMilliseconds: Double?
 
+    /// Whether it has only the znodes of a first start, of which there are at most five; `nil` if it does not say.
+    package var hasEmptyTree: Bool? { self.nodeCount.map { $0 <= 5 } }
+
     package init(parsing text: String) throws(UnreadableAnswer) {
         var version: String?
         var mode: ServerMode?

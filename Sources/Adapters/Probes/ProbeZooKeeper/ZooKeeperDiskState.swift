@@ -59,6 +59,12 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
     package var logNames: [String] = []
     /// The directories (`data`, `log`) with a marker that lets an empty member vote.
     package var initializeMarkers: [String] = []
+    /// Whether the member may have written transaction logs, and the inspected directory has none.
+    ///
+    /// The verdict and the last zxid are then right only if that is the directory of its logs.
+    package private(set) var mayHaveLogsElsewhere = false
+    /// Whether the directories were read, and have no log and no snapshot of a transaction.
+    package private(set) var hasNoRecord = false
     /// Additional remarks for the operator, one sentence each.
     package var notes: [String] = []
 
@@ -89,6 +95,11 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
         self.logNames = listing.logs.map(\.name)
         self.verdict = self.judge(listing)
         self.origin = self.verdict == .intact ? Self.origin(of: listing) : .unknown
+        let hasOnlyFirstSnapshot = listing.logCount == 0 && listing.snapshots.allSatisfy { $0.zxid.rawValue == 0 }
+        self.hasNoRecord = self.verdict == .lost || hasOnlyFirstSnapshot && Self.unobservedReason(listing) == nil
+        // A member writes no log before it has joined a quorum, which gives it an epoch above 0.
+        let mayHaveJoined = self.verdict == .intact || self.verdict == .lost && self.currentEpoch ?? 1 > 0
+        self.mayHaveLogsElsewhere = mayHaveJoined && listing.snapshotCount > 0 && listing.logCount == 0
     }
 
     private static func origin(of listing: DiskListing) -> Origin {

@@ -169,6 +169,7 @@ struct ProbeCommand: AsyncParsableCommand {
             transfer: transfer,
             observationTimeout: timeout,
             requests: RequestLedger(storeDirectory: configuration.storeDirectory),
+            directories: LearnedDirectories(storeDirectory: configuration.storeDirectory),
             secrets: configuration.secrets
         )
         let reports: [ProbeReport]

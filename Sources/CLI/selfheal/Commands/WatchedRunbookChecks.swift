@@ -34,7 +34,10 @@ struct WatchedRunbookChecks {
     /// Adds the results to a report that has those of the hosts, and leaves out what another finding explains.
     func add(to report: inout DoctorReport) async throws {
         let needs = self.needs
-        guard !(self.configuration.watchedRunbooks + self.configuration.manualRunbooks).isEmpty || !needs.isEmpty else {
+        let hasNeeds =
+            !(self.configuration.watchedRunbooks + self.configuration.manualRunbooks).isEmpty || !needs.isEmpty
+        // The built-in runbooks read the disks of Kafka's servers, and can be run without being configured.
+        guard hasNeeds || self.configuration.spanningInventory.nodes.contains(where: \.isKafkaServer) else {
             return
         }
         let (prober, client, transfer) = (try SocketProber(), try SSHClient(), CurlTransfer())
@@ -44,9 +47,24 @@ struct WatchedRunbookChecks {
             transfer: transfer,
             observationTimeout: self.configuration.watch.timeout,
             requests: RequestLedger(storeDirectory: self.configuration.storeDirectory),
+            directories: LearnedDirectories(storeDirectory: self.configuration.storeDirectory),
             secrets: self.configuration.secrets
         )
         runner.hiddenVariables = self.configuration.variables.union(TraceSettings.secretVariables)
+        if hasNeeds {
+            await self.add(needs, to: &report, using: runner)
+        }
+        let answering = Set(report.hosts.filter { $0.grade != .wrong }.map(\.node))
+        for cluster in self.clusters {
+            let nodes = cluster.inventory.nodes.filter { answering.contains($0.name.text) }
+            report.prerequisites += await DiskCheck.findings(about: nodes, in: cluster.inventory, using: runner)
+        }
+        await transfer.shutdown()
+        await client.shutDown()
+        await prober.shutdown()
+    }
+
+    private func add(_ needs: RunbookNeeds, to report: inout DoctorReport, using runner: LiveProbeRunner) async {
         let inventory = self.configuration.spanningInventory
         let failed = report.hosts.filter { $0.grade == .wrong }
         var check = ReadinessCheck(inventory: inventory, probes: runner, clock: SystemWallClock())
@@ -82,9 +100,6 @@ struct WatchedRunbookChecks {
         for cluster in self.clusters {
             report.prerequisites += await MembershipCheck.findings(in: cluster.inventory, using: runner)
         }
-        await transfer.shutdown()
-        await client.shutDown()
-        await prober.shutdown()
     }
 
     private var needs: RunbookNeeds {

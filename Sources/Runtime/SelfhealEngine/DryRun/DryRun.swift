@@ -59,6 +59,7 @@ package struct DryRun {
             client: client,
             transfer: transfer,
             requests: RequestLedger(storeDirectory: self.configuration.storeDirectory),
+            directories: LearnedDirectories(storeDirectory: self.configuration.storeDirectory),
             secrets: configured
         )
         probeRunner.hiddenVariables = self.configuration.variables.union(TraceSettings.secretVariables)

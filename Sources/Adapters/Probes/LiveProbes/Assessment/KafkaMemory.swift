@@ -16,6 +16,7 @@ package final class KafkaMemory: Sendable {
         var servingAt: [NodeName: ContinuousClock.Instant] = [:]
         /// The cluster that each broker has named as its own.
         var identities: [NodeName: ClusterIdentity] = [:]
+        var directoriesReadAt: ContinuousClock.Instant?
         var cutOff: Set<NodeName> = []
         var records = SeenRecords()
     }

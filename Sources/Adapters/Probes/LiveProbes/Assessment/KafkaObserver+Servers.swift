@@ -58,8 +58,11 @@ extension KafkaObserver {
         if !node.isMemberOnly, !directories.isEmpty, !server.isBroker || node.labels["log_dirs"] != nil {
             let call = ProbeCall(.kafkaStorage, ["directories": directories])
             storage = await self.runner.askKafkaStorage(call, of: node, in: self.inventory, timeout)
+        } else if server.isBroker {
+            storage = await self.learnedStorage(of: node, timeout)
         }
         var inspected = await copy
+        if server.isBroker, node.ssh != nil { inspected.storage = .unchecked }
         if let storage { inspected.take(storage: storage) }
         inspected.take(service: await service)
         return inspected

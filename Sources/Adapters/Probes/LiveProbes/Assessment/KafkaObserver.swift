@@ -103,6 +103,7 @@ struct KafkaObserver: Sendable {
         observations.servers = await self.namingFailedDirectories(in: observations)
         observations.servers = await self.readingRunningCopies(in: observations)
         await self.rememberRecords(of: servers)
+        await self.learnDirectories(of: servers)
         observations.brokerIDs = state?.state.brokerIDs ?? []
         observations.topics = await self.topicSettings(observations.hasQuorum == true ? state : nil)
         observations.objection = await objection

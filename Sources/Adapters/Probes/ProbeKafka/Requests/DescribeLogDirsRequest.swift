@@ -9,6 +9,7 @@ struct DescribeLogDirsRequest: KafkaRequest {
         var error: KafkaErrorCode
         /// Bytes by partition, without the copies that are being moved between the broker's own directories.
         var sizes: [TopicPartition: Int64] = [:]
+        var directories: [String] = []
         var failedDirectories: [String] = []
     }
 
@@ -25,6 +26,7 @@ struct DescribeLogDirsRequest: KafkaRequest {
         var reply = Reply(error: version >= 3 ? try reader.readErrorCode() : .none)
         for _ in 0..<(try reader.readCount(ofAtLeast: 5) ?? 0) {
             let (error, path) = (try reader.readErrorCode(), try reader.readString())
+            reply.directories.append(path)
             reply.failedDirectories += error == .none ? [] : [path]
             for _ in 0..<(try reader.readCount(ofAtLeast: 3) ?? 0) {
                 let topic = try reader.readString()

@@ -139,6 +139,14 @@ extension KafkaProbe {
         return (try? await connection.ask(DescribeLogDirsRequest(partitions: [])))?.failedDirectories.sorted() ?? []
     }
 
+    /// Returns the paths of this broker's log directories, or none if it does not name them.
+    package func logDirectories(using prober: SocketProber) async -> [String] {
+        guard var connection = try? await self.open(self.endpoint, by: .now + self.timeout, using: prober) else {
+            return []
+        }
+        return (try? await connection.ask(DescribeLogDirsRequest(partitions: [])))?.directories.sorted() ?? []
+    }
+
     /// Returns the bytes of each partition on this broker, or `nil` if it does not tell them all.
     package func partitionSizes(using prober: SocketProber) async -> [String: Int64]? {
         guard var connection = try? await self.open(self.endpoint, by: .now + self.timeout, using: prober),
