@@ -77,6 +77,26 @@ import Testing
         withExtendedLifetime((closed, open)) {}
     }
 
+    @Test func `a member of a lost quorum is sent to the runbook, and another service may be started`() async throws {
+        let closed = try ClosedPort()
+        let members = (1...3).map { "{ name: zk\($0), host: 127.0.0.\($0), port: \(closed.port) }" }.joined(
+            separator: ", "
+        )
+        let web = "{ name: web1, host: 127.0.0.1, port: \(closed.port) }"
+        let project = try Project(["selfheal.yaml": "cluster: { zookeeper_nodes: [\(members)], nodes: [\(web)] }"])
+        for (node, advice) in [
+            (
+                "zk1",
+                "Do not start it manually. Use runbook zookeeper_quorum_loss, because zk1 is down, and may not have"
+            ),
+            ("web1", "that it exited, and then start it."),
+        ] {
+            let output = try await project.run("diagnose", node).output
+            #expect(output.split(whereSeparator: \.isWhitespace).joined(separator: " ").contains(advice), "\(output)")
+        }
+        withExtendedLifetime(closed) {}
+    }
+
     @Test func `a triggered run is diagnosed for its approvers, its report and its test`() async throws {
         let port = try ClosedPort()
         let rule = "{ title: <b>Own</b>, score: 99, when: node.failing, evidence: e, recommendation: r }"

@@ -136,7 +136,10 @@ enum BuiltinRules {
             score: 50
             when: tcp.state == 'refused' && !(host.reachable && host.listening)
             evidence: ${{ node.host }} refuses connections to port ${{ tcp.port }}.
-            recommendation: Read the end of the service's log for the reason that it exited, and then start it.
+            recommendation: >-
+              Read the end of the service's log for the reason that it exited${{ node.start_objection == ''
+              ? ', and then start it' : '. Do not start it manually. Use runbook ' + node.start_runbook + ', because '
+              + node.start_objection }}.
           not_responding:
             title: The service accepts connections but does not respond
             score: 48

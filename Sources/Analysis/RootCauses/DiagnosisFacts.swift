@@ -13,6 +13,7 @@ package enum DiagnosisFacts {
     private static let node: [(String, CELType)] = [
         ("name", .string), ("host", .string), ("roles", .list(.string)), ("labels", .map(.string, .string)),
         ("health", .string), ("failing", .bool), ("silent", .bool), ("problem", .string),
+        ("start_objection", .string), ("start_runbook", .string),
     ]
 
     private static let host: [(String, CELType)] = [

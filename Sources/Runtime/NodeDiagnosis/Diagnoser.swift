@@ -95,10 +95,17 @@ package struct Diagnoser: Sendable {
             timeout: self.configuration.watch.timeout,
             configPaths: self.configuration.diagnosis.configPaths
         )
-        async let findings = self.unlessChanged { await self.kafkaFindings(about: subjects, runner, in: inventory) }
-        var diagnosis = await self.diagnose(subjects, with: checks)
-        if let findings = await findings, !findings.isEmpty {
-            diagnosis.notes = findings + diagnosis.notes.filter { !$0.hasPrefix(Self.nothing) }
+        async let assessed = self.unlessChanged { await self.assessments(of: subjects, runner, in: inventory) }
+        var (diagnosis, facts) = await self.examine(subjects, with: checks)
+        let assessments = await assessed ?? []
+        diagnosis.nodes = facts.map { node, facts in
+            let own = assessments.first { $0.assessment.observations.servers.contains { $0.name == node.name } }
+            let advice = StartAdvice(node: node, inventory: inventory, assessment: own?.assessment)
+            return self.rules.findings(about: node, from: facts.merging(advice.facts) { $1 })
+        }
+        let findings = assessments.filter(\.isMonitored).flatMap { $0.assessment.sentences.prefix(Self.nodeLimit) }
+        if !findings.isEmpty {
+            diagnosis.notes = findings.map { "Kafka: \($0)" } + diagnosis.notes.filter { !$0.hasPrefix(Self.nothing) }
         }
         await transfer.shutdown()
         await client.shutDown()
@@ -106,7 +113,11 @@ package struct Diagnoser: Sendable {
         return diagnosis
     }
 
-    private func diagnose(_ subjects: Subjects, with checks: NodeChecks) async -> Diagnosis {
+    /// Returns a diagnosis that has only its notes, and the facts of the nodes to diagnose.
+    private func examine(
+        _ subjects: Subjects,
+        with checks: NodeChecks
+    ) async -> (Diagnosis, [(node: Node, facts: [String: Fact])]) {
         let inventory = checks.inventory
         var diagnosis = Diagnosis(at: SystemWallClock().now, nodes: [])
         var health = PeerHealth(in: inventory)
@@ -114,13 +125,13 @@ package struct Diagnoser: Sendable {
         health.observed = await checks.observe(monitored.sorted())
         guard await !self.hasBegunChanges() else {
             diagnosis.notes = ["No node was diagnosed: \(Self.tooLate)."]
-            return diagnosis
+            return (diagnosis, [])
         }
         let failing = subjects.suspects.filter { health.isFailing($0) && !subjects.named.contains($0) }
         let all = (subjects.named + failing).compactMap { inventory[$0] }
         guard !all.isEmpty else {
             diagnosis.notes = ["\(Self.nothing): \(monitored.count.counted("monitored node")), none failing."]
-            return diagnosis
+            return (diagnosis, [])
         }
         let nodes = Array(all.prefix(Self.nodeLimit))
         if all.count > nodes.count {
@@ -145,41 +156,33 @@ package struct Diagnoser: Sendable {
         let peerFacts = await others
         health.observed.merge(peerFacts ?? [:]) { first, _ in first }
         let lacking = peerFacts == nil ? PeerHealth.unknownPeerFacts(because: Self.tooLate) : [:]
-        diagnosis.nodes = nodes.compactMap { node in
-            evidence[node.name].map { own in
-                self.rules.findings(
-                    about: node,
-                    from: health.facts(of: node).merging(own) { $1 }.merging(lacking) { $1 }
-                )
-            }
+        let facts: [(node: Node, facts: [String: Fact])] = nodes.compactMap { node in
+            evidence[node.name].map { (node, health.facts(of: node).merging($0) { $1 }.merging(lacking) { $1 }) }
         }
         if case let late = nodes.map(\.name).filter({ evidence[$0] == nil }), !late.isEmpty {
             diagnosis.notes.append("Not diagnosed, because \(Self.tooLate): \(late.abbreviatedList).")
         }
-        return diagnosis
+        return (diagnosis, facts)
     }
 
-    /// Returns the findings about the Kafka clusters of the subjects, if the daemon assesses them.
-    private func kafkaFindings(
-        about subjects: Subjects,
+    /// Assesses the Kafka clusters of the subjects, and says for each whether the daemon does so too.
+    private func assessments(
+        of subjects: Subjects,
         _ runner: LiveProbeRunner,
         in inventory: Inventory
-    ) async -> [String] {
-        var (sentences, assessed): ([String], Set<NodeName>) = ([], [])
-        for node in (subjects.named + subjects.suspects).compactMap({ inventory[$0] })
-        where !assessed.contains(node.name) {
-            guard let monitor = node.symptomMonitors?.first(where: { $0.probe == .kafka(ask: [.assessment]) }) else {
-                continue
-            }
-            let assessment = await runner.assessment(
-                beside: node,
-                in: inventory.cluster(of: node),
-                monitor.timeout ?? self.configuration.watch.timeout
-            )
-            assessed.formUnion(assessment.observations.servers.map(\.name))
-            sentences += assessment.sentences.prefix(Self.nodeLimit).map { "Kafka: \($0)" }
+    ) async -> [(assessment: KafkaAssessment, isMonitored: Bool)] {
+        let servers = (subjects.named + subjects.suspects).compactMap { inventory[$0] }.filter(\.isKafkaServer).map {
+            (node: $0, monitor: $0.symptomMonitors?.first { $0.probe == .kafka(ask: [.assessment]) })
         }
-        return sentences
+        var results: [(assessment: KafkaAssessment, isMonitored: Bool)] = []
+        var assessed: Set<NodeName> = []
+        for (node, monitor) in servers.filter({ $0.monitor != nil }) + servers where !assessed.contains(node.name) {
+            let timeout = monitor?.timeout ?? self.configuration.watch.timeout
+            let assessment = await runner.assessment(beside: node, in: inventory.cluster(of: node), timeout)
+            assessed.formUnion(assessment.observations.servers.map(\.name))
+            results.append((assessment, monitor != nil))
+        }
+        return results
     }
 
     /// Returns the result of a check, or `nil` if it may show the effects of the run.
