@@ -249,6 +249,20 @@ cases:
       - { row: it cannot be checked, answers: [{ kafka_storage: log_dirs, silent: true }], expect: { reason: may not have } }
     expect: { outcome: escalated, commands: [{ kafka2: start kafka }, { kafka3: start kafka }] }
 
+  - case: brokers with shorter logs start together once the one with the longest serves
+    cluster: { brokers: 3 }
+    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3] }]
+    answers:
+      - { kafka: { start_position: 0 }, on: kafka3, while: [down] }
+      - { kafka: { start_position: 1, start_group: 1 }, on: kafka1, while: [down] }
+      - { kafka: { start_position: 2, start_group: 1 }, on: kafka2, while: [down] }
+    expect:
+      outcome: succeeded
+      commands: [{ kafka3: start kafka }, { kafka1: start kafka }, { kafka2: start kafka }]
+      path:
+        [..., start_broker, can_the_broker_serve_yet, broker_recovers, ..., start_broker, can_the_broker_serve_yet,
+         take_load, check_broker, start_broker, can_the_broker_serve_yet, broker_recovers, ...]
+
   - case: a lost host does not stop the start that restores the quorum
     cluster: { zookeeper: 0, brokers: 3, controllers: combined }
     timeline: [{ at: 1s, cut: kafka1 }, { at: 2s, kill: kafka2 }]

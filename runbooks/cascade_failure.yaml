@@ -10,7 +10,8 @@ description: |
 
   It does not pause while a start would restore writes. Such brokers are started first and together, like the combined
   nodes (broker and KRaft controller in one process) of a lost quorum. A broker that is unreachable, lacks its data or
-  does not come back is escalated, and does not keep the others down.
+  does not come back is escalated, and does not keep the others down. A broker with a shorter log waits until one with
+  the longer log serves, because the first to start leads, and the others truncate their logs to match it.
 
 parameters:
   settle_time:
@@ -49,6 +50,7 @@ define:
   at_the_end: kafka_summary(steps.look_at_the_end.results)
   left_to_other_runs: "at_the_end.starting + (run.unattended ? at_the_end.to_start : [])"
   settling: "size(found.urgent) > 0 ? duration('0s') : parameters.settle_time"
+  together: "node in second ? second : first"
   session_left: settings.zookeeper_session_timeout + duration('3s') - settling
   # For the triggers. An unreachable broker is unknown, not down.
   shares_incidents: settings.one_runbook_per_incident
@@ -163,6 +165,7 @@ steps:
       - title: Those that restore writes start first, and together
         set:
           first: fallen.filter(b, b in settled.urgent)
+          second: fallen.filter(b, b in settled.urgent_next)
 
   - id: recover_brokers
     title: Start the brokers, one at a time
@@ -170,7 +173,7 @@ steps:
     steps:
       - id: take_load
         title: Give the recovered brokers time to take their load, unless writes are refused
-        when: node != fallen[0] && !(node in first) && parameters.inter_recovery_delay > duration('0s')
+        when: node != fallen[0] && !(node in together) && parameters.inter_recovery_delay > duration('0s')
         wait: { targets: node, kafka: { ask: [assessment] }, until: result.restores_writes, every: 10s }
         timeout: parameters.inter_recovery_delay
         if_timed_out: continue
@@ -193,12 +196,12 @@ steps:
         if_failed: continue
         if_timed_out: continue
       - title: Can the broker serve yet?
-        if: "!(node in first) || node == first[size(first) - 1]"
+        if: "!(node in together) || node == together[size(together) - 1]"
         then:
           - id: broker_recovers
             title: Wait until the cluster lists the broker as alive, or it has exited
             wait:
-              targets: &started "node in first ? first : [node]"
+              targets: &started "node in together ? together : [node]"
               kafka: { ask: [metadata, process] }
               until: result.serving || result.exited
               consecutive: 3

@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import KafkaAssessment
+import Probes
 import RunActions
 import RunPlan
 import RunVocabulary
@@ -98,10 +100,15 @@ import Testing
         }
     }
 
-    @Test func `a broker's directory lists only the partitions with records`() async throws {
-        try await Self.withDisks(after: "mkdir broker/lost+found; cp -r broker/orders-0 broker/.hidden-0") { root in
+    @Test func `a broker's directory lists only the partitions that have had records`() async throws {
+        let change = """
+            mkdir broker/lost+found broker/retained-0
+            cp -r broker/orders-0 broker/.hidden-0
+            : >broker/retained-0/00000000000000000050.log
+            """
+        try await Self.withDisks(after: change) { root in
             for (disk, partitions) in [
-                ("broker", [Self.log, "orders-0", ".hidden-0"]), ("broker-started", [Self.log]),
+                ("broker", [Self.log, "orders-0", "retained-0", ".hidden-0"]), ("broker-started", [Self.log]),
             ] {
                 let script = ToolSite.script(LogDirectory.script)
                 let outcome = try await Self.run(["sh", "-c", script, "kafka-storage", disk, "all"], in: root)
@@ -113,18 +120,41 @@ import Testing
         }
     }
 
+    @Test func `a broker's logs end with their last whole batches, however long those are`() async throws {
+        let first = "00000000000000000000.log"
+        let change = """
+            cd broker
+            for copy in cut zeros long .hidden; do cp -r orders-0 "$copy-0"; done
+            cp -r orders-0 gone-0.1a2b-delete
+            truncate -s -1 cut-0/\(first)
+            head -c 100000 /dev/zero >>zeros-0/\(first)
+            cp ../intact/\(Self.first) long-0/\(first)
+            mv unused-0/\(first) unused-0/00000000000000000050.log
+            """
+        try await Self.withDisks(after: change) { root in
+            let server = try await TestServer(options: [], home: root)
+            defer { withExtendedLifetime(server) {} }
+            var node = try Self.node(on: server)
+            node.labels["log_dirs"] = "\(root)/broker"
+            let (prober, client) = (try SocketProber(), try SSHClient())
+            let inventory = Inventory(clusterName: "practice", clusterID: "", nodes: [node], services: [])
+            let logs = await LiveProbeRunner(prober: prober, client: client)
+                .replicaLogs(of: nil, on: node, in: inventory, .minutes(5))
+            await client.shutDown()
+            await prober.shutdown()
+            let ends: [String: Int64] = [
+                "orders-0": 3, "cut-0": 0, "zeros-0": 3, "long-0": 122, ".hidden-0": 3, "unused-0": 50,
+            ]
+            #expect(logs?.mapValues(\.end) == ends)
+            #expect(logs?["orders-0"]?.checkpoint == 3 && logs?["orders-0"]?.topicID?.count == 22)
+        }
+    }
+
     @Test func `the probe reports the log through a real sshd`() async throws {
         try await Self.withDisks(after: ":") { root in
             let server = try await TestServer(options: [], home: root)
             defer { withExtendedLifetime(server) {} }
-            var node = ProbeFixture.node()
-            node.ssh = SSHAccess(
-                address: "127.0.0.1",
-                port: Int(server.port),
-                user: NSUserName(),
-                hostKeys: [try server.hostKey().description],
-                identityFile: server.file("user").path
-            )
+            var node = try Self.node(on: server)
             for (disk, expected) in Self.disks {
                 node.labels["metadata_dir"] = "\(root)/\(disk)"
                 let facts = try await ProbeFixture.healthCheck(.generic(ProbeCall(.kraftLog, [:])), at: node)
@@ -139,6 +169,18 @@ import Testing
     }
 
     // MARK: Running
+
+    private static func node(on server: TestServer) throws -> Node {
+        var node = ProbeFixture.node()
+        node.ssh = SSHAccess(
+            address: "127.0.0.1",
+            port: Int(server.port),
+            user: NSUserName(),
+            hostKeys: [try server.hostKey().description],
+            identityFile: server.file("user").path
+        )
+        return node
+    }
 
     /// Reads one disk of a new copy; a failed script gives an unknown log with its error output.
     private static func read(

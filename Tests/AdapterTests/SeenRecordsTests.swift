@@ -34,6 +34,16 @@ import Testing
         #expect(records.expected(on: 1) == Self.all)
     }
 
+    @Test func `a broker stays out of an ISR that it has left until its port opens`() {
+        var records = Self.crashed
+        records.take(assignments: Self.assignments)
+        records.take(assignments: [])
+        #expect(records.left == [1: ["orders-0"]])
+        records.closed = []
+        records.take(assignments: [])
+        #expect(records.left == [:])
+    }
+
     @Test func `the assignments of an earlier outage do not count`() {
         var records = Self.crashed
         records.take(assignments: Self.assignments)

@@ -96,6 +96,15 @@ import Testing
         }
     }
 
+    @Test func `copies that all end before the committed transaction are a risk`() throws {
+        for (committed, isRisk) in [(Int64(9), false), (10, true)] {
+            var members = [Self.silent, Self.disk(epoch: 1, zxid: 9), Self.disk(epoch: 1, zxid: 5)]
+            members[1]["committed_zxid"] = CELValue.int(committed)
+            let risk = try #require(Self.summary("zookeeper_summary", members)["data_risk"]).text
+            #expect(risk.contains("ends at zxid 0x9, and the rest may still be on a") == isRisk, "\(risk)")
+        }
+    }
+
     @Test func `a majority counts only voters, and a standalone server leads only as the single voter`() throws {
         let electing: Facts = ["answered": .bool(true), "serving": .bool(false)]
         let table: [(members: [Facts], runs: Bool, serves: Bool, leaders: String)] = [

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunPlan
 package import RunVocabulary
 
 /// The faults of a Kafka cluster, their least harmful repairs, and the order in which they are repaired.
@@ -26,7 +27,7 @@ package struct KafkaAssessment: Hashable, Sendable {
     package private(set) var focus: Focus?
     /// The brokers to start: those that restore writes first, and among them the voters and the last copies.
     ///
-    /// A start that risks data comes after all that do not.
+    /// A start that risks data comes after all that do not, and a shorter log after a longer one.
     package private(set) var startOrder: [NodeName] = []
     /// The ids of brokers that the cluster has and the inventory lacks.
     package let unknownBrokers: [Int32]
@@ -49,15 +50,38 @@ package struct KafkaAssessment: Hashable, Sendable {
         for server in observations.servers where self.mustWait(server, survey) {
             self[server]?.repair = nil
         }
+        self.compareLogs(of: brokers)
         let findings = self.findings
-        func rank(_ server: KafkaObservations.Server) -> (Int, Int, NodeName) {
-            let urgency =
-                findings[server.name]?.restoresWrites != true
-                ? 4 : (server.isVoter ? 0 : 2) + (survey[server.id].hasLastCopy ? 0 : 1)
-            return (findings[server.name]?.dataRisk == nil ? 0 : 1, urgency, server.name)
+        // A broker that waits for a risky start comes after it.
+        let firstRisky = findings.values.filter { $0.repair == .start && $0.dataRisk != nil }.map(\.startGroup).min()
+        func rank(_ server: KafkaObservations.Server) -> (Int, Int, Int, NodeName) {
+            let (finding, group) = (findings[server.name], findings[server.name]?.startGroup ?? 0)
+            let isRisky = finding?.dataRisk != nil || group > firstRisky ?? group
+            let urgency = (server.isVoter ? 0 : 2) + (survey[server.id].hasLastCopy ? 0 : 1)
+            return finding?.restoresWrites == true
+                ? (isRisky ? 1 : 0, group, urgency, server.name) : (isRisky ? 1 : 0, .max, group, server.name)
         }
         self.startOrder = brokers.filter { findings[$0.name]?.repair == .start }
             .sorted { rank($0) < rank($1) }.map(\.name)
+    }
+
+    /// Lets the brokers with shorter logs wait for those with longer ones, and adds the risks that no order avoids.
+    private mutating func compareLogs(of brokers: [KafkaObservations.Server]) {
+        let logs = BrokerLogs(self.observations)
+        for broker in brokers where broker.port == .refused && self[broker]?.kind.isRunning == false {
+            self[broker]?.riskOutOfTurn = logs.risk(of: broker.name)
+            let isNeeded = broker.isVoter && self.observations.hasQuorum == false
+            let isAwaiting = logs.holders(for: broker.name).contains { self.findings[$0]?.kind == .starting }
+            if isAwaiting, !isNeeded, self[broker]?.repair == .start { self[broker]?.repair = nil }
+        }
+        let startable = brokers.map(\.name).filter { self.findings[$0]?.repair == .start }
+        for (number, group) in logs.groups(of: startable).enumerated() {
+            for (name, risk) in group {
+                self.findings[name]?.startGroup = number
+                if let risk { self.findings[name]?.add(risk) }
+                if number == 0 { self.findings[name]?.riskOutOfTurn = nil }
+            }
+        }
     }
 
     private(set) subscript(server: KafkaObservations.Server) -> KafkaFinding? {

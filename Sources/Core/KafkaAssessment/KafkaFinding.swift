@@ -47,11 +47,23 @@ package struct KafkaFinding: Hashable, Sendable {
     package var objection: String?
     /// The ways in which its start can lose records; several servers can share one.
     package var risks: [DataRisk] = []
+    /// The risk of starting it before the brokers of earlier groups lead, which the order of the starts avoids.
+    package var riskOutOfTurn: DataRisk?
+    /// The number of groups of brokers that must serve before it starts, because they have longer logs.
+    package var startGroup = 0
     /// Whether clients are refused, and this server's return would help them.
     package var restoresWrites = false
 
     /// Its risks in words, or `nil` if it has none.
     package var dataRisk: String? { self.risks.isEmpty ? nil : self.risks.map(\.text).joined(separator: "; ") }
+
+    /// The ways in which it can lose records if it is started now.
+    package var immediateRisks: [DataRisk] { self.riskOutOfTurn.map { self.risks + [$0] } ?? self.risks }
+
+    mutating func add(_ risk: DataRisk) {
+        self.risks.insert(risk, at: 0)
+        self.objection = [risk.text, self.objection].compactMap { $0 }.joined(separator: "; ")
+    }
 
     /// Creates a finding whose repair needs an approval.
     init(_ kind: Kind, _ evidence: String, repair: Repair? = nil) {

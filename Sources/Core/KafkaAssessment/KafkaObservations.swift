@@ -55,6 +55,10 @@ package struct KafkaObservations: Hashable, Sendable {
         package var metadataLog: MetadataLog?
         /// The result of a ZooKeeper member's query `disk_epoch`, if it has data.
         private(set) var memberDisk: [String: Fact]?
+        /// A broker's logs by partition, as far as they were read because they may have no leader.
+        package var logs: [String: ReplicaLog]?
+        /// The partitions whose ISR it has left since its port closed.
+        package var leftPartitions: Set<String> = []
         package var usedPercent: Int64?
         /// The paths of its offline log directories, if it has named them.
         package var failedDirectories: [String] = []
@@ -166,11 +170,22 @@ package struct KafkaObservations: Hashable, Sendable {
     package var brokerIDs: Set<Int32> = []
     /// The settings of all topics when they were last seen, or `nil` if they never were.
     package var topics: [String: TopicSettings]?
+    /// The quorum's history, including this round.
+    package var history = QuorumHistory()
     /// The reason that no node of this cluster may be started without an approval.
     package var objection: String?
 
     package init(servers: [Server], hasQuorum: Bool?) {
         (self.servers, self.hasQuorum) = (servers, hasQuorum)
+    }
+
+    /// The partitions without a live replica that has all their records, or `nil` if there is no view.
+    package var leaderless: [Partition]? {
+        // The metadata lists a dead broker until its session ends.
+        let failed = Set(self.servers.filter { $0.isBroker && !$0.isUp }.compactMap(\.id))
+        return self.partitions?.filter { partition in
+            partition.complete.allSatisfy { failed.contains($0) || partition.offline.contains($0) }
+        }
     }
 
     /// Whether the copies of the running voters decide about a start, because they could elect or erase one that is down.

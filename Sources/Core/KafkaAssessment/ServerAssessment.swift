@@ -41,6 +41,7 @@ struct ServerAssessment {
         case .crashLoop: return KafkaFinding(.crashLoop, "\(name) is in a crash loop\(cause)")
         case .crashed, .startLimit, .stopped, .missing, nil: break
         }
+        let history = self.cluster.history.risk(of: server)
         // An empty broker could be elected as a leader, and the other replicas would then be truncated to match.
         switch server.storage {
         case .empty:
@@ -50,7 +51,7 @@ struct ServerAssessment {
         case .unknown:
             let text = "\(name) is down, and may not have its data: \(server.storageText)"
             var finding = KafkaFinding(.unknownData, text)
-            finding.risks = [VoterCopies(self.cluster).risk(of: server)].compactMap { $0 }
+            finding.risks = [VoterCopies(self.cluster).risk(of: server), history].compactMap { $0 }
             return finding
         case .own, .unchecked, .unconfigured: break
         }
@@ -73,8 +74,8 @@ struct ServerAssessment {
             }
         let stale = StaleReplicas(server: server, cluster: self.cluster, survey: self.survey)
         let copies = VoterCopies(self.cluster)
-        finding.risks = [copies.risk(of: server), self.riskOfEmptyLeader ?? self.riskOfUncheckedLeader, stale.risk]
-            .compactMap { $0 }
+        let emptyLeader = self.riskOfEmptyLeader ?? self.riskOfUncheckedLeader
+        finding.risks = [copies.risk(of: server), history, emptyLeader, stale.risk].compactMap { $0 }
         let doubts = [
             finding.dataRisk ?? stale.doubt, copies.doubt(about: server), self.cluster.objection,
             server.lacksRecords ? "\(name) may not have its data: \(server.storageText)" : nil,

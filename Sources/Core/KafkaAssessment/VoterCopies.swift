@@ -96,11 +96,18 @@ struct VoterCopies {
 }
 
 extension KafkaObservations.Server {
-    fileprivate var isEmpty: Bool { self.storage == .empty || self.metadataLog == .empty }
+    var isEmpty: Bool { self.storage == .empty || self.metadataLog == .empty }
 
     /// Whether its copy of the quorum's data was read, and has a record.
-    fileprivate var hasRecords: Bool {
+    var hasRecords: Bool {
         if case .copy = self.metadataLog { true } else { self.memberDisk != nil }
+    }
+
+    var lastRecord: QuorumPosition? {
+        if case .copy(let epoch, let offset) = self.metadataLog {
+            return .record(epoch: epoch, offset: offset)
+        }
+        return if case .int(let zxid)? = self.memberDisk?["zxid"] { .transaction(zxid: zxid) } else { nil }
     }
 
     fileprivate var hasKnownEnd: Bool {

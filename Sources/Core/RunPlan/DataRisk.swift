@@ -17,6 +17,8 @@ package struct DataRisk: Hashable, Sendable {
         case emptyVoter = "empty_voter"
         case staleQuorum = "stale_quorum"
         case staleElection = "stale_election"
+        case staleMajority = "stale_majority"
+        case shortLog = "short_log"
         case secondWriter = "second_writer"
     }
 

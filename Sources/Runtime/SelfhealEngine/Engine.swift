@@ -52,7 +52,7 @@ package final class Engine: Sendable {
     let client: SSHClient
     package let transfer: CurlTransfer
     private let requests: RequestLedger
-    private let kafkaMemory = KafkaMemory()
+    private let kafkaMemory: KafkaMemory
     let supervisor: LocalSupervisor
     package let auditTrail: AuditTrail
     let outbox: OutboxDispatcher
@@ -119,6 +119,12 @@ package final class Engine: Sendable {
             clock: self.clock
         )
         self.silences = SilenceKeeper(self.holds, of: self.store)
+        self.kafkaMemory = KafkaMemory(
+            histories: QuorumHistories(
+                load: { [store = self.store] in try await store.value(for: StateKeys.history(ofQuorum: $0)) },
+                save: { [store = self.store] in try await store.set(StateKeys.history(ofQuorum: $0), to: $1) }
+            )
+        )
         self.transfer = CurlTransfer()
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
         let hidden = configuration.variables.union(self.traceExport.secretVariables)

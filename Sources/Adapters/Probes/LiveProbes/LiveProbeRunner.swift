@@ -234,6 +234,9 @@ package struct LiveProbeRunner: Sendable {
             answers.refusesClients ? ZooKeeperProbe.otherVoters(of: node, in: inventory, timeout: timeout) : []
         var facts = await probe.report(from: answers, otherVoters: others, using: self.prober).facts
         facts["latency"] = .span(latency)
+        if asked.contains(.diskEpoch) {
+            facts["committed_zxid"] = await self.committedZxid(beside: node, in: inventory).map { .int($0) }
+        }
         return facts
     }
 }

@@ -17,7 +17,8 @@ package struct ClusterIdentity: Hashable, Sendable {
 
 /// The nodes that the active KRaft controller hears from.
 package enum BrokerContacts: Hashable, Sendable {
-    case found(Set<Int32>)
+    /// The high watermark is -1 until the leader has committed a record of its epoch.
+    case found(Set<Int32>, epoch: Int32, highWatermark: Int64)
     case unknown(reason: String)
 }
 
@@ -47,7 +48,8 @@ extension KafkaProbe {
             }
             // A leader that is cut off itself may not have resigned yet.
             return synced.count * 2 > quorum.voters.count
-                ? .found(nodes) : .unknown(reason: "the active controller has lost its majority")
+                ? .found(nodes, epoch: quorum.epoch, highWatermark: quorum.highWatermark)
+                : .unknown(reason: "the active controller has lost its majority")
         }
     }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import AuditLog
+import KafkaAssessment
 import Monitoring
 import ProblemTracking
 import RootCauses
@@ -114,6 +115,10 @@ package enum StateKeys {
     /// No host has this name, and the key is pruned with the run.
     static func clusters(ofRun run: String) -> StateKey<RunClusters> {
         StateKey(json: self.shortened(StoreSetting.prefix(ofRun: run) + "(clusters)", prefix: "clusters"))
+    }
+
+    static func history(ofQuorum name: String) -> StateKey<QuorumHistory> {
+        StateKey(rebuildableJSON: self.shortened("quorum/\(name)", prefix: "quorum"))
     }
 
     /// The id of the run that took a lock last.

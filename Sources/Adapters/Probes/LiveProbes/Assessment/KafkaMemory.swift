@@ -24,9 +24,12 @@ package final class KafkaMemory: Sendable {
     /// The rounds and views that monitors share; runs read their own.
     let rounds = SharedQueries<KafkaRound>()
     let views = SharedViews.Queries()
+    let histories: QuorumHistories
     private let clusters = Mutex<[String: LastSeen]>([:])
 
-    package init() {}
+    package init(histories: QuorumHistories = QuorumHistories()) {
+        self.histories = histories
+    }
 
     func update<Value: Sendable>(_ cluster: String, _ body: (inout LastSeen) -> Value) -> Value {
         self.clusters.withLock { body(&$0[cluster, default: LastSeen()]) }

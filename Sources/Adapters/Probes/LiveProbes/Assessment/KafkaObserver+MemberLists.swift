@@ -10,6 +10,8 @@ import RunVocabulary
 struct MemberList: Sendable {
     let cluster: ClusterIdentity
     let ids: Set<Int32>
+    /// The last record that a KRaft quorum has committed.
+    var committed: QuorumPosition?
 }
 
 /// The answer of the quorum in one site.
@@ -108,7 +110,9 @@ extension KafkaObserver {
             return .failure(.noQuorumConfigured)
         }
         switch await probe.contacts(of: cluster.clusterID, using: self.runner.prober) {
-        case .found(let ids): return .success(MemberList(cluster: cluster, ids: ids))
+        case .found(let ids, let epoch, let end):
+            let committed = end > 0 ? QuorumPosition.record(epoch: Int64(epoch), offset: end - 1) : nil
+            return .success(MemberList(cluster: cluster, ids: ids, committed: committed))
         case .unknown(let reason): return .failure(.unreadable(reason))
         }
     }

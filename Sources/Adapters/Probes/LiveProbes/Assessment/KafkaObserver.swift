@@ -9,7 +9,7 @@ import RunVocabulary
 
 /// Gathers one round of observations of a Kafka cluster.
 ///
-/// It logs in only to the hosts of servers that have failed, and of the voters beside a failed one.
+/// It logs in only to the hosts of servers that have failed, and of those whose copies decide about their starts.
 struct KafkaObserver: Sendable {
     typealias Server = KafkaObservations.Server
 
@@ -84,7 +84,7 @@ struct KafkaObserver: Sendable {
             checked[index].port == .refused
                 ? await self.inspectingClosed(checked[index], self.nodes[index]) : checked[index]
         }
-        let listed = await self.takingMembership(checked).servers
+        let (listed, readings) = await self.takingMembership(checked)
         let state = await self.clusterState(from: listed)
         let members = self.addingUnfenced(to: listed, state)
         let (votes, closed) = await (voters, inspected)
@@ -102,8 +102,15 @@ struct KafkaObserver: Sendable {
         observations.partitions = isDisputed ? nil : state?.state.partitions(evenIfWhole: !servers.allSatisfy(\.isUp))
         observations.servers = await self.namingFailedDirectories(in: observations)
         observations.servers = await self.readingRunningCopies(in: observations)
-        await self.rememberRecords(of: servers)
         await self.learnDirectories(of: servers)
+        observations.history = await self.history(after: observations, votes: votes, readings)
+        if await self.rememberRecords(in: observations) {
+            observations.servers = await self.each(servers.indices) { [servers = observations.servers] in
+                servers[$0].lacksRecords ? await self.inspectingClosed(servers[$0], self.nodes[$0]) : servers[$0]
+            }
+        }
+        observations.servers = await self.readingLogs(in: observations)
+
         observations.brokerIDs = state?.state.brokerIDs ?? []
         observations.topics = await self.topicSettings(observations.hasQuorum == true ? state : nil)
         observations.objection = await objection

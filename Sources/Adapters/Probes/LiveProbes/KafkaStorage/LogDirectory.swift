@@ -31,7 +31,8 @@ struct LogDirectory {
         }
         with_records() {
             for segment in "./$1"/*.log; do
-                [ ! -s "$segment" ] || { printf '%s ' "$1"; break; }
+                [ -f "$segment" ] || continue
+                [ ! -s "$segment" ] && [ "${segment##*/}" = 00000000000000000000.log ] || { printf '%s ' "$1"; break; }
             done
         }
         inside() (
@@ -74,7 +75,7 @@ struct LogDirectory {
     let nodeID: Int?
     /// Kafka before 2.4 does not record it.
     let clusterID: String?
-    /// The partitions that have a segment which is not empty.
+    /// The partitions that have records, or whose records have expired, which leaves an empty segment at a later offset.
     let partitions: [String]
     let usedPercent: Int64?
     private let state: String?

@@ -77,16 +77,17 @@ extension Rules {
         func answer(to command: PendingCommand) -> Answer {
             guard let node = command.run.assessedNode(of: command.act),
                 let assessment = command.evidence.observations?.assessment,
-                let finding = command.finding(of: node, in: assessment), let risk = finding.dataRisk,
-                !command.act.acceptedRisks.isSuperset(of: finding.risks.map(\.id))
+                let risks = command.finding(of: node, in: assessment)?.immediateRisks,
+                !command.act.acceptedRisks.isSuperset(of: risks.map(\.id))
             else {
                 return .pass
             }
+            let risk = risks.map(\.text).joined(separator: "; ")
             let advice =
                 node.has(.kafkaBroker) ? "bring back the other brokers first if you can" : "back up the copies first"
             return .ask(
                 "\(risk). Going on with the start of \(node.name) accepts that loss, so \(advice)",
-                risks: finding.risks.map(\.id)
+                risks: risks.map(\.id)
             )
         }
     }

@@ -76,6 +76,7 @@ extension ProbeDescriptor {
             ProbeField("data_risk", .string, "The way in which this node's start can lose records; otherwise empty."),
             ProbeField("finding_role", .string, "zookeeper if the finding is about the member on a broker's node."),
             ProbeField("member", .bool, "Whether ZooKeeper or the active controller lists this broker."),
+            ProbeField("start_group", .int, "The groups of brokers with longer logs that must serve before its start."),
             .latency, .problem,
         ],
         health: ProbeHealthRule("the server is serving") { $0["serving"] }

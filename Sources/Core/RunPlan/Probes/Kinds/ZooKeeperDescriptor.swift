@@ -26,6 +26,7 @@ extension ProbeDescriptor {
                     + "the largest integer if it has only snapshots of an empty tree."
             ),
             ProbeField("last_record_time", .int, "The time of the last transaction on disk, in Unix milliseconds."),
+            ProbeField("committed_zxid", .int, "The last transaction that the daemon has seen the ensemble commit."),
             ProbeField("cluster_id", .string, "The Kafka cluster id in the znode /cluster/id."),
             ProbeField("node_count", .int, "The number of znodes."),
             ProbeField("synced_followers", .int, "On a leader, the number of followers that are in sync."),

@@ -8,7 +8,7 @@ extension ProbeSummary {
         "Summarizes the query assessment.",
         inputs: [
             "answered", "finding", "finding_role", "evidence", "repair", "objection", "data_risk", "focus",
-            "start_position", "restores_writes",
+            "start_position", "restores_writes", "start_group",
         ],
         subject: AssessedResults.init,
         fields: [
@@ -21,6 +21,11 @@ extension ProbeSummary {
             },
             .nodes("to_start", "The brokers that a start can help, in the order of their starts.", \.toStart),
             .nodes("urgent", "The first of those, which restore writes and are started together.", \.urgent),
+            .nodes(
+                "urgent_next",
+                "Those that restore writes too, but have shorter logs, and start together once the urgent ones serve.",
+                \.urgentNext
+            ),
             .nodes("need_approval", "The nodes whose start has an objection.", \.objected),
             .nodes("repairable_alone", "The nodes whose start or restart needs no other node's.") {
                 $0.all.filter { $0.text("repair") == "restart" || $0.startKind == .alone }
@@ -59,14 +64,25 @@ private struct AssessedResults: Sendable {
     }
 
     /// A stale replica is not started together with a safe one, because it could win the race to lead.
-    var urgent: [SummarizedResult] {
-        let order = self.toStart
-        return Array(order.prefix { $0.flag("restores_writes") == true && $0.risksData == order[0].risksData })
+    var urgent: [SummarizedResult] { Self.firstGroup(of: self.toStart) }
+
+    var urgentNext: [SummarizedResult] {
+        Self.firstGroup(of: Array(self.toStart.dropFirst(self.urgent.count))).filter { $0.startGroup > 0 }
+    }
+
+    private static func firstGroup(of order: [SummarizedResult]) -> [SummarizedResult] {
+        Array(
+            order.prefix {
+                $0.flag("restores_writes") == true && $0.risksData == order[0].risksData
+                    && $0.startGroup == order[0].startGroup
+            }
+        )
     }
 }
 
 extension SummarizedResult {
     fileprivate var startPosition: Int64 { self.number("start_position") ?? -1 }
+    fileprivate var startGroup: Int64 { self.number("start_group") ?? 0 }
     fileprivate var risksData: Bool { self.text("data_risk")?.isEmpty == false }
     fileprivate var isBroker: Bool { HostFunctions.isBroker(self.node) }
     fileprivate var isAboutBroker: Bool { self.isBroker && self.text("finding_role") != RoleTraits.zookeeper.name }

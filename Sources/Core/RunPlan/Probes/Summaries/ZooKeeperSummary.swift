@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 extension ProbeSummary {
     static let zookeeper = ProbeSummary(
         "zookeeper_summary",
@@ -9,7 +11,7 @@ extension ProbeSummary {
             + "the last one counts, and its data is known only if they agree.",
         inputs: [
             "answered", "serving", "mode", "data", "epoch", "zxid", "first_record_time", "last_record_time",
-            "cluster_id", "node_count",
+            "cluster_id", "node_count", "committed_zxid",
         ],
         subject: EnsembleResults.init,
         fields: [
@@ -27,7 +29,7 @@ extension ProbeSummary {
             .nodes("with_data", "The voters that have data, by their last records, the newest first.", \.holders),
             .text(
                 "data_risk",
-                "A sentence if an election could erase the records of a copy; otherwise empty.",
+                "A sentence if an election could erase a copy's records or lack committed ones; otherwise empty.",
                 \.dataRisk
             ),
             .nodes(
@@ -92,7 +94,18 @@ private struct EnsembleResults: Sendable {
 
     var dataRisk: String {
         let copies = self.members.filter { $0.text("data") == "intact" }.map(Self.copy)
-        return ZooKeeperCopy.risk(among: copies).map { [$0.text].sentences } ?? ""
+        return [ZooKeeperCopy.risk(among: copies), self.shortfall?.risk].compactMap { $0?.text }.sentences
+    }
+
+    private var shortfall: QuorumShortfall? {
+        let ends = self.holders.compactMap { $0.number("zxid") }.map(QuorumPosition.transaction)
+        guard !self.voters.contains(where: \.isServing), ends.count == self.holders.count,
+            let committed = self.members.compactMap({ $0.number("committed_zxid") }).max()
+        else {
+            return nil
+        }
+        let unread = self.voters.filter { !["intact", "lost"].contains($0.text("data")) }.map { NodeName($0.name) }
+        return QuorumShortfall(of: ends, from: .transaction(zxid: committed), unread: unread)
     }
 
     /// A silent member does not count, because an empty one could vote in its place.

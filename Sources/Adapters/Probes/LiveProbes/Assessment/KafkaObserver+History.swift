@@ -1,0 +1,43 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KafkaAssessment
+import RunActions
+import RunPlan
+import RunVocabulary
+
+/// Remembers what a quorum has committed.
+extension KafkaObserver {
+    /// Adds a round to the quorum's history, which only a monitor stores.
+    func history(
+        after observations: KafkaObservations,
+        votes: [NodeName: [String: Fact]],
+        _ readings: [MemberReading]
+    ) async -> QuorumHistory {
+        let zxids: [Int64] = votes.values.compactMap {
+            if $0["serving"] == .bool(true), case .int(let zxid)? = $0["zxid"] { zxid } else { nil }
+        }
+        // The votes of an inventory with both kinds of voters do not say which quorum was lost.
+        let positions =
+            self.nodes.contains { $0.has(.kraftController) }
+            ? readings.compactMap(\.list?.committed) : zxids.sorted().compactMap(QuorumPosition.init(ofTransaction:))
+        let key = LiveProbeRunner.historyKey(of: self.nodes, in: self.inventory)
+        return await self.runner.kafkaMemory.histories.update(key, stores: self.isMonitor) {
+            $0.take(observations, committed: positions.last)
+        }
+    }
+}
+
+extension LiveProbeRunner {
+    /// The key includes the configured cluster id, so that another cluster on the same nodes has no history.
+    static func historyKey(of servers: [Node], in inventory: Inventory) -> String {
+        "\(Self.key(of: servers, in: inventory)) \(inventory.clusterID)"
+    }
+
+    /// Returns the last transaction that a member's ensemble was seen to commit.
+    func committedZxid(beside member: Node, in inventory: Inventory) async -> Int64? {
+        let key = Self.historyKey(of: Self.servers(beside: member, in: inventory).flatMap(\.servers), in: inventory)
+        let history = await self.kafkaMemory.histories.update(key, stores: false) { _ in }
+        return if case .transaction(let zxid)? = history.committed { zxid } else { nil }
+    }
+}

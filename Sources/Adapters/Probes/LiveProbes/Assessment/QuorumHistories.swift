@@ -1,0 +1,58 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import KafkaAssessment
+import Synchronization
+
+/// The histories of the quorums by key, which outlast the process if it has a store.
+package final class QuorumHistories: Sendable {
+    package typealias Load = @Sendable (_ key: String) async throws -> QuorumHistory?
+    package typealias Save = @Sendable (_ key: String, QuorumHistory) async throws -> Void
+
+    private struct Entry {
+        var history: QuorumHistory
+        var stored: QuorumHistory
+        var isSaving = false
+    }
+
+    private let entries = Mutex<[String: Entry]>([:])
+    private let load: Load
+    private let save: Save
+
+    package init(load: @escaping Load = { _ in nil }, save: @escaping Save = { _, _ in }) {
+        (self.load, self.save) = (load, save)
+    }
+
+    /// Changes a history and returns it.
+    ///
+    /// A slow store must not delay the probes, so one write at a time runs in the background, and the next call
+    /// repeats one that has failed.
+    func update(_ key: String, stores: Bool, _ change: (inout QuorumHistory) -> Void) async -> QuorumHistory {
+        var loaded = QuorumHistory()
+        if self.entries.withLock({ $0[key] == nil }) {
+            do {
+                loaded = try await self.load(key) ?? loaded
+            } catch {
+                return loaded
+            }
+        }
+        let (history, isDue) = self.entries.withLock { entries in
+            var entry = entries[key] ?? Entry(history: loaded, stored: loaded)
+            change(&entry.history)
+            let isDue = stores && !entry.isSaving && entry.history != entry.stored
+            entry.isSaving = entry.isSaving || isDue
+            entries[key] = entry
+            return (entry.history, isDue)
+        }
+        if isDue {
+            Task {
+                let isStored = (try? await self.save(key, history)) != nil
+                self.entries.withLock { entries in
+                    entries[key]?.isSaving = false
+                    if isStored { entries[key]?.stored = history }
+                }
+            }
+        }
+        return history
+    }
+}

@@ -1,0 +1,135 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KafkaAssessment
+import RunPlan
+import RunVocabulary
+import Testing
+
+/// The disks of voters are compared with what their quorum was seen to commit.
+@Suite struct QuorumHistoryTests {
+    private enum Voter {
+        case silent
+        case down(epoch: Int64, last: Int64)
+        case serving(epoch: Int64, last: Int64)
+    }
+
+    private struct Quorum {
+        let isZooKeeper: Bool
+        var history = QuorumHistory()
+
+        /// Returns the risks of each voter's start after a round.
+        @discardableResult
+        mutating func round(_ voters: Voter...) -> [String] {
+            var committed: QuorumPosition?
+            let servers = voters.enumerated().map { index, voter in
+                var server = KafkaObservations.Server(TrueCluster.name(index), isBroker: false, isVoter: true)
+                switch voter {
+                case .silent: server.port = .silent
+                case .down(let epoch, let last):
+                    (server.port, server.service) = (.refused, .crashed)
+                    self.write(epoch, last, on: &server)
+                case .serving(let epoch, let last):
+                    server.isListed = true
+                    self.write(epoch, last, on: &server)
+                    committed =
+                        self.isZooKeeper ? .transaction(zxid: epoch << 32 | last) : .record(epoch: epoch, offset: last)
+                }
+                return server
+            }
+            var observations = KafkaObservations(servers: servers, hasQuorum: committed != nil)
+            observations.topics = [:]
+            self.history.take(observations, committed: committed)
+            observations.history = self.history
+            let assessment = KafkaAssessment(observations)
+            return servers.map { assessment.findings[$0.name]?.dataRisk ?? "" }
+        }
+
+        private func write(_ epoch: Int64, _ last: Int64, on server: inout KafkaObservations.Server) {
+            if self.isZooKeeper {
+                server.take(memberDisk: [
+                    "data": .string("intact"), "epoch": .int(epoch), "zxid": .int(epoch << 32 | last),
+                ])
+            } else {
+                (server.storage, server.metadataLog) = (.own, .copy(epoch: epoch, offset: last))
+            }
+        }
+    }
+
+    private static let (whole, old) = (Voter.down(epoch: 3, last: 90), Voter.down(epoch: 3, last: 20))
+
+    private static func quorum(_ isZooKeeper: Bool) -> Quorum {
+        var quorum = Quorum(isZooKeeper: isZooKeeper)
+        let serving = Voter.serving(epoch: 3, last: 90)
+        quorum.round(serving, serving, serving)
+        return quorum
+    }
+
+    @Test(arguments: [true, false])
+    func `a stale majority names what is lost, and who may have it`(isZooKeeper: Bool) {
+        var quorum = Self.quorum(isZooKeeper)
+        let risks = quorum.round(.silent, Self.old, Self.old)
+        let (committed, kept) =
+            isZooKeeper ? ("zxid 0x30000005a", "zxid 0x300000014") : ("offset 90 of epoch 3", "offset 20 of epoch 3")
+        let text =
+            "had committed \(committed), but the newest readable copy ends at \(kept), and the rest may still be on b0"
+        #expect(risks[1].contains(text) && risks[2] == risks[1])
+    }
+
+    @Test(arguments: [true, false])
+    func `one copy with the committed record is enough`(isZooKeeper: Bool) {
+        var quorum = Self.quorum(isZooKeeper)
+        #expect(quorum.round(.silent, Self.old, Self.whole) == ["", "", ""])
+        #expect(quorum.round(.silent, Self.old, .down(epoch: 4, last: 95)) == ["", "", ""])
+    }
+
+    @Test func `a later epoch does not make up for a shorter metadata log`() {
+        var quorum = Self.quorum(false)
+        #expect(
+            quorum.round(.silent, .down(epoch: 7, last: 25), .down(epoch: 7, last: 25))[1].contains("had committed")
+        )
+    }
+
+    @Test(arguments: [true, false])
+    func `after an accepted loss, the last whole copy is not erased without a question`(isZooKeeper: Bool) throws {
+        var quorum = Self.quorum(isZooKeeper)
+        quorum.round(.silent, Self.old, Self.old)
+        let new = Voter.serving(epoch: 4, last: 500)
+        quorum.round(.silent, new, new)
+        quorum.history = try JSONDecoding.decode(from: JSONEncoding.encode(quorum.history))
+        #expect(quorum.round(Self.whole, new, new)[0].contains("would erase those on b0"))
+        #expect(quorum.round(Self.old, new, new)[0] == "")
+        quorum.round(new, new, new)
+        #expect(quorum.round(.down(epoch: 4, last: 500), new, new)[0] == "")
+    }
+
+    @Test(arguments: [true, false])
+    func `nothing was discarded if the whole copy has joined the election`(isZooKeeper: Bool) {
+        var quorum = Self.quorum(isZooKeeper)
+        quorum.round(.silent, Self.old, Self.old)
+        let new = Voter.serving(epoch: 4, last: 95)
+        quorum.round(new, new, Self.old)
+        #expect(quorum.round(.down(epoch: 4, last: 95), new, new) == ["", "", ""])
+    }
+
+    @Test(arguments: [true, false])
+    func `a cluster that was created again is compared with its own records`(isZooKeeper: Bool) {
+        var quorum = Self.quorum(isZooKeeper)
+        let (serving, down) = (Voter.serving(epoch: 1, last: 5), Voter.down(epoch: 1, last: 5))
+        quorum.round(serving, serving, serving)
+        #expect(quorum.round(down, down, down) == ["", "", ""])
+    }
+
+    @Test func `an epoch without a transaction is no position`() {
+        #expect(QuorumPosition(ofTransaction: 4 << 32) == nil && QuorumPosition(ofTransaction: 4 << 32 | 1) != nil)
+    }
+
+    @Test func `the stored form does not change`() throws {
+        var quorum = Self.quorum(true)
+        quorum.round(.silent, Self.old, Self.old)
+        let (committed, kept) = (#"{"transaction":{"zxid":12884901978}}"#, #"{"transaction":{"zxid":12884901908}}"#)
+        let text =
+            #"{"committed":\#(committed),"shortfall":{"kept":\#(kept),"committed":\#(committed),"unread":["b0"]}}"#
+        #expect(try JSONDecoding.decode(from: JSON(parsing: text)) == quorum.history)
+    }
+}
