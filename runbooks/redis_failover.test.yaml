@@ -163,4 +163,3 @@ cases:
 
 cannot_be_walked:
   - { step: can_be_fenced, on: "false", because: a primary that answers has already ended the run }
-  - { step: has_candidate, on: unknown, because: a replica reports its priority together with its link }
