@@ -110,7 +110,6 @@ struct KafkaObserver: Sendable {
             }
         }
         observations.servers = await self.readingLogs(in: observations)
-
         observations.brokerIDs = state?.state.brokerIDs ?? []
         observations.topics = await self.topicSettings(observations.hasQuorum == true ? state : nil)
         observations.objection = await objection
