@@ -20,9 +20,12 @@ extension NodeTrial {
         set -f
         IFS=,
         for directory in $(printf '%s\n' "$1" | sed 's/ *, */,/g'); do
-            case $(ls -d -- "$directory/." 2>&1) in
-            *'No such file'* | *'Not a directory'*) printf '%s\n' "$directory"; exit \#(DirectoryStatus.missing.rawValue) ;;
-            esac
+            near=$directory
+            until [ -e "$near" ] || [ "$near" = . ]; do near=$(dirname -- "$near") || exit; done
+            if [ ! -d "$near" ] || { [ "$near" != "$directory" ] && [ -x "$near" ]; }; then
+                printf '%s\n' "$directory"
+                exit \#(DirectoryStatus.missing.rawValue)
+            fi
             if ! { [ -r "$directory" ] && [ -x "$directory" ] && test "$2" "$directory"; }; then
                 stat -L -c "%n belongs to '%U' and has the mode %a" -- "$directory"
                 exit \#(DirectoryStatus.denied.rawValue)
