@@ -82,7 +82,7 @@ import Testing
         let members = (1...3).map { "{ name: zk\($0), host: 127.0.0.\($0), port: \(closed.port) }" }.joined(
             separator: ", "
         )
-        let web = "{ name: web1, host: 127.0.0.1, port: \(closed.port) }"
+        let web = "{ name: web1, host: 127.0.0.4, port: \(closed.port) }"
         let project = try Project(["selfheal.yaml": "cluster: { zookeeper_nodes: [\(members)], nodes: [\(web)] }"])
         for (node, advice) in [
             (

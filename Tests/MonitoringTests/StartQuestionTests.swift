@@ -20,7 +20,7 @@ import Testing
         let causes = ["Cause: zk1 is down\(log)"] + empty
         let text = StartQuestion(runbook: "r", situation: "Not serving: zk1, zk2, zk3", causes: causes, objection: nil)
             .text
-        #expect(text.contains(causes.prefix(log.isEmpty ? 2 : 1).joined(separator: "; ") + ". Start"), "\(text)")
+        #expect(text.contains(causes.prefix(2).joined(separator: "; ") + ". Start"), "\(text)")
     }
 
     @Test func `a log is shortened by whole lines, of which the routine ones go first`() {
