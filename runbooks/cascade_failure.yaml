@@ -211,7 +211,7 @@ steps:
           # Partitions without a leader wait for their last in-sync replica, which may be on a later broker.
           - id: broker_catches_up
             title: Wait until its replicas are in sync
-            when: steps.broker_recovers.succeeded
+            when: steps.broker_recovers.succeeded && !(node in first && size(second) > 0)
             wait:
               targets: *started
               kafka: { ask: [replication] }

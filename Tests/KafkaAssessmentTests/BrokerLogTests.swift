@@ -58,6 +58,14 @@ import Testing
         #expect(Self.plan(Self.observations(logs)) == "b0:0 b1:0 b2:0")
     }
 
+    @Test
+    func `the longest log gets a head start, and no wait, if the others lack only records that were on their way`() {
+        let logs: [[Log]] = [
+            [(9717, 9428), (5716, 5549)], [(9718, 9415), (5715, 5542)], [(9718, 9429), (5716, 5549)],
+        ]
+        #expect(Self.plan(Self.observations(logs)) == "b2:0 b0:0 b1:0")
+    }
+
     @Test func `if every order loses committed records, the least harmful start asks, and comes first`() {
         let logs: [[Log]] = [[(10, 100), (100, 100)], [(100, 100), (80, 100)], [(50, 100), (50, 100)]]
         #expect(Self.plan(Self.observations(logs)) == "b1:0? b0:1 b2:1")
@@ -103,7 +111,7 @@ import Testing
 
     @Test func `the first group of combined nodes is a majority of the voters`() {
         #expect(
-            Self.plan(Self.observations([[(30, 30)], [(35, 30)], [(100, 30)]], isCombined: true)) == "b1:0 b2:0 b0:1"
+            Self.plan(Self.observations([[(30, 30)], [(35, 30)], [(100, 30)]], isCombined: true)) == "b2:0 b1:0 b0:1"
         )
         #expect(
             Self.plan(Self.observations([[(30, 100)], [(35, 100)], [(100, 100)]], isCombined: true))

@@ -34,10 +34,17 @@ struct BrokerLogs {
         var holders: [NodeName] = []
         /// The ends of the longer logs, whose last records may never have been committed.
         var longer: [NodeName: Int64] = [:]
+        /// The highest checkpoint, which Kafka writes every five seconds.
+        var checkpoint: Int64
 
+        /// Whether it lacks more than the records that are on their way to a follower at any moment.
+        var isBacklog: Bool { self.all > (self.end + self.all - self.checkpoint) / BrokerLogs.backlogShare }
         var committed: Int64 { max(self.committedEnd - self.end, 0) }
         var all: Int64 { (self.longer.values.max() ?? self.end) - self.end }
     }
+
+    /// A follower that lacks at most one in this many of the records since the checkpoint was keeping up.
+    private static let backlogShare: Int64 = 10
 
     private let cluster: KafkaObservations
     private var gaps: [NodeName: [Gap]] = [:]
@@ -76,15 +83,14 @@ struct BrokerLogs {
     }
 
     private static func gap(of log: ReplicaLog, _ partition: String, beside others: [Server]) -> Gap {
-        var gap = Gap(partition: partition, end: log.end, committedEnd: log.end)
-        var committed = log.checkpoint
+        var gap = Gap(partition: partition, end: log.end, committedEnd: log.end, checkpoint: log.checkpoint)
         for other in others {
             guard let copy = other.logs?[partition], (copy.topicID ?? log.topicID) == (log.topicID ?? copy.topicID)
             else { continue }
-            committed = max(committed, copy.checkpoint)
+            gap.checkpoint = max(gap.checkpoint, copy.checkpoint)
             gap.longer[other.name] = copy.end > log.end ? copy.end : nil
         }
-        gap.committedEnd = min(committed, log.end + gap.all)
+        gap.committedEnd = min(gap.checkpoint, log.end + gap.all)
         gap.holders = gap.longer.filter { $0.value >= gap.committedEnd }.keys.sorted()
         let unread = others.filter { $0.logs == nil && $0.storage != .empty }.map(\.name)
         if log.checkpoint > gap.committedEnd, !unread.isEmpty {
@@ -95,7 +101,7 @@ struct BrokerLogs {
 
     /// Divides the brokers to start into groups, each of which must serve before the next one starts.
     ///
-    /// Each broker has the risk that remains although it waits for the earlier groups.
+    /// A group begins with its longest logs. Each broker has the risk that remains although it waits for the earlier groups.
     func groups(of startable: [NodeName]) -> [[(name: NodeName, risk: DataRisk?)]] {
         var (groups, waiting, led) = ([[(name: NodeName, risk: DataRisk?)]](), startable, Set<String>())
         while !waiting.isEmpty {
@@ -122,11 +128,12 @@ struct BrokerLogs {
         }.sorted(by: <)
     }
 
-    /// Under load, every broker lacks the last records of the others' partitions, and waiting would keep no more.
+    /// A broker waits for committed records, or for a backlog that is much larger than those of the group.
     private static func nextGroup(of names: [NodeName], _ gaps: [NodeName: [Gap]]) -> [NodeName] {
         var (group, most) = ([NodeName](), Int64(0))
         for (committed, all, name) in self.ranked(names, gaps) {
-            let isBehindGroup = gaps[name]?.contains { $0.longer.keys.contains(where: group.contains) } == true
+            let isBehindGroup =
+                gaps[name]?.contains { $0.isBacklog && $0.longer.keys.contains(where: group.contains) } == true
             guard group.isEmpty || committed == 0 && (!isBehindGroup || all <= 2 * most) else { continue }
             group.append(name)
             most = max(most, all)

@@ -50,23 +50,25 @@ package struct KafkaAssessment: Hashable, Sendable {
         for server in observations.servers where self.mustWait(server, survey) {
             self[server]?.repair = nil
         }
-        self.compareLogs(of: brokers)
+        let turns = Dictionary(zip(self.compareLogs(of: brokers), 0...)) { first, _ in first }
         let findings = self.findings
         // A broker that waits for a risky start comes after it.
         let firstRisky = findings.values.filter { $0.repair == .start && $0.dataRisk != nil }.map(\.startGroup).min()
-        func rank(_ server: KafkaObservations.Server) -> (Int, Int, Int, NodeName) {
+        func rank(_ server: KafkaObservations.Server) -> (Int, Int, Int, Int) {
             let (finding, group) = (findings[server.name], findings[server.name]?.startGroup ?? 0)
             let isRisky = finding?.dataRisk != nil || group > firstRisky ?? group
             let urgency = (server.isVoter ? 0 : 2) + (survey[server.id].hasLastCopy ? 0 : 1)
-            return finding?.restoresWrites == true
-                ? (isRisky ? 1 : 0, group, urgency, server.name) : (isRisky ? 1 : 0, .max, group, server.name)
+            let (risk, turn) = (isRisky ? 1 : 0, turns[server.name] ?? 0)
+            return finding?.restoresWrites == true ? (risk, group, urgency, turn) : (risk, .max, 0, turn)
         }
         self.startOrder = brokers.filter { findings[$0.name]?.repair == .start }
             .sorted { rank($0) < rank($1) }.map(\.name)
     }
 
     /// Lets the brokers with shorter logs wait for those with longer ones, and adds the risks that no order avoids.
-    private mutating func compareLogs(of brokers: [KafkaObservations.Server]) {
+    ///
+    /// Returns the brokers to start, the longest logs first, and otherwise by name.
+    private mutating func compareLogs(of brokers: [KafkaObservations.Server]) -> [NodeName] {
         let logs = BrokerLogs(self.observations)
         for broker in brokers where broker.port == .refused && self[broker]?.kind.isRunning == false {
             self[broker]?.riskOutOfTurn = logs.risk(of: broker.name)
@@ -75,13 +77,15 @@ package struct KafkaAssessment: Hashable, Sendable {
             if isAwaiting, !isNeeded, self[broker]?.repair == .start { self[broker]?.repair = nil }
         }
         let startable = brokers.map(\.name).filter { self.findings[$0]?.repair == .start }
-        for (number, group) in logs.groups(of: startable).enumerated() {
+        let groups = logs.groups(of: startable)
+        for (number, group) in groups.enumerated() {
             for (name, risk) in group {
                 self.findings[name]?.startGroup = number
                 if let risk { self.findings[name]?.add(risk) }
                 if number == 0 { self.findings[name]?.riskOutOfTurn = nil }
             }
         }
+        return groups.joined().map(\.name)
     }
 
     private(set) subscript(server: KafkaObservations.Server) -> KafkaFinding? {
