@@ -50,7 +50,6 @@ define:
   at_the_end: kafka_summary(steps.look_at_the_end.results)
   left_to_other_runs: "at_the_end.starting + (run.unattended ? at_the_end.to_start : [])"
   settling: "size(found.urgent) > 0 ? duration('0s') : parameters.settle_time"
-  together: "node in second ? second : first"
   session_left: settings.zookeeper_session_timeout + duration('3s') - settling
   # For the triggers. An unreachable broker is unknown, not down.
   shares_incidents: settings.one_runbook_per_incident
@@ -173,7 +172,7 @@ steps:
     steps:
       - id: take_load
         title: Give the recovered brokers time to take their load, unless writes are refused
-        when: node != fallen[0] && !(node in together) && parameters.inter_recovery_delay > duration('0s')
+        when: node != fallen[0] && !(node in first + second) && parameters.inter_recovery_delay > duration('0s')
         wait: { targets: node, kafka: { ask: [assessment] }, until: result.restores_writes, every: 10s }
         timeout: parameters.inter_recovery_delay
         if_timed_out: continue
@@ -196,12 +195,12 @@ steps:
         if_failed: continue
         if_timed_out: continue
       - title: Can the broker serve yet?
-        if: "!(node in together) || node == together[size(together) - 1]"
+        if: "[first, second].all(group, !(node in group) || node == group[size(group) - 1])"
         then:
           - id: broker_recovers
             title: Wait until the cluster lists the broker as alive, or it has exited
             wait:
-              targets: &started "node in together ? together : [node]"
+              targets: &started "node in first ? first : node in second ? second : [node]"
               kafka: { ask: [metadata, process] }
               until: result.serving || result.exited
               consecutive: 3

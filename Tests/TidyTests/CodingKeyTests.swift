@@ -97,7 +97,7 @@ import Testing
     private static let modules = [
         "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunStorage", "SQLiteStorage", "Monitoring",
         "ProblemTracking", "RootCauses",
-        "RunActions", "RunExecutor", "WatchSettings",
+        "RunActions", "RunExecutor", "WatchSettings", "KafkaAssessment",
     ]
 
     private static func declarations(in file: Repository.File) -> [Declaration] {

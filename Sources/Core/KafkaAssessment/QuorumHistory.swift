@@ -5,14 +5,18 @@ package import RunPlan
 import RunVocabulary
 
 /// What a quorum was seen to have committed, with which the disks of its voters are compared.
-///
-/// The daemon stores it, so its names are part of the store's format.
 package struct QuorumHistory: Hashable, Sendable, Codable {
     package private(set) var committed: QuorumPosition?
     /// The records that the readable voters lack, while there is no quorum.
     private(set) var shortfall: QuorumShortfall?
     /// The records that the running quorum was elected without, while a voter that may have them has not joined it.
     private var discarded: QuorumShortfall?
+
+    private enum CodingKeys: String, CodingKey {
+        case committed = "committed"
+        case shortfall = "shortfall"
+        case discarded = "discarded"
+    }
 
     package init(committed: QuorumPosition? = nil) {
         self.committed = committed

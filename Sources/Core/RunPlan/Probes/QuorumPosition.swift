@@ -8,6 +8,20 @@ package enum QuorumPosition: Hashable, Sendable, Codable {
     case transaction(zxid: Int64)
     case record(epoch: Int64, offset: Int64)
 
+    private enum CodingKeys: String, CodingKey {
+        case transaction = "transaction"
+        case record = "record"
+    }
+
+    private enum TransactionCodingKeys: String, CodingKey {
+        case zxid = "zxid"
+    }
+
+    private enum RecordCodingKeys: String, CodingKey {
+        case epoch = "epoch"
+        case offset = "offset"
+    }
+
     /// Creates the position of a transaction, or returns `nil` for the start of an epoch, which has no record yet.
     package init?(ofTransaction zxid: Int64) {
         guard zxid > 0, zxid & 0xFFFF_FFFF != 0 else {
@@ -43,6 +57,12 @@ package struct QuorumShortfall: Hashable, Sendable, Codable {
     package let committed: QuorumPosition
     /// The voters whose copies could not be read.
     package var unread: [NodeName]
+
+    private enum CodingKeys: String, CodingKey {
+        case kept = "kept"
+        case committed = "committed"
+        case unread = "unread"
+    }
 
     /// Compares the voters' last records with a committed one, and returns `nil` if a voter has it or none was read.
     package init?(of ends: [QuorumPosition], from committed: QuorumPosition, unread: [NodeName]) {
