@@ -67,7 +67,8 @@ class Dependents(FleetCase):
         self.nodes += [{"name": f"broker{n}", "host": "operator", "port": n, "roles": ["broker"]} for n in (2, 3)]
         self.configure(roles=QUORUM)
         for command in ("start between", "restart between", "restart keeper"):
-            self.write_job({"run": {"targets": "keepers", "script": f"sudo -n systemctl {command}", "effect": "changes"}})
+            script = f"sudo -n systemctl {command}"
+            self.write_job({"run": {"targets": "keepers", "script": script, "effect": "changes"}})
             self.assertIn("without broker1", self.selfheal("run", "job.yaml", status=1))
         self.assertEqual(self.processes("broker"), before)
         host.run("systemctl", "restart", "keeper")
