@@ -118,9 +118,8 @@ steps:
             title: Start the members although records can be lost?
             approve:
               message: >-
-                Risk: ${{ confirmed.data_risk }} To keep those records, deny this. Bring back the member that has them,
-                or stop the one that lacks them and move its version-2 aside. Then run this runbook again.
-                ${{ confirmed.report }}
+                Risk: ${{ confirmed.data_risk }} To keep them, deny this. Bring back their member, or stop the stale
+                one and move its version-2 aside. Then rerun. ${{ confirmed.report }}
               from: &approvers ["role:${{ settings.quorum_approver_role }}"]
               timeout: 15m
               on_timeout: refused
