@@ -78,7 +78,8 @@ class States(UnitCase):
         self.assertEqual((self.show("Result"), self.probe()["state"]), ("timeout", "stopped"))
 
     def test_a_crash_loop_has_its_own_state(self) -> None:
-        self.unit(FAIL, "Restart=on-failure")
+        # On a busy machine, the journal may otherwise read the error only after the next start.
+        self.unit(FAIL.replace("exit 1", "journalctl --sync; exit 1"), "Restart=on-failure")
         self.systemctl("start")
         wait_until("three restarts", lambda: int(self.show("NRestarts")) >= 3)
         wait_until("the probe comes between two processes", lambda: str(self.probe()["state"]) == "crash_loop")
