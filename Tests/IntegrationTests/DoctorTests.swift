@@ -35,7 +35,7 @@ extension IntegrationTests {
 
         @Test func `a member that serves data from another directory is a problem`() async throws {
             let paths = try self.part(of: "zk1", /data_dir: "[^"]*", log_dir: "[^"]*"/)
-            let empty = try Project([:])
+            let empty = try Project(["myid": "1"])
             let configuration = try self.lab.configuration(
                 "elsewhere",
                 replacing: [paths: "data_dir: \(empty.directory)"]

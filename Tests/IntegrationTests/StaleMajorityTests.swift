@@ -50,7 +50,9 @@ extension IntegrationTests {
             let query = "SELECT value FROM setting WHERE key LIKE 'quorum/%'"
             let script =
                 "import sqlite3, sys; print(sqlite3.connect(sys.argv[1], uri=True).execute(sys.argv[2]).fetchall())"
-            let words = ["python3", "-c", script, "file:\(self.lab.directory)/store/selfheal.db?mode=ro", query]
+            let words = [
+                "python3", "-c", script, "file:\(self.lab.directory)/store-assessed/selfheal.db?mode=ro", query,
+            ]
             return try await Running(words, program: "/usr/bin/env").end().output.contains("zxid")
         }
     }
