@@ -195,7 +195,7 @@ steps:
         if_failed: continue
         if_timed_out: continue
       - title: Can the broker serve yet?
-        if: "[first, second].all(group, !(node in group) || node == group[size(group) - 1])"
+        if: "node in first ? node == first[size(first) - 1] : !(node in second) || node == second[size(second) - 1]"
         then:
           - id: broker_recovers
             title: Wait until the cluster lists the broker as alive, or it has exited

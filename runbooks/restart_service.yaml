@@ -230,7 +230,8 @@ steps:
         mkdir -p "$folder" || exit 1
         # Only the evidence of the last 20 runs is kept.
         # shellcheck disable=SC2012 # This script chooses the names.
-        QUOTING_STYLE=literal ls -t "${folder%/*}" | tail -n +21 | while read -r old; do rm -rf "${folder%/*}/${old:?}"; done
+        QUOTING_STYLE=literal ls -t "${folder%/*}" | tail -n +21 |
+          while read -r old; do rm -rf "${folder%/*}/${old:?}"; done
         { date; uptime; df -P; ps -eo pid,ppid,stat,etime,rss,args; } >"$folder/host" 2>&1
         ! command -v journalctl >/dev/null || journalctl --no-pager --lines 2000 >"$folder/journal" 2>&1
         for log in "$DATA"/*.log "$DATA"/*.out; do
