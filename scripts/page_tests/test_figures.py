@@ -86,6 +86,7 @@ def claims() -> Iterator[tuple[str, str]]:
     yield link, "for {} and {} seconds when a script".format(*script)
     link = "docs/kafka/incidents.md#can-starting-a-broker-lose-records"
     yield link, "lost " + quote(link, r"\d+ records")
+    yield link, quote(link, r"lost \d+ of \d+ acknowledged records")
 
     jobs, ratio = tables(JOBS)[0], "Selfheal's ratio"
     yield JOBS, f"runs {row(jobs, 'Job', '10 commands on each')['Per second']} trivial commands per second"
