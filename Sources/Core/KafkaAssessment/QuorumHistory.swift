@@ -4,7 +4,7 @@
 package import RunPlan
 import RunVocabulary
 
-/// What a quorum was seen to have committed, with which the disks of its voters are compared.
+/// The last record that a quorum was seen to commit, for comparison with the disks of its voters.
 package struct QuorumHistory: Hashable, Sendable, Codable {
     package private(set) var committed: QuorumPosition?
     /// The records that the readable voters lack, while there is no quorum.
