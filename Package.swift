@@ -522,7 +522,7 @@ let package = Package(
         tests(
             "CompatibilityTests",
             [
-                "AuditLog", "RunExecutor", "RunReports",
+                "AuditLog", "GRDB", "RunExecutor", "RunReports",
                 "Monitoring", "Outbox", "PostgresStorage", "RunActions", "RunCore", "RunPlan", "RunStorage",
                 "RunTestSupport", "RunVocabulary",
                 "SQLiteStorage", "SelfhealEngine", "ServerFixtures", "TestSupport", "selfheal",

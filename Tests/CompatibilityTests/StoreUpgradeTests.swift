@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import GRDB
 import PostgresStorage
 import RunStorage
 import RunVocabulary
@@ -54,6 +55,37 @@ import Testing
         try await fixture.selfheal("restore", backup)
         let restored = try await fixture.selfheal("runs", "--format", "json").output
         #expect(try JSON(parsing: runs).differences(in: JSON(parsing: restored), at: "runs") == [])
+    }
+
+    @Test func `a long history is added to the backup after the daemon has started`() async throws {
+        let fixture = try await ReleasedStore("sqlite_daemon", of: .sixth)
+        let (store, backups) = ("\(fixture.directory)/store", "\(fixture.directory)/store/before-schema-6")
+        // The number of the newest run is the length of the history.
+        try await DatabaseQueue(path: "\(store)/selfheal.db").write { database in
+            try database.execute(sql: "PRAGMA defer_foreign_keys = ON; UPDATE run SET number = number + 1000")
+            try database.execute(sql: "UPDATE run_text SET run = run + 1000; UPDATE record SET run = run + 1000")
+        }
+        let runs = try await fixture.selfheal("runs", "--format", "json").output
+
+        let daemon = try fixture.start(["serve"])
+        defer { daemon.signal(SIGKILL) }
+        try await daemon.writes("'migration_backup' will name")
+        try await daemon.writes("to undo the migration of the store")
+        daemon.signal(SIGKILL)
+        _ = try await daemon.end()
+        #expect(try Self.schemas(ofBackupsIn: backups) == [5])
+
+        let name = try #require(try FileManager.default.contentsOfDirectory(atPath: backups).first)
+        try await fixture.selfheal("restore", "\(backups)/\(name)")
+        let restored = try await fixture.selfheal("runs", "--format", "json").output
+        #expect(try JSON(parsing: runs).differences(in: JSON(parsing: restored), at: "runs") == [])
+        let export = try Selfheal.write(
+            try await fixture.selfheal("audit", "export").output,
+            "export",
+            in: fixture.directory
+        )
+        let key = try fixture.reportedText("audit.key").trimmingCharacters(in: .newlines)
+        try await fixture.selfheal("audit", "verify", export, "--key", key)
     }
 
     @Test func `a PostgreSQL store is migrated once the older daemons are gone`() async throws {

@@ -61,6 +61,68 @@ import Testing
         #expect(copy.term > store.term)
     }
 
+    @Test(arguments: Backend.all, [false, true])
+    func `a copy in two steps is the store as it was at the first`(backend: Backend, isOld: Bool) async throws {
+        let place = try await StorePlace(backend)
+        func add(_ id: String, outcome: String?, inventory: String, to store: any QueuedStore) async throws {
+            var run = RunRow.sample(id, outcome: outcome)
+            run.inventory = SharedText(digest: "sha256:\(inventory)", body: "{}")
+            let audit = AuditRow(at: 1, hash: id, body: nil)
+            try await store.createRun(
+                run,
+                first: [.sample(id, 1)],
+                answering: nil,
+                settings: [],
+                audit: [audit],
+                outbox: OutboxChanges()
+            )
+            try await store.addDecisions([[]], to: id)
+            try await store.setSetting(StoreSetting.prefix(ofRun: id) + "web1", to: id)
+        }
+        var store = try await place.open()
+        try await Self.fill(store)
+        for (id, inventory) in [("r2", "01"), ("r3", "02"), ("r4", "03")] {
+            try await add(id, outcome: "succeeded", inventory: inventory, to: store)
+        }
+        await store.close()
+        if isOld { try await place.removeDecisions() }
+        let (before, first, whole) = (try await place.contents(), TemporaryStore(), TemporaryStore())
+        do {
+            let source = try await place.source()
+            #expect(try await SplitCopy.runCount(of: source) == 4)
+            try await SplitCopy.copyCurrentRows(
+                from: source,
+                to: SQLiteCopyTarget(directory: first.directory, like: source)
+            )
+        }
+
+        store = try await place.open()
+        let end = RunUpdate(run: "r1", state: "ended", outcome: "failed", updatedAt: 5_000)
+        try await store.append([.sample("r1", 451)], runUpdate: end)
+        for key in ["freeze", StoreSetting.prefix(ofRun: "r1") + "web1", StoreSetting.prefix(ofRun: "r2") + "(retry)"] {
+            try await store.setSetting(key, to: "later")
+        }
+        try await add("r5", outcome: "failed", inventory: "04", to: store)
+        if isOld { try await store.addDecisions([[]], to: "r2") }
+
+        let current = try SQLiteCopySource(directory: first.directory)
+        let target = try SQLiteCopyTarget(directory: whole.directory, like: current)
+        let other = try await StorePlace(.sqlite)
+        try await other.open().close()
+        #expect(try await !SplitCopy.join(current, withHistoryOf: other.source(), into: target))
+        #expect(try await SplitCopy.join(current, withHistoryOf: place.source(), into: target))
+        let copy = try SQLiteCopySource(directory: whole.directory)
+        #expect(copy.hasDecisions != isOld)
+        for table in StoreTable.all {
+            #expect(try await copy.rows(of: table, after: []) == before[table.name], "\(table.name)")
+            if table.name == "setting" {
+                #expect(try await current.rows(of: table, after: []).map { $0[1] } == ["007", "r4"])
+            } else if table.name == "run" {
+                #expect(try await current.rows(of: table, after: []).map { $0[1] } == ["r1", "r4"])
+            }
+        }
+    }
+
     @Test(arguments: [(Backend.sqlite, Backend.postgres), (.postgres, .sqlite)])
     func `a move never leaves two usable stores, and an interrupted one can be repeated`(
         from: Backend,

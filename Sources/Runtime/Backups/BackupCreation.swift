@@ -43,6 +43,16 @@ package struct BackupCreation: Sendable {
             try await onOwnThread { try StoreFile.copy(from: directory, into: work.path) }
         }
         let database = "\(isComplete ? directory : work.path)/\(StoreFile.name)"
+        return try await self.write(database, of: now, to: location, in: work)
+    }
+
+    /// Writes the backup of a database file that holds the store as it was at a time.
+    func write(
+        _ database: String,
+        of now: Instant,
+        to location: BackupLocation,
+        in work: WorkDirectory
+    ) async throws -> StoredBackup {
         switch location.kind {
         case .bucket(let bucket):
             let draft = "\(work.path)/backup"

@@ -42,6 +42,17 @@ enum Directory {
         return names.filter { $0 != "." && $0 != ".." }
     }
 
+    /// Removes a directory with everything in it, and follows no link.
+    static func remove(_ path: String) {
+        guard unlink(path) != 0 else {
+            return
+        }
+        for name in (try? self.names(in: path)) ?? [] {
+            self.remove("\(path)/\(name)")
+        }
+        rmdir(path)
+    }
+
     /// Flushes a directory's entries, if its file system can.
     static func flush(_ path: String) {
         let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -81,7 +92,7 @@ struct WorkDirectory: Sendable {
     }
 
     func remove() {
-        Self.remove(self.path)
+        Directory.remove(self.path)
         close(self.descriptor)
     }
 
@@ -95,14 +106,8 @@ struct WorkDirectory: Sendable {
         if fstat(descriptor, &status) == 0, status.st_uid == geteuid(),
             time(nil) - status.st_mtim.tv_sec > self.abandonedAfterSeconds, flock(descriptor, LOCK_EX | LOCK_NB) == 0
         {
-            self.remove(path)
+            Directory.remove(path)
         }
     }
 
-    private static func remove(_ path: String) {
-        for name in (try? Directory.names(in: path)) ?? [] {
-            unlink("\(path)/\(name)")
-        }
-        rmdir(path)
-    }
 }

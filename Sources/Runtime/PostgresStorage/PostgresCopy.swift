@@ -42,7 +42,7 @@ extension StoreTable {
 package struct PostgresCopySource: CopySource {
     package let term: UInt64
     package let destination: String?
-    package let schema: Int
+    private let schema: Int
     private let database: PostgresDatabase
     private let transaction: LongTransaction
 
@@ -58,6 +58,7 @@ package struct PostgresCopySource: CopySource {
     }
 
     package var name: String { self.database.name }
+    package var hasDecisions: Bool { self.schema >= PostgresSchema.firstWithDecisions }
 
     package func rows(of table: StoreTable, after key: [String?]) async throws(StoreError) -> [[String?]] {
         guard table.exists(inSchema: self.schema) else {

@@ -82,4 +82,17 @@ package struct StoreSetting: Hashable, Sendable {
     package static func prefix(ofRun run: String) -> String {
         "receipts of \(run) at "
     }
+
+    /// Returns the prefix of a key that belongs to a run.
+    static func prefix(ofKey key: String) -> String {
+        String(key[..<(key.firstRange(of: " at ")?.upperBound ?? key.startIndex)])
+    }
+
+    /// The endings of a run's only keys that can be written after the run has ended.
+    package enum LateKey: String, CaseIterable {
+        case retry = "(retry)"
+        case restart = "(restart)"
+        case successor = "(successor)"
+
+    }
 }

@@ -9,6 +9,8 @@ package struct StoreTable: Sendable {
     package let key: [String]
     /// The rows that are copied together, which bounds the memory.
     package let rowsPerBatch: Int
+    /// A condition in SQL that selects the rows, with `@` before each table's name.
+    var condition = "true"
 
     private init(_ name: String, key: String, _ others: String, rowsPerBatch: Int = 200) {
         self.name = name
@@ -40,8 +42,9 @@ package struct StoreTable: Sendable {
     package func selectBatch(prefix: String, isFirst: Bool) -> String {
         let key = self.key.joined(separator: ", ")
         let last = self.key.indices.map { "$\($0 + 1)" }.joined(separator: ", ")
-        return "SELECT \(self.columns.joined(separator: ", ")) FROM \(prefix)\(self.name) "
-            + (isFirst ? "" : "WHERE (\(key)) > (\(last)) ") + "ORDER BY \(key) LIMIT \(self.rowsPerBatch)"
+        let condition = self.condition.split(separator: "@", omittingEmptySubsequences: false).joined(separator: prefix)
+        return "SELECT \(self.columns.joined(separator: ", ")) FROM \(prefix)\(self.name) WHERE (\(condition)) "
+            + (isFirst ? "" : "AND (\(key)) > (\(last)) ") + "ORDER BY \(key) LIMIT \(self.rowsPerBatch)"
     }
 }
 
@@ -52,6 +55,8 @@ package protocol CopySource: Sendable {
     var term: UInt64 { get }
     /// The place to which the store was migrated, if it was.
     var destination: String? { get }
+    /// Whether the schema has the runs' decisions, which that of Selfheal 0.5.0 lacks.
+    var hasDecisions: Bool { get }
 
     /// Returns the batch after a key, with every value as text.
     func rows(of table: StoreTable, after key: [String?]) async throws(StoreError) -> [[String?]]
@@ -94,13 +99,18 @@ package enum StoreCopy {
         try await target.commit(term: source.term + 1)
     }
 
-    private static func copyRows(from source: some CopySource, to target: some CopyTarget) async throws(StoreError) {
-        for table in StoreTable.all {
+    static func copyRows(
+        of tables: [StoreTable] = StoreTable.all,
+        from source: some CopySource,
+        to target: some CopyTarget,
+        where isWanted: (StoreTable, [String?]) -> Bool = { _, _ in true }
+    ) async throws(StoreError) {
+        for table in tables {
             var rows = try await source.rows(of: table, after: [])
             while let last = rows.last {
-                // The next batch is read while this one is written, because a migration waits for its backup.
+                // The next batch is read while this one is written.
                 async let next = self.batch(of: table, after: Array(last.prefix(table.key.count)), from: source)
-                try await target.insert(rows, into: table)
+                try await target.insert(rows.filter { isWanted(table, $0) }, into: table)
                 rows = try await next.get()
             }
         }

@@ -10,6 +10,7 @@ package final class SQLiteCopySource: CopySource {
     package let name: String
     package let term: UInt64
     package let destination: String?
+    fileprivate let schema: Int
     private let database: DatabaseQueue
 
     package init(directory path: String) throws(StoreError) {
@@ -21,14 +22,17 @@ package final class SQLiteCopySource: CopySource {
         self.name = directory.database
         do {
             self.database = try Connection.reading(from: directory.database, keepsTransactions: true)
-            (self.term, self.destination) = try self.database.inDatabase { database in
+            (self.term, self.destination, self.schema) = try self.database.inDatabase { database in
                 try database.execute(sql: "BEGIN")
-                return (try StoreSchema.term(database), try StoreSchema.destination(database))
+                let schema = try StoreSchema.inspect(database, path: directory.database)
+                return (try StoreSchema.term(database), try StoreSchema.destination(database), schema)
             }
         } catch {
             throw .opening(directory.database, error)
         }
     }
+
+    package var hasDecisions: Bool { self.schema >= StoreSchema.firstWithDecisions }
 
     package func rows(of table: StoreTable, after key: [String?]) async throws(StoreError) -> [[String?]] {
         do {
@@ -78,9 +82,9 @@ package final class SQLiteCopyTarget: CopyTarget {
 
     /// Refuses a directory with a store, unless that was migrated; it is then kept under another name.
     ///
-    /// The caller must keep engines out of the directory. Without `hasDecisions` the store gets the schema of
-    /// Selfheal 0.5.0, so that a backup of that release's store can be restored by it.
-    package init(directory path: String, hasDecisions: Bool = true) throws(StoreError) {
+    /// The caller must keep engines out of the directory. A backup is made `like` its source: it gets the schema of the
+    /// same release, so that this release can restore it.
+    package init(directory path: String, like source: (any CopySource)? = nil) throws(StoreError) {
         let directory = StoreDirectory(path: path)
         try directory.prepare()
         if directory.hasDatabase, try SQLiteCopySource(directory: path).destination == nil {
@@ -102,7 +106,9 @@ package final class SQLiteCopyTarget: CopyTarget {
             try self.database.inDatabase { database in
                 // An incomplete draft is discarded, so it needs no journal on disk.
                 try database.execute(sql: "PRAGMA journal_mode = MEMORY; PRAGMA synchronous = FULL")
-                let version = hasDecisions ? StoreSchema.version : StoreSchema.firstWithDecisions - 1
+                let version =
+                    (source as? SQLiteCopySource)?.schema
+                    ?? (source?.hasDecisions == false ? StoreSchema.firstWithDecisions - 1 : StoreSchema.version)
                 try StoreSchema.migrate(database, path: directory.database, to: version)
                 try database.execute(sql: "BEGIN")
             }

@@ -36,6 +36,30 @@ extension Daemon {
         }
     }
 
+    /// Adds the history to the backup of a migration, and returns once old records may be pruned again.
+    func completeMigrationBackup() async {
+        let backup = MigrationBackup(of: self.engine.configuration)
+        while backup.isIncomplete, !Task.isCancelled {
+            do {
+                let text = try await backup.complete().map { "to undo the migration of the store, restore \($0)" }
+                self.log(.warning, "migration_backup", text ?? "dropped the backup of a store that has been replaced")
+            } catch  where !Task.isCancelled {
+                let text =
+                    "The backup from before the store's migration cannot be completed: \(error). It is tried again "
+                    + "every \(BackupSchedule.retryPause), and nothing is pruned meanwhile. If you will not go back to "
+                    + "the previous version, delete \(backup.firstPart)."
+                self.log(.error, "backup_failed", text)
+                self.raise(DaemonProblem.migrationBackup, .warning, text)
+                try? await Task.sleep(for: BackupSchedule.retryPause.duration, clock: .continuous)
+            } catch {
+                return
+            }
+        }
+        if !backup.isIncomplete {
+            self.clear(DaemonProblem.migrationBackup, "The backup of the migration is no longer incomplete.")
+        }
+    }
+
     private func report(backup event: BackupSchedule.Event) async {
         switch event {
         case .created(let path, let size):

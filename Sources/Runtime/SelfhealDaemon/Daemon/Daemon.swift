@@ -219,11 +219,15 @@ package struct Daemon: Sendable {
             work.addTask { await self.watchInstances() }
             work.addTask { await self.pingHeartbeatURL() }
             work.addTask { await self.tick() }
-            work.addTask { await self.pruneOldRuns() }
+            work.addTask {
+                await self.completeMigrationBackup()
+                async let _ = self.pruneAuditLog()
+                await self.pruneOldRuns()
+            }
             work.addTask { await self.recordNodeHistory() }
             work.addTask { await self.publishAuditCheckpoints() }
             work.addTask { await self.summarizeAnonymousAccesses() }
-            work.addTask { await self.pruneAuditLog() }
+
             work.addTask { await self.createScheduledBackups() }
             work.addTask { await self.watchFailoverReadiness() }
             work.addTask { await self.watchReadiness() }

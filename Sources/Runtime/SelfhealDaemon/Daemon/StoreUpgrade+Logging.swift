@@ -11,7 +11,7 @@ extension StoreUpgrade {
 
     /// Creates the upgrade by a daemon.
     package init(logger: Logger, manager: SystemdNotifier) {
-        self.init { stage, message in
+        self.init(defersLongHistory: true) { stage, message in
             switch stage {
             case .began:
                 manager.send("EXTEND_TIMEOUT_USEC=\(Self.allowedMicroseconds)\nSTATUS=migrating the store")

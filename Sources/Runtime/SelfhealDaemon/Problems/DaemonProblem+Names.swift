@@ -9,6 +9,7 @@ extension DaemonProblem {
     static let readiness = "readiness"
     static let storeStall = "store-stall"
     static let backup = "backup"
+    static let migrationBackup = "migration-backup"
     static let backupSettings = "backup-settings"
     static let silences = "alertmanager-silences"
     /// It has no observable end, so an operator closes it.

@@ -59,17 +59,29 @@ package enum StateKeys {
 
     /// The id of the run that retries a run; no host has this name, and the key is pruned with the run.
     static func retry(ofRun run: String) -> StateKey<String> {
-        StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(retry)", prefix: "retry"))
+        StateKey(
+            text: self.shortened(StoreSetting.prefix(ofRun: run) + StoreSetting.LateKey.retry.rawValue, prefix: "retry")
+        )
     }
 
     /// The reason that a request must start again, until it has; no host has this name, and the key is pruned with the run.
     static func restart(ofRun run: String) -> StateKey<String> {
-        StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(restart)", prefix: "restart"))
+        StateKey(
+            text: self.shortened(
+                StoreSetting.prefix(ofRun: run) + StoreSetting.LateKey.restart.rawValue,
+                prefix: "restart"
+            )
+        )
     }
 
     /// The id of the run as which a request has started again; no host has this name, and the key is pruned with the run.
     static func successor(ofRun run: String) -> StateKey<String> {
-        StateKey(text: self.shortened(StoreSetting.prefix(ofRun: run) + "(successor)", prefix: "successor"))
+        StateKey(
+            text: self.shortened(
+                StoreSetting.prefix(ofRun: run) + StoreSetting.LateKey.successor.rawValue,
+                prefix: "successor"
+            )
+        )
     }
 
     /// The diagnosis of a triggered run; no host has this name, and the key is pruned with the run.

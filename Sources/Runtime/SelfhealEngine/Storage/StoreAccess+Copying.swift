@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import PostgresStorage
-import RunStorage
+package import RunStorage
 import RunVocabulary
 import SQLiteStorage
 package import SelfhealConfiguration
@@ -21,9 +21,16 @@ extension StoreAccess {
     ///
     /// The copy of an older schema has the SQLite schema of the same release.
     package static func snapshot(_ configuration: SelfhealConfiguration, into directory: String) async throws {
-        let source = try await PostgresCopySource(self.database(of: configuration))
-        let hasDecisions = source.schema >= PostgresSchema.firstWithDecisions
-        try await StoreCopy.copy(from: source, to: SQLiteCopyTarget(directory: directory, hasDecisions: hasDecisions))
+        let source = try await self.copySource(configuration)
+        try await StoreCopy.copy(from: source, to: SQLiteCopyTarget(directory: directory, like: source))
+    }
+
+    /// Opens a snapshot of the configured store of either kind.
+    package static func copySource(_ configuration: SelfhealConfiguration) async throws -> any CopySource {
+        guard configuration.storePostgres != nil else {
+            return try SQLiteCopySource(directory: configuration.storeDirectory)
+        }
+        return try await PostgresCopySource(self.database(of: configuration))
     }
 
     /// Copies the SQLite store in a directory into the configured PostgreSQL database, which must be empty.

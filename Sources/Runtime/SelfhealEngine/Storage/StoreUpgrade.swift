@@ -16,8 +16,8 @@ package struct StoreUpgrade: Sendable {
         case finished
     }
 
-    /// Writes a backup into a directory, and returns its description.
-    package typealias Backup = @Sendable (SelfhealConfiguration, _ directory: String) async throws -> String
+    /// Writes the backup, and returns the words that say where it is.
+    package typealias Backup = @Sendable (SelfhealConfiguration) async throws -> String
 
     private let backUp: Backup
     private let report: @Sendable (Stage, _ message: String) -> Void
@@ -60,11 +60,11 @@ package struct StoreUpgrade: Sendable {
         _ migrate: () async throws(StoreError) -> Void
     ) async throws(StoreError) {
         let known = configuration.storeSchemaVersion
-        let directory = "\(configuration.storeDirectory)/before-schema-\(known)"
+        let directory = configuration.migrationBackupDirectory
         self.report(.began, "backing up the store, before migrating it from schema \(found) to \(known)")
         let backup: String
         do {
-            backup = try await self.backUp(configuration, directory)
+            backup = try await self.backUp(configuration)
         } catch let error as StoreError where error.code == .unreachable {
             throw error
         } catch {
@@ -81,4 +81,8 @@ package struct StoreUpgrade: Sendable {
             "migrated the store to schema \(known), which older versions cannot use; to go back, restore \(backup)"
         )
     }
+}
+
+extension SelfhealConfiguration {
+    package var migrationBackupDirectory: String { "\(self.storeDirectory)/before-schema-\(self.storeSchemaVersion)" }
 }
