@@ -126,6 +126,8 @@ import Testing
             cd broker
             for copy in cut zeros long .hidden; do cp -r orders-0 "$copy-0"; done
             cp -r orders-0 gone-0.1a2b-delete
+            cp -r orders-0 buried-0
+            head -c 3000000 /dev/zero >>buried-0/\(first)
             truncate -s -1 cut-0/\(first)
             head -c 100000 /dev/zero >>zeros-0/\(first)
             cp ../intact/\(Self.first) long-0/\(first)
@@ -145,7 +147,8 @@ import Testing
             let ends: [String: Int64] = [
                 "orders-0": 3, "cut-0": 0, "zeros-0": 3, "long-0": 122, ".hidden-0": 3, "unused-0": 50,
             ]
-            #expect(logs?.mapValues(\.end) == ends)
+            #expect(logs?.filter(\.value.isEndKnown).mapValues(\.end) == ends)
+            #expect(logs?["buried-0"]?.isEndKnown == false)
             #expect(logs?["orders-0"]?.checkpoint == 3 && logs?["orders-0"]?.topicID?.count == 22)
         }
     }

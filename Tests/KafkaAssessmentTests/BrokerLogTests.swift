@@ -71,6 +71,38 @@ import Testing
         #expect(Self.plan(Self.observations(logs)) == "b1:0? b0:1 b2:1")
     }
 
+    @Test func `a log whose end cannot be read waits for a whole one, and asks if there is none`() {
+        var observations = Self.observations([[(100, 100)], [(100, 100)], [(100, 100)]])
+        let unread = ["t0-0": ReplicaLog(end: 0, isEndKnown: false, checkpoint: 100)]
+        observations.servers[0].logs = unread
+        #expect(Self.plan(observations) == "b1:0 b2:0 b0:1")
+        observations.servers[1].logs = unread
+        observations.servers[2].logs = ["t0-0": ReplicaLog(end: 35, checkpoint: 35)]
+        #expect(Self.plan(observations) == "b2:0? b0:1 b1:1")
+    }
+
+    @Test func `a broker whose logs cannot be listed asks`() {
+        var observations = Self.observations([[(100, 100)], [], [(100, 100)]])
+        observations.servers[1].hasUnreadLogs = true
+        #expect(Self.plan(observations) == "b0:0 b2:0 b1:0?")
+    }
+
+    @Test func `an older disk asks if more was seen committed, and the other hosts are silent`() {
+        var observations = Self.observations([[(35, 35)], [], []], states: [.crashed, .cut, .cut])
+        observations.servers[0].logs = ["t0-0": ReplicaLog(end: 35, checkpoint: 35, topicID: "a")]
+        for (id, plan) in [("earlier", "b0:0"), ("a", "b0:0?")] {
+            let topic = PartitionReading.Topic(
+                id: id,
+                partitions: [.init(PartitionPosition(epoch: 1, start: 0, end: 100))]
+            )
+            observations.partitionHistory.take(
+                PartitionReading(clusterID: "c", topics: ["t0": topic]),
+                beside: QuorumHistory()
+            )
+            #expect(Self.plan(observations) == plan)
+        }
+    }
+
     @Test func `records that no disk has any more ask no one`() {
         #expect(Self.plan(Self.observations([[(35, 35)], [(35, 35)], [(35, 100)]])) == "b0:0 b1:0 b2:0")
     }

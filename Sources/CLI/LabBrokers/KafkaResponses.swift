@@ -120,7 +120,7 @@ package struct KafkaResponses: Sendable {
     ) {
         answer.add(partition.error)
         answer.add(index, partition.leader)
-        if version >= 7 { answer.add(Int32(4)) }
+        if version >= 7 { answer.add(partition.leaderEpoch) }
         answer.add(list: partition.replicas) { $0.add($1) }
         answer.add(list: partition.inSync) { $0.add($1) }
         if version >= 5 {
@@ -312,7 +312,8 @@ package struct KafkaResponses: Sendable {
                 answer.add(index)
                 answer.add(found.error)
                 answer.add(found.time, found.offset)
-                if version >= 4 { answer.add(Int32(4)) }
+                let partition = self.scene.topics[name]?.dropFirst(max(Int(index), 0)).first
+                if version >= 4 { answer.add(partition?.leaderEpoch ?? -1) }
                 answer.addTags()
             }
             words.tags()

@@ -17,6 +17,7 @@ package struct ScriptedCluster: Hashable, Sendable {
         package var hidesTimes = false
         package var start: Int64 = 0
         package var end: Int64 = 0
+        package var leaderEpoch: Int32 = 4
 
         package init(leader: Int32, replicas: [Int32], inSync: [Int32]? = nil) {
             self.leader = leader

@@ -6,15 +6,16 @@ import RunVocabulary
 
 /// One broker's log of a partition, as read from its disk.
 package struct ReplicaLog: Hashable, Sendable {
-    /// The offset after its last record.
+    /// The offset after its last record, or the first offset of its last segment if that could not be read.
     package let end: Int64
+    package let isEndKnown: Bool
     /// The high watermark in the broker's checkpoint, which Kafka flushes although it does not flush the log.
     package let checkpoint: Int64
     /// Distinguishes the log from that of an earlier topic with the same name; Kafka records it from version 2.8.
     package let topicID: String?
 
-    package init(end: Int64, checkpoint: Int64, topicID: String? = nil) {
-        (self.end, self.checkpoint, self.topicID) = (end, checkpoint, topicID)
+    package init(end: Int64, isEndKnown: Bool = true, checkpoint: Int64, topicID: String? = nil) {
+        (self.end, self.isEndKnown, self.checkpoint, self.topicID) = (end, isEndKnown, checkpoint, topicID)
     }
 }
 
@@ -28,6 +29,7 @@ struct BrokerLogs {
     private struct Gap {
         let partition: String
         let end: Int64
+        let isEndKnown: Bool
         /// The offset up to which committed records are known to be, or may be, on another disk.
         var committedEnd: Int64
         /// The brokers that have those records, or whose disks could not be read.
@@ -65,7 +67,8 @@ struct BrokerLogs {
                 let others = brokers.filter { other in
                     other.name != broker.name && other.id.flatMap { view?[name]?.replicas.contains($0) } != false
                 }
-                let gap = Self.gap(of: log, name, beside: others)
+                let seen = cluster.partitionHistory.committedEnd(of: name, id: log.topicID) ?? 0
+                let gap = Self.gap(of: log, name, beside: others, seenCommitted: seen)
                 if gap.committed > 0 || gap.all > 0 { self.gaps[broker.name, default: []].append(gap) }
             }
         }
@@ -82,19 +85,36 @@ struct BrokerLogs {
         return (isUnclean ? partition.replicas : partition.complete).contains(id)
     }
 
-    private static func gap(of log: ReplicaLog, _ partition: String, beside others: [Server]) -> Gap {
-        var gap = Gap(partition: partition, end: log.end, committedEnd: log.end, checkpoint: log.checkpoint)
-        for other in others {
-            guard let copy = other.logs?[partition], (copy.topicID ?? log.topicID) == (log.topicID ?? copy.topicID)
-            else { continue }
-            gap.checkpoint = max(gap.checkpoint, copy.checkpoint)
-            gap.longer[other.name] = copy.end > log.end ? copy.end : nil
+    private static func gap(
+        of log: ReplicaLog,
+        _ partition: String,
+        beside others: [Server],
+        seenCommitted: Int64
+    ) -> Gap {
+        let copies: [(name: NodeName, log: ReplicaLog)] = others.compactMap { other in
+            other.logs?[partition].flatMap {
+                ($0.topicID ?? log.topicID) == (log.topicID ?? $0.topicID) ? (other.name, $0) : nil
+            }
         }
-        gap.committedEnd = min(gap.checkpoint, log.end + gap.all)
+        let checkpoint = copies.map(\.log.checkpoint).reduce(log.checkpoint, max)
+        let committed = max(checkpoint, seenCommitted)
+        var gap = Gap(
+            partition: partition,
+            end: log.end,
+            isEndKnown: log.isEndKnown,
+            committedEnd: log.end,
+            checkpoint: checkpoint
+        )
+        for (name, copy) in copies {
+            // A copy whose end could not be read may have everything that was committed.
+            let end = copy.isEndKnown ? copy.end : max(copy.end, committed)
+            gap.longer[name] = end > log.end ? end : nil
+        }
+        gap.committedEnd = min(committed, log.end + gap.all)
         gap.holders = gap.longer.filter { $0.value >= gap.committedEnd }.keys.sorted()
         let unread = others.filter { $0.logs == nil && $0.storage != .empty }.map(\.name)
-        if log.checkpoint > gap.committedEnd, !unread.isEmpty {
-            (gap.committedEnd, gap.holders) = (log.checkpoint, unread)
+        if case let known = max(log.checkpoint, seenCommitted), known > gap.committedEnd, !unread.isEmpty {
+            (gap.committedEnd, gap.holders) = (known, unread)
         }
         return gap
     }
@@ -166,10 +186,11 @@ struct BrokerLogs {
             return nil
         }
         let more = short.count > 1 ? " and records of \((short.count - 1).counted("other partition"))" : ""
+        let lacks = first.isEndKnown ? "it lacks" : "the end of its log cannot be read, and it may lack"
         return DataRisk(
             .shortLog,
             to: [broker.text] + short.map(\.partition),
-            because: "\(broker) could lead although it lacks the offsets \(first.end) to \(first.committedEnd - 1) of "
+            because: "\(broker) could lead although \(lacks) the offsets \(first.end) to \(first.committedEnd - 1) of "
                 + "\(first.partition)\(more), which may still be on \(Set(short.flatMap(\.holders)).sorted().abbreviatedList)"
         )
     }

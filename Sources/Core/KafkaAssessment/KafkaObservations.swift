@@ -57,6 +57,8 @@ package struct KafkaObservations: Hashable, Sendable {
         private(set) var memberDisk: [String: Fact]?
         /// A broker's logs by partition, as far as they were read because they may have no leader.
         package var logs: [String: ReplicaLog]?
+        /// Whether those logs could not be listed.
+        package var hasUnreadLogs = false
         /// The partitions whose ISR it has left since its port closed.
         package var leftPartitions: Set<String> = []
         package var usedPercent: Int64?
@@ -172,6 +174,7 @@ package struct KafkaObservations: Hashable, Sendable {
     package var topics: [String: TopicSettings]?
     /// The quorum's history, including this round.
     package var history = QuorumHistory()
+    package var partitionHistory = PartitionHistory()
     /// The reason that no node of this cluster may be started without an approval.
     package var objection: String?
 

@@ -11,11 +11,14 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
     private(set) var shortfall: QuorumShortfall?
     /// The records that the running quorum was elected without, while a voter that may have them has not joined it.
     private var discarded: QuorumShortfall?
+    /// The number of times that a quorum was elected without committed records, or `nil` for none.
+    private(set) var rollbacks: Int?
 
     private enum CodingKeys: String, CodingKey {
         case committed = "committed"
         case shortfall = "shortfall"
         case discarded = "discarded"
+        case rollbacks = "rollbacks"
     }
 
     package init(committed: QuorumPosition? = nil) {
@@ -38,7 +41,7 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
         }
         let running = Set(voters.filter { $0.port == .open }.map(\.name))
         if let shortfall = self.shortfall, running.isDisjoint(with: shortfall.unread) {
-            self.discarded = shortfall
+            (self.discarded, self.rollbacks) = (shortfall, (self.rollbacks ?? 0) + 1)
         }
         self.discarded?.unread.removeAll(where: running.contains)
         self.discarded = self.discarded?.unread.isEmpty == false ? self.discarded : nil

@@ -145,11 +145,13 @@ struct ServerAssessment {
     private var riskOfUncheckedLeader: DataRisk? {
         let brokers = self.cluster.servers.filter(\.isBroker)
         let mayLead = self.replicas.hasLastCopy || !brokers.contains { $0.port == .open }
-        guard self.server.storage == .unchecked, mayLead, brokers.count > 1 else {
+        guard self.server.storage == .unchecked || self.server.hasUnreadLogs, mayLead, brokers.count > 1 else {
             return nil
         }
-        let explanation =
-            "\(self.name) could lead partitions, and its disk cannot be checked without the label 'log_dirs'"
+        let reason =
+            self.server.hasUnreadLogs
+            ? "its logs could not be read" : "its disk cannot be checked without the label 'log_dirs'"
+        let explanation = "\(self.name) could lead partitions, and \(reason)"
         return DataRisk(.emptyLeader, to: [self.server.name.text], because: explanation)
     }
 

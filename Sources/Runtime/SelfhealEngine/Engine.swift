@@ -5,6 +5,7 @@ import AuditLog
 package import CurlTransfer
 import HTTPRequests
 import HostCommands
+import KafkaAssessment
 package import Leadership
 import LiveProbes
 import MonitorProbes
@@ -120,10 +121,12 @@ package final class Engine: Sendable {
         )
         self.silences = SilenceKeeper(self.holds, of: self.store)
         self.kafkaMemory = KafkaMemory(
-            histories: QuorumHistories(
-                load: { [store = self.store] in try await store.value(for: StateKeys.history(ofQuorum: $0)) },
-                save: { [store = self.store] in try await store.set(StateKeys.history(ofQuorum: $0), to: $1) }
-            )
+            histories: StoredHistories(startingWith: QuorumHistory(), in: self.store) {
+                StateKeys.history(ofQuorum: $0)
+            },
+            partitionHistories: StoredHistories(startingWith: PartitionHistory(), in: self.store) {
+                StateKeys.history(ofPartitions: $0)
+            }
         )
         self.transfer = CurlTransfer()
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
@@ -209,6 +212,11 @@ package final class Engine: Sendable {
         )
         runner.hiddenVariables = self.configuration.variables.union(self.traceExport.secretVariables)
         return runner
+    }
+
+    /// Passes on each loss of committed records that the monitors find, with the ``Inventory/home`` of its cluster.
+    package func forEachKafkaLoss(_ body: (_ home: String?, _ text: String) -> Void) async {
+        for await loss in self.kafkaMemory.losses.stream { body(loss.home, loss.text) }
     }
 
     /// A probe runner with the configured monitoring timeout.

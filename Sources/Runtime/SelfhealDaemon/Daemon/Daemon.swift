@@ -227,8 +227,8 @@ package struct Daemon: Sendable {
             work.addTask { await self.recordNodeHistory() }
             work.addTask { await self.publishAuditCheckpoints() }
             work.addTask { await self.summarizeAnonymousAccesses() }
-
             work.addTask { await self.createScheduledBackups() }
+            work.addTask { await self.reportLostRecords() }
             work.addTask { await self.watchFailoverReadiness() }
             work.addTask { await self.watchReadiness() }
             work.addTask { await self.takeSlackVotes() }

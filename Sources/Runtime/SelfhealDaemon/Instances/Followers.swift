@@ -93,7 +93,12 @@ struct InstanceProber: ProbeRunner {
         in inventory: Inventory,
         within time: Milliseconds?
     ) async -> ProbeReport {
-        let timeout = time ?? inventory[node]?.scheduledMonitors.first { $0.name == monitor }?.timeout
+        let declared = inventory[node]?.scheduledMonitors.first { $0.name == monitor }
+        // Only the leader stores what a cluster has committed, and compares its disks with that.
+        if case .kafka(let queries)? = declared?.probe, queries.contains(.assessment) {
+            return await self.base.healthCheck(at: node, by: monitor, in: inventory, within: time)
+        }
+        let timeout = time ?? declared?.timeout
         let check = NamedCheck(
             cluster: inventory.home,
             node: node,

@@ -14,6 +14,7 @@ extension DaemonProblem {
     static let silences = "alertmanager-silences"
     /// It has no observable end, so an operator closes it.
     static let droppedNodes = "dropped-nodes"
+    static let lostRecords = "lost-records"
     static let unplannedTakeover = "unplanned-takeover"
     static let missingInstances = "missing-instances"
     static let differentInstances = "different-instances"

@@ -133,6 +133,10 @@ package enum StateKeys {
         StateKey(rebuildableJSON: self.shortened("quorum/\(name)", prefix: "quorum"))
     }
 
+    static func history(ofPartitions name: String) -> StateKey<PartitionHistory> {
+        StateKey(rebuildableJSON: self.shortened("partitions/\(name)", prefix: "partitions"))
+    }
+
     /// The id of the run that took a lock last.
     static func holder(of lock: PlanLock) -> StateKey<String> {
         StateKey(text: self.shortened("lock/\(lock.name)", prefix: "lock"))

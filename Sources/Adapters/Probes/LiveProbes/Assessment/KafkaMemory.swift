@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import KafkaAssessment
+package import KafkaAssessment
 import ProbeKafka
 import RunVocabulary
 import Synchronization
@@ -17,18 +17,36 @@ package final class KafkaMemory: Sendable {
         /// The cluster that each broker has named as its own.
         var identities: [NodeName: ClusterIdentity] = [:]
         var directoriesReadAt: ContinuousClock.Instant?
+        /// The time of the next reading of the partitions' positions, and whether one is in progress.
+        var positionsDueAt: ContinuousClock.Instant?
+        var isReadingPositions = false
+        var reportedLoss: String?
         var cutOff: Set<NodeName> = []
         var records = SeenRecords()
     }
 
+    /// Committed records that a cluster no longer has.
+    package struct Loss: Sendable {
+        /// The ``Inventory/home`` of the cluster.
+        package let home: String?
+        package let text: String
+    }
+
+    /// The losses that monitors have found, for one reader; the oldest of more than 100 unread ones is dropped.
+    package let losses = AsyncStream.makeStream(of: Loss.self, bufferingPolicy: .bufferingNewest(100))
+
     /// The rounds and views that monitors share; runs read their own.
     let rounds = SharedQueries<KafkaRound>()
     let views = SharedViews.Queries()
-    let histories: QuorumHistories
+    let histories: StoredHistories<QuorumHistory>
+    let partitionHistories: StoredHistories<PartitionHistory>
     private let clusters = Mutex<[String: LastSeen]>([:])
 
-    package init(histories: QuorumHistories = QuorumHistories()) {
-        self.histories = histories
+    package init(
+        histories: StoredHistories<QuorumHistory> = StoredHistories(startingWith: QuorumHistory()),
+        partitionHistories: StoredHistories<PartitionHistory> = StoredHistories(startingWith: PartitionHistory())
+    ) {
+        (self.histories, self.partitionHistories) = (histories, partitionHistories)
     }
 
     func update<Value: Sendable>(_ cluster: String, _ body: (inout LastSeen) -> Value) -> Value {

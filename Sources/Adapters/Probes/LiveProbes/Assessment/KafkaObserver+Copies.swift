@@ -96,6 +96,7 @@ extension KafkaObserver {
             var node = self.nodes[index]
             node.labels["log_dirs"] = node.labels["log_dirs"] ?? self.runner.directories.paths(.brokerLogs, of: node)
             server.logs = await self.runner.replicaLogs(of: wanted, on: node, in: self.inventory, timeout)
+            server.hasUnreadLogs = server.logs == nil && !node.kafkaLogDirectories.isEmpty
             server.leftPartitions = server.id.flatMap { left[$0] } ?? []
             return server
         }

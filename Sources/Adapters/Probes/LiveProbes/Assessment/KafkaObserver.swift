@@ -104,6 +104,7 @@ struct KafkaObserver: Sendable {
         observations.servers = await self.readingRunningCopies(in: observations)
         await self.learnDirectories(of: servers)
         observations.history = await self.history(after: observations, votes: votes, readings)
+        observations.partitionHistory = await self.partitionHistory(after: observations, from: isDisputed ? nil : state)
         if await self.rememberRecords(in: observations) {
             observations.servers = await self.each(servers.indices) { [servers = observations.servers] in
                 servers[$0].lacksRecords ? await self.inspectingClosed(servers[$0], self.nodes[$0]) : servers[$0]

@@ -12,7 +12,7 @@ extension LiveProbeRunner {
     /// The bytes of segments, and the number of their names, in one command.
     private static let (tailBytes, tailFiles) = (4 << 20, 300)
 
-    /// Returns the logs that could be read within the time, or `nil` if a directory could not be listed.
+    /// Returns the logs, with the ends that could be read within the time, or `nil` if a directory could not be listed.
     func replicaLogs(
         of partitions: Set<String>?,
         on node: Node,
@@ -47,6 +47,7 @@ extension LiveProbeRunner {
                 }
             }
         }
-        return listings.isEmpty ? nil : listings.reduce(into: [:]) { $0.merge($1.listing.logs) { first, _ in first } }
+        return listings.isEmpty
+            ? nil : listings.reduce(into: [:]) { $0.merge($1.listing.allLogs) { first, _ in first } }
     }
 }

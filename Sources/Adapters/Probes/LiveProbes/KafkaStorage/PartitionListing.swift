@@ -42,7 +42,7 @@ struct PartitionListing {
         wc -c "$@" && echo . && tail -q -c "$length" "$@" | base64
         """#
 
-    private(set) var logs: [String: ReplicaLog] = [:]
+    private var logs: [String: ReplicaLog] = [:]
     /// The segments whose last record has not been read.
     private(set) var unread: [Segment] = []
     private var checkpoints: [String: Int64] = [:]
@@ -80,9 +80,22 @@ struct PartitionListing {
         )
     }
 
+    /// The logs of all listed partitions, including those whose end has not been read.
+    var allLogs: [String: ReplicaLog] {
+        self.unread.reduce(into: self.logs) { $0[$1.partition] = self.log(of: $1, end: nil) }
+    }
+
     private mutating func add(_ segment: Segment, end: Int64) {
-        let checkpoint = self.checkpoints[segment.partition] ?? 0
-        self.logs[segment.partition] = ReplicaLog(end: end, checkpoint: checkpoint, topicID: segment.topicID)
+        self.logs[segment.partition] = self.log(of: segment, end: end)
+    }
+
+    private func log(of segment: Segment, end: Int64?) -> ReplicaLog {
+        ReplicaLog(
+            end: end ?? segment.baseOffset,
+            isEndKnown: end != nil,
+            checkpoint: self.checkpoints[segment.partition] ?? 0,
+            topicID: segment.topicID
+        )
     }
 
     /// Takes the output of ``tailScript``; a segment stays unread if no whole batch is within its last bytes.

@@ -16,6 +16,7 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
     case saslHandshake = 17
     case apiVersions = 18
     case createTopics = 19
+    case offsetForLeaderEpoch = 23
     case describeACLs = 29
     case describeConfigs = 32
     case describeLogDirs = 35
@@ -35,6 +36,8 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         switch self {
         case .produce: 3...3
         case .fetch: 4...4
+        // Earlier versions need the rights of a broker.
+        case .offsetForLeaderEpoch: 3...4
         case .offsetCommit, .createTopics: 2...4
         case .findCoordinator: 1...2
         case .listOffsets: 1...7
@@ -63,7 +66,7 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .listOffsets, .offsetFetch: 6
         case .metadata: 9
         case .listGroups, .apiVersions: 3
-        case .describeConfigs: 4
+        case .describeConfigs, .offsetForLeaderEpoch: 4
         case .saslHandshake, .produce, .fetch, .offsetCommit, .findCoordinator, .createTopics: .max
         case .saslAuthenticate, .describeLogDirs, .describeACLs: 2
         case .describeUserScramCredentials: 0
@@ -82,6 +85,7 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         case .findCoordinator: "FindCoordinator"
         case .createTopics: "CreateTopics"
         case .listOffsets: "ListOffsets"
+        case .offsetForLeaderEpoch: "OffsetForLeaderEpoch"
         case .metadata: "Metadata"
         case .offsetFetch: "OffsetFetch"
         case .listGroups: "ListGroups"

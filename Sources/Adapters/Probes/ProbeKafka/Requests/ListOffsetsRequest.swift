@@ -41,6 +41,8 @@ struct ListOffsetsRequest: KafkaRequest {
         var timestamp: Int64
         /// -1 if no record is that recent.
         var offset: Int64
+        /// The leader epoch at that offset, from version 4; otherwise -1.
+        var epoch: Int32 = -1
     }
 
     /// The timestamp to query for each partition, in Unix milliseconds.
@@ -86,13 +88,13 @@ struct ListOffsetsRequest: KafkaRequest {
             let topic = try reader.readString()
             answers += try reader.readList(ofAtLeast: 22) { reader throws(KafkaWireError) in
                 let index = try reader.readInt32()
-                let answer = Answer(
+                var answer = Answer(
                     partition: TopicPartition(topic: topic, partition: index),
                     error: try reader.readErrorCode(),
                     timestamp: try reader.readInt64(),
                     offset: try reader.readInt64()
                 )
-                if version >= 4 { _ = try reader.readInt32() }
+                if version >= 4 { answer.epoch = try reader.readInt32() }
                 try reader.skipTags()
                 return answer
             }

@@ -31,6 +31,12 @@ package struct ClusterState: Sendable {
     /// `nil` if the brokers agree only on who is alive.
     fileprivate let partitions: IndexedView?
     package let isKRaft: Bool
+    fileprivate let offersEpochs: Bool
+
+    /// Whether the brokers list all topics with their ids, as from Kafka 2.8, and tell where a leader epoch ends.
+    package var hasPositions: Bool {
+        self.offersEpochs && self.partitions?.view.topics.allSatisfy { $0.id != nil } == true
+    }
 
     package var brokerIDs: Set<Int32> { self.partitions?.brokerIDs ?? Set(self.brokers.map(\.id)) }
     package var topics: [String]? { self.partitions?.view.topics.map(\.name) }
@@ -128,7 +134,12 @@ extension KafkaProbe {
             maySeeAll && hasReplicas
             ? try? await self.allPartitions(matching: listing, quorum, by: deadline, using: prober).get() : nil
         let isComplete = all?.view.topics.allSatisfy { $0.error == .none } ?? false
-        return ClusterState(brokers: listing.brokers, partitions: isComplete ? all : nil, isKRaft: isKRaft)
+        return ClusterState(
+            brokers: listing.brokers,
+            partitions: isComplete ? all : nil,
+            isKRaft: isKRaft,
+            offersEpochs: connection.offers(.offsetForLeaderEpoch)
+        )
     }
 
     /// Returns the paths of this broker's offline log directories, as far as it tells them.

@@ -9,15 +9,16 @@ import Testing
 
 @testable import LiveProbes
 
-@Suite struct QuorumHistoriesTests {
+@Suite struct StoredHistoriesTests {
     private final class Store: Sendable {
         struct Failure: Error {}
 
         let values = Mutex<[String: QuorumHistory]>([:])
         let isDown = Atomic(false)
 
-        var histories: QuorumHistories {
-            QuorumHistories(
+        var histories: StoredHistories<QuorumHistory> {
+            StoredHistories(
+                startingWith: QuorumHistory(),
                 load: { key in try self.access { $0[key] } },
                 save: { key, history in try self.access { $0[key] = history } }
             )
