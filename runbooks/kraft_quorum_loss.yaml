@@ -202,6 +202,7 @@ steps:
           script: |
             set -eu
             umask 077
+            unset TAR_OPTIONS
             DATA=$(host_paths "$DATA")
             folder="$BACKUP/$NODE-$RUN"
             mkdir -p "$BACKUP"

@@ -219,11 +219,11 @@ cases:
         - kafka1: start kafka
         - kafka2: start kafka
 
-  - case: brokers that take over 95 s to stop are waited for
+  - case: brokers that take over 95 s to stop are waited for together
     seeds: 4
     durations: { stop_broker_without_quorum: { min: 95s, max: 105s } }
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
-    expect: { outcome: succeeded, ends_after: 10m }
+    expect: { outcome: succeeded, ends_after: 6m30s, ends_within: 7m30s }
 
   - case: the last member with data is down, and is started first
     timeline: [{ at: 1s, kill: zk1 }, { at: 1s, wipe: [zk2, zk3] }]
@@ -322,7 +322,7 @@ cases:
     expect: { outcome: escalated, path: [..., start_holders, start_holder, escalate] }
 
   - case: the trusted member responds once and then crashes
-    timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m32s, kill: zk1 }]
+    timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m22s, kill: zk1 }]
     expect:
       outcome: escalated
       path: [..., start_holder, trusted_member_answers, escalate]
@@ -331,7 +331,7 @@ cases:
 
   - case: no empty member is started without the trusted one
     cluster: { zookeeper: { zk4: {}, zk5: {} } }
-    timeline: [{ at: 1s, wipe: [zk2, zk3, zk4, zk5] }, { at: 4m33s, kill: zk1 }]
+    timeline: [{ at: 1s, wipe: [zk2, zk3, zk4, zk5] }, { at: 4m23s, kill: zk1 }]
     expect: { outcome: escalated, path: [..., start_empty_members, ..., "start_empty_members[1]/start_empty_member", escalate] }
 
   - case: no leader is elected
@@ -341,15 +341,16 @@ cases:
 
   - case: no further member is started if the member with the data does not lead
     cluster: { zookeeper: { zk4: {}, zk5: {} } }
-    timeline: [{ at: 1s, wipe: [zk2, zk3, zk4, zk5] }, { at: 4m43s, kill: zk1 }]
+    timeline: [{ at: 1s, wipe: [zk2, zk3, zk4, zk5] }, { at: 4m33s, kill: zk1 }]
     expect: { outcome: escalated, path: [..., start_other_members, ..., "start_other_members[1]/start_other_empty_member", escalate] }
 
   - case: an empty member that does not join escalates
-    timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m42s, hang: zk3 }]
+    timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m32s, hang: zk3 }]
     expect: { outcome: escalated, path: [..., start_other_empty_member, other_member_serves, escalate] }
 
   - case: the brokers stay stopped if the quorum is lost again
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 6m, kill: [zk1, zk2] }]
+    parameters: { settle_time: 2m }
     expect:
       outcome: escalated
       path: [..., settle, sessions_expire, start_brokers, start_broker, escalate]
@@ -362,7 +363,7 @@ cases:
       - row: ZooKeeper says so
       - row: the registrations cannot be read
         probe_results: [{ step: sessions_expire, result: { answered: false } }]
-    expect: { outcome: succeeded, ends_after: 5m35s }
+    expect: { outcome: succeeded, ends_after: 5m25s }
 
   - case: members are started without an approval only if they have crashed
     watch: { unattended_repairs: true }

@@ -17,12 +17,12 @@ parameters:
     description: When to stop the brokers; they serve without ZooKeeper, so by default only while its data is rebuilt
   settle_time:
     type: duration
-    default: 2m
-    description: How long the new quorum must be stable before the brokers are started
+    default: 0s
+    description: A pause between the validation of the new quorum and the start of the brokers
   broker_pause:
     type: duration
-    default: 30s
-    description: The pause after starting each broker
+    default: 0s
+    description: A pause after starting each broker
   backup_folder:
     type: string
     default: /var/backups/selfheal
@@ -37,7 +37,7 @@ targets:
   brokers: { role: kafka_broker }
 
 # If the run ends early, the brokers stay stopped, because the ensemble may not have their metadata.
-assume: { left_stopped: [brokers], begin: { ensemble: [up, down, lost, wiped, cut] } }
+assume: { full_stop: [brokers], left_stopped: [brokers], begin: { ensemble: [up, down, lost, wiped, cut] } }
 
 define:
   found: zookeeper_summary(steps.look.results)
@@ -48,12 +48,21 @@ define:
   after_question: zookeeper_summary(steps.look.results + steps.look_after_risk.results)
   unable: steps.try_backup.results.filter(r, r.problem == '' && r.exit_status != 0)
   session_left: settings.zookeeper_session_timeout + duration('3s') - parameters.settle_time
+  cost: "parameters.stop_brokers == 'never' || size(brokers) == 0 ? '' : 'Cost: minutes of downtime. '"
+  # For the triggers. The other voters are then too few for an election.
+  have_crashed: size(ensemble.filter(n, n.voter && has_symptom(n, 'crashed'))) * 2 >= size(ensemble.filter(n, n.voter))
 
 triggers:
   - title: ZooKeeper has no quorum
-    condition: "!has_quorum(ensemble)"
+    condition: "!has_quorum(ensemble) && !have_crashed"
     objection: start_objection(ensemble)
     for: 30s                               # long enough to ignore an election
+    cooldown: 30m
+    limit: 2 per 24h
+  - title: ZooKeeper members have crashed, and the quorum is lost
+    condition: "!has_quorum(ensemble) && have_crashed"
+    objection: start_objection(ensemble)
+    for: 3s
     cooldown: 30m
     limit: 2 per 24h
 autonomy: approve
@@ -230,7 +239,7 @@ steps:
       message: |
         Rebuild ${{ empty.map(n, n.name).join(', ') }} from ${{ trusted }}?
         Risk: a majority has lost its data, so writes that had not reached ${{ trusted }} are lost.
-        ${{ (found.data_risk + ' ' + found.report).trim() }}
+        ${{ cost + (found.data_risk + ' ' + found.report).trim() }}
       from: *approvers
       needed: 2
       timeout: 15m
@@ -250,9 +259,9 @@ steps:
   - title: Stop the brokers                # so that they do not write to ZooKeeper during the rebuild
     steps:
       - id: stop_kafka_brokers
-        title: Stop the brokers, one at a time
+        title: Stop all brokers together
         when: parameters.stop_brokers != 'never'
-        run: { targets: brokers, service: kafka, do: stop }
+        run: { targets: brokers, service: kafka, do: stop, batch: { size: 100% } }
         timeout: 6m                        # without a quorum a broker needs over 95 s, and its supervisor may kill it
         verify: { tcp: { port: broker }, expect: "!result.open" }
 
@@ -265,6 +274,7 @@ steps:
           script: |
             set -eu
             umask 077
+            unset TAR_OPTIONS
             folder="$BACKUP/$NODE-$RUN"
             mkdir -p "$BACKUP"
             # An unfinished backup starts over; a finished one is kept.

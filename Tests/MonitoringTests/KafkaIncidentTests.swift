@@ -129,6 +129,17 @@ import WatchSettings
         #expect(Set(incidents).count == 1, "\(site.fixture.notified)")
     }
 
+    @Test(arguments: [ServiceState.crashed, .stopped])
+    func `only crashed ZooKeeper members need no time to rule out an election`(state: ServiceState) throws {
+        var site = try KafkaSite(every: .seconds(3), hasZooKeeper: true) { $0.downAfter = 1 }
+        site.fixture.wait(.seconds(30))
+        site.show(down: ["c1", "c2"], as: state)
+        site.fixture.wait(.seconds(20))
+        #expect(site.fixture.launches.count == (state == .crashed ? 1 : 0))
+        site.fixture.wait(.minutes(2))
+        #expect(site.fixture.launches.map(\.plan.runbook) == ["zookeeper_quorum_loss"])
+    }
+
     @Test func `the question about a running broker states its finding once`() throws {
         var site = try KafkaSite { $0.repairsUnattended = true }
         site.show(["b1": ["sick_leader"], "b2": ["lagging_follower"]])

@@ -25,7 +25,7 @@ struct KafkaSite {
             "restart_service", "cascade_failure", "kraft_quorum_loss", "under_replicated_partitions",
             "broker_disk_full",
             "consumer_lag", "replace_broker_disk", "recover_offline_partitions", "restore_preferred_leaders",
-            "clear_reassignment", "abort_hanging_transaction",
+            "clear_reassignment", "abort_hanging_transaction", "zookeeper_quorum_loss",
         ].map { name in
             let file = URL(filePath: #filePath).deletingLastPathComponent().appending(
                 path: "../../runbooks/\(name).yaml"
@@ -41,11 +41,14 @@ struct KafkaSite {
     init(
         every interval: Milliseconds = .minutes(1),
         down: [String] = [],
+        hasZooKeeper: Bool = false,
         _ change: (inout MonitorSettings) -> Void = { _ in }
     ) throws {
         let nodes = (Self.brokers + Self.controllers).map { name in
             let isBroker = Self.brokers.contains(name)
-            var node = Node(name: NodeName(name), host: name, roles: [isBroker ? "kafka_broker" : "kraft_controller"])
+            let role = isBroker ? "kafka_broker" : hasZooKeeper ? "zookeeper" : "kraft_controller"
+            var node = Node(name: NodeName(name), host: name, roles: [role])
+            node.isVoter = node.isVoter || role == "zookeeper"
             node.monitor = .tcp(port: "app")
             node = node.reporting(
                 Self.assessed + (isBroker ? Self.processSymptoms + Self.partitionSymptoms : []),
@@ -58,7 +61,8 @@ struct KafkaSite {
             $0.every = max(interval, .seconds(10))
             change(&$0)
         }
-        let plans = try Self.plans.get().map { plan in
+        let unused = hasZooKeeper ? "kraft_quorum_loss" : "zookeeper_quorum_loss"
+        let plans = try Self.plans.get().filter { $0.runbook != unused }.map { plan in
             var plan = plan
             plan.autonomy = settings.chosenAutonomy(of: plan.runbook, in: "c") ?? plan.autonomy
             return plan
