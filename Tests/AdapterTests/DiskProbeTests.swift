@@ -170,6 +170,37 @@ import Testing
         }
     }
 
+    @Test(arguments: [true, false])
+    func `an empty in-sync replica shows that its dead leader need not have records`(isInSync: Bool) async throws {
+        let broker = try ScriptedBroker(ScriptedCluster(alive: [2], controller: 2), brokers: [2])
+        defer { broker.stop() }
+        // DescribeLogDirs, version 1: the directory '/' has the partition t-0, with no bytes.
+        let reply: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1, 47, 0, 0, 0, 1, 0, 1, 116, 0, 0, 0, 1]
+        broker.offer(2, KafkaResponses.offered.merging([35: 1...1]) { $1 })
+        broker.trouble(2, 35, .body(reply + Array(repeating: 0, count: 21)))
+        var node = Node(name: "alpha", host: "127.0.0.1", roles: ["kafka_broker"])
+        node.ports["broker"] = Int(broker.port(2))
+        try await self.withRunner(for: node) { runner, inventory in
+            let observer = KafkaObserver(
+                runner: runner,
+                inventory: inventory,
+                nodes: [node, node],
+                timeout: .minutes(5)
+            )
+            runner.kafkaMemory.update(observer.key) { ($0.records.partitions, $0.records.closed) = ([1: ["t-0"]], [1]) }
+            var dead = KafkaObservations.Server("dead", id: 1, isBroker: true, isVoter: false)
+            (dead.port, dead.lacksRecords) = (.refused, true)
+            let live = KafkaObservations.Server(node.name, id: 2, isBroker: true, isVoter: false)
+            var observations = KafkaObservations(servers: [dead, live], hasQuorum: true)
+            observations.partitions = [.init("t", 0, leader: 1, replicas: [1, 2], inSync: isInSync ? [1, 2] : [1])]
+            #expect(await observer.rememberRecords(in: observations) == isInSync)
+
+            // The topic is deleted.
+            observations.partitions = [.init("other", 0, leader: 1, replicas: [1, 2], inSync: [1])]
+            #expect(await observer.rememberRecords(in: observations) != isInSync)
+        }
+    }
+
     @Test func `a failed reading of a member's disk is repeated`() async throws {
         try await self.withHost(["myid": "2"], login: #"! mkdir "$HOME/failed" || exit 1"#) { node in
             let facts = try await ProbeFixture.healthCheck(.zookeeper([.diskEpoch]), at: node)

@@ -61,16 +61,19 @@ extension KafkaObserver {
             return await probe?.partitionSizes(using: self.runner.prober)
         }
         let filled = Set(sizes.compactMap { $0 }.joined().filter { $0.value > 0 }.map(\.key))
-        // Only the leader shows that a partition is empty, because another replica may be behind.
+        // Another replica may be behind the leader, so it shows that a partition is empty only if it can succeed a dead one.
+        let failed = Set(servers.filter { $0.isBroker && !$0.isUp }.compactMap(\.id))
         var emptied: Set<String> = []
         for case (let id?, let own?) in zip(running.map { servers[$0].id }, sizes) {
-            emptied.formUnion(
-                (observations.partitions ?? []).filter { $0.leader == id && own[$0.name] == 0 }.map(\.name)
-            )
+            let led = (observations.partitions ?? []).filter {
+                $0.leader == id || failed.contains($0.leader) && $0.inSync.contains(id)
+            }
+            emptied.formUnion(led.map(\.name).filter { own[$0] == 0 })
         }
         return memory.update(self.key) { seen in
             let before = seen.records.closed.map(seen.records.expected)
             seen.records.readAt = now
+            seen.records.take(assignments: observations.hasQuorum == true ? observations.partitions ?? [] : [])
             seen.records.partitions = seen.records.partitions.mapValues { $0.subtracting(emptied) }
             for case (let id?, let own?) in zip(running.map { servers[$0].id }, sizes) {
                 seen.records.partitions[id] = filled.intersection(own.keys)
