@@ -129,7 +129,7 @@ steps:
               message: >-
                 Risk: ${{ confirmed.data_risk }} To keep them, deny this. Bring back their member, or stop the stale
                 one and move its version-2 aside. Then rerun. ${{ confirmed.report }}
-              from: &approvers ["role:${{ settings.quorum_approver_role }}"]
+              from: ["role:${{ settings.quorum_approver_role }}"]
               timeout: 15m
               on_timeout: refused
               channels: [oncall]
@@ -158,8 +158,8 @@ steps:
             # Without the newest copy, an older one and an empty member could form the quorum.
             require: all_have_data || !node.voter || node == newest || newest.answered
             timeout: 1m
-            retry: &patiently { attempts: 3, backoff: exponential, initial: 2s, max: 30s, jitter: true }
-            verify: &responds { zookeeper: { ask: [srvr] }, expect: result.answered }
+            retry: { attempts: 3, backoff: exponential, initial: 2s, max: 30s, jitter: true }
+            verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
           - id: member_joins
             title: Wait until it serves, once a majority responds
             wait:
@@ -240,7 +240,7 @@ steps:
         Rebuild ${{ empty.map(n, n.name).join(', ') }} from ${{ trusted }}?
         Risk: a majority has lost its data, so writes that had not reached ${{ trusted }} are lost.
         ${{ cost + (found.data_risk + ' ' + found.report).trim() }}
-      from: *approvers
+      from: ["role:${{ settings.quorum_approver_role }}"]
       needed: 2
       timeout: 15m
       on_timeout: refused
@@ -323,8 +323,8 @@ steps:
             require: empty.all(e, !e.answered)
             run: { targets: holder, service: zookeeper, do: start }
             timeout: 1m
-            retry: *patiently
-            verify: *responds
+            retry: { attempts: 3, backoff: exponential, initial: 2s, max: 30s, jitter: true }
+            verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
       - id: trusted_member_answers         # without this member, the empty ones would start a new history
         title: Confirm twice that the member with the newest data is running
         wait: { targets: trusted, zookeeper: { ask: [srvr] }, until: result.answered, every: 1s, consecutive: 2 }
@@ -339,7 +339,7 @@ steps:
             run: { targets: member, service: zookeeper, do: start }
             require: trusted.answered
             timeout: 1m
-            verify: *responds
+            verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
       - id: trusted_member_leads
         title: Wait until a member with data leads
         wait:
@@ -359,7 +359,7 @@ steps:
             run: { targets: other, service: zookeeper, do: start }
             require: holders.exists(h, h.mode == 'leader')
             timeout: 1m
-            verify: *responds
+            verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
           - id: other_member_serves
             title: Wait until it serves
             wait: { targets: other, zookeeper: { ask: [srvr] }, until: result.serving, every: 1s }
