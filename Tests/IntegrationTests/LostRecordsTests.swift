@@ -25,7 +25,14 @@ import Testing
             monitoring: { interval: 1s, monitors: [kafka_cluster] }
             notifications: { channels: { pager: { kind: file, path: pages.log, min_severity: critical } } }
             watch: { channels: [pager] }
-            """
+            """,
+            "ending.yaml": """
+            runbook: ending
+            targets: { brokers: { role: kafka_broker } }
+            steps:
+              - { id: look, probe: { targets: brokers, kafka: { ask: [assessment] } }, timeout: 1m }
+              - finish: { outcome: succeeded, message: "${{ kafka_summary(steps.look.results).faults }}" }
+            """,
         ])
         let first = try Running(project.arguments(["serve"]))
         defer { first.signal(SIGKILL) }
@@ -50,6 +57,8 @@ import Testing
             (try? String(contentsOfFile: "\(project.directory)/pages.log", encoding: .utf8))?
                 .contains("shop has lost records that Kafka had committed: the offsets 35 to 99 of orders-0.") == true
         }
+        let ending = try await project.run("run", "ending.yaml")
+        #expect("\(ending)".contains("Committed records are lost"), "\(ending)")
         let status = try await project.run("status").output
         let id = String(try #require(status.firstMatch(of: /selfheal close (\w+)/), "\(status)").1)
         #expect(try await project.run("close", id).status == 0)

@@ -8,6 +8,23 @@ import Testing
 
 /// The disks of voters are compared with what their quorum was seen to commit.
 @Suite struct QuorumHistoryTests {
+    @Test(arguments: [ServiceState.crashed, .stopped])
+    func `a missing history asks no one, but a question names it`(state: ServiceState) {
+        let servers = (0..<3).map { index in
+            var server = KafkaObservations.Server(TrueCluster.name(index), isBroker: false, isVoter: true)
+            (server.port, server.service) = index == 2 ? (.silent, nil) : (.refused, state)
+            (server.storage, server.metadataLog) = index == 2 ? (.unknown, nil) : (.own, .copy(epoch: 1, offset: 9))
+            return server
+        }
+        var observations = KafkaObservations(servers: servers, hasQuorum: false)
+        observations.lacksHistory = true
+        let objection = KafkaAssessment(observations).findings[TrueCluster.name(0)]?.objection
+        #expect(
+            objection?.contains("no daemon has stored what the quorum had committed")
+                == (state == .stopped ? true : nil)
+        )
+    }
+
     private enum Voter {
         case silent
         case down(epoch: Int64, last: Int64)

@@ -19,7 +19,7 @@ extension KafkaAssessment {
         let texts = [
             "finding": finding?.kind.rawValue, "evidence": finding?.evidence, "repair": finding?.repair?.rawValue,
             "objection": finding?.objection, "focus": self.focus?.rawValue, "problem": nil,
-            "data_risk": finding?.dataRisk,
+            "data_risk": finding?.dataRisk, "lost_records": self.observations.lostRecords,
             "finding_role": isAboutMember ? RoleTraits.zookeeper.name : nil,
         ]
         var facts = texts.mapValues { Fact.string(String(($0 ?? "").prefix(Self.textLimit))) }

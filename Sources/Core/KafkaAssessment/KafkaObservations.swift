@@ -174,7 +174,11 @@ package struct KafkaObservations: Hashable, Sendable {
     package var topics: [String: TopicSettings]?
     /// The quorum's history, including this round.
     package var history = QuorumHistory()
+    /// Whether the store was asked for that history, and has no committed record.
+    package var lacksHistory = false
     package var partitionHistory = PartitionHistory()
+    /// The topics and ranges of the committed records that the latest outage has lost.
+    package var lostRecords: String?
     /// The reason that no node of this cluster may be started without an approval.
     package var objection: String?
 

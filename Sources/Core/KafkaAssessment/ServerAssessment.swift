@@ -82,7 +82,7 @@ struct ServerAssessment {
             self.doubtAboutCrash ?? self.doubtAboutLabels,
         ]
         let reasons = doubts.compactMap { $0 }
-        finding.objection = reasons.isEmpty ? nil : reasons.joined(separator: "; ")
+        finding.objection = reasons.isEmpty ? nil : (reasons + self.missingHistory).joined(separator: "; ")
         return finding
     }
 
@@ -153,6 +153,15 @@ struct ServerAssessment {
             ? "its logs could not be read" : "its disk cannot be checked without the label 'log_dirs'"
         let explanation = "\(self.name) could lead partitions, and \(reason)"
         return DataRisk(.emptyLeader, to: [self.server.name.text], because: explanation)
+    }
+
+    /// It is no reason to ask, but an approver must know what was not compared.
+    private var missingHistory: [String] {
+        let hasUnreadVoter = self.cluster.servers.contains { $0.isVoter && !$0.hasRecords && !$0.isEmpty }
+        guard self.server.isVoter, self.cluster.hasQuorum == false, self.cluster.lacksHistory, hasUnreadVoter else {
+            return []
+        }
+        return ["no daemon has stored what the quorum had committed, so the readable disks may be stale"]
     }
 
     private var doubtAboutLabels: String? {

@@ -17,10 +17,7 @@ package final class KafkaMemory: Sendable {
         /// The cluster that each broker has named as its own.
         var identities: [NodeName: ClusterIdentity] = [:]
         var directoriesReadAt: ContinuousClock.Instant?
-        /// The time of the next reading of the partitions' positions, and whether one is in progress.
-        var positionsDueAt: ContinuousClock.Instant?
-        var isReadingPositions = false
-        var reportedLoss: String?
+        var comparisons = PositionComparisons()
         var cutOff: Set<NodeName> = []
         var records = SeenRecords()
     }

@@ -21,8 +21,7 @@ extension KafkaObserver {
         let positions =
             self.nodes.contains { $0.has(.kraftController) }
             ? readings.compactMap(\.list?.committed) : zxids.sorted().compactMap(QuorumPosition.init(ofTransaction:))
-        let key = LiveProbeRunner.historyKey(of: self.nodes, in: self.inventory)
-        return await self.runner.kafkaMemory.histories.update(key, stores: self.isMonitor) {
+        return await self.runner.kafkaMemory.histories.update(self.historyKey, stores: self.isMonitor) {
             $0.take(observations, committed: positions.last)
         }
     }

@@ -8,52 +8,43 @@ import RunVocabulary
 
 /// Remembers what each partition has committed, and reports what is lost.
 extension KafkaObserver {
-    private static let positionsInterval = Duration.seconds(8)
-    /// A whole cluster is read less often the more partitions it has.
-    private static let intervalPerPartition = Duration.milliseconds(10)
-
-    /// Returns the remembered positions, and lets a monitor compare them with the leaders' in the background.
+    /// Adds the remembered positions and the latest loss to a round, and compares the positions if that is due.
     ///
-    /// A silent leader therefore never delays a round.
-    func partitionHistory(
-        after observations: KafkaObservations,
+    /// A monitor compares in the background, so that a silent leader never delays its round.
+    func comparingPositions(
+        in observations: KafkaObservations,
         from source: (state: ClusterState, probe: KafkaProbe)?
-    ) async -> PartitionHistory {
-        let (memory, now) = (self.runner.kafkaMemory, ContinuousClock.now)
-        let key = LiveProbeRunner.historyKey(of: self.nodes, in: self.inventory)
-        let history = await memory.partitionHistories.update(key, stores: self.isMonitor) { _ in }
-        let isCalm = observations.servers.allSatisfy(\.isUp)
-        let isDue = memory.update(self.key) { seen in
-            if !isCalm { seen.positionsDueAt = seen.positionsDueAt.map { min($0, now + Self.positionsInterval) } }
-            guard self.isMonitor, observations.hasQuorum == true, source?.state.hasPositions == true,
-                !seen.isReadingPositions, seen.positionsDueAt ?? now <= now
-            else {
-                return false
+    ) async -> KafkaObservations {
+        var observations = observations
+        let memory = self.runner.kafkaMemory
+        let history = await memory.partitionHistories.update(self.historyKey, stores: self.isMonitor) { _ in }
+        let canCompare = observations.hasQuorum == true && (self.isMonitor || history != PartitionHistory())
+        let (isCalm, quorum) = (observations.servers.allSatisfy(\.isUp), observations.history)
+        let comparison: Task<Void, Never>? = memory.update(self.key) { seen in
+            seen.comparisons.take(isCalm: isCalm, at: .now)
+            guard canCompare, let (state, probe) = source, state.hasPositions else {
+                return nil
             }
-            seen.isReadingPositions = true
-            return true
-        }
-        guard isDue, let probe = source?.probe else {
-            return history
-        }
-        Task {
-            let reading = await probe.positions(after: history, using: self.runner.prober)
-            let loss = await memory.partitionHistories.update(key, stores: true) { latest in
-                if let reading { latest.take(reading, beside: observations.history) }
-            }.lossText
-            let count =
-                reading?.isComplete == true ? reading?.topics.values.reduce(0) { $0 + $1.partitions.count } : nil
-            let isNew = memory.update(self.key) { seen in
-                seen.positionsDueAt = now + max(Self.positionsInterval, Self.intervalPerPartition * (count ?? 0))
-                seen.isReadingPositions = false
-                defer { seen.reportedLoss = loss }
-                return loss != seen.reportedLoss
-            }
-            if let loss, isNew {
-                let text = "\(self.inventory.clusterName) has lost records that Kafka had committed: \(loss)."
-                memory.losses.continuation.yield(KafkaMemory.Loss(home: self.inventory.home, text: text))
+            return seen.comparisons.begin(isMonitor: self.isMonitor, at: .now) {
+                await self.compare(through: probe, beside: quorum)
             }
         }
-        return history
+        await comparison?.value
+        observations.partitionHistory = history
+        observations.lostRecords = memory.update(self.key) { $0.comparisons.loss?.text }
+        return observations
+    }
+
+    private func compare(through probe: KafkaProbe, beside quorum: QuorumHistory) async {
+        let (memory, began) = (self.runner.kafkaMemory, ContinuousClock.now)
+        let before = await memory.partitionHistories.update(self.historyKey, stores: false) { _ in }
+        let reading = await probe.positions(after: before, using: self.runner.prober)
+        let loss = await memory.partitionHistories.update(self.historyKey, stores: self.isMonitor) { history in
+            if let reading { history.take(reading, beside: quorum) }
+        }.lossText
+        if memory.update(self.key, { $0.comparisons.end(reading, loss: loss, at: began) }), let loss {
+            let text = "\(self.inventory.clusterName) has lost records that Kafka had committed: \(loss)."
+            memory.losses.continuation.yield(KafkaMemory.Loss(home: self.inventory.home, text: text))
+        }
     }
 }

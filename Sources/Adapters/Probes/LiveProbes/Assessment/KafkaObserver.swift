@@ -25,6 +25,7 @@ struct KafkaObserver: Sendable {
     let timeout: Milliseconds
 
     var key: String { LiveProbeRunner.key(of: self.nodes, in: self.inventory) }
+    var historyKey: String { LiveProbeRunner.historyKey(of: self.nodes, in: self.inventory) }
     var isMonitor: Bool { if case .monitor = self.runner.sharing { true } else { false } }
 
     /// Observes the cluster, unless a monitor's previous round is recent and the ports are as they were then.
@@ -104,7 +105,8 @@ struct KafkaObserver: Sendable {
         observations.servers = await self.readingRunningCopies(in: observations)
         await self.learnDirectories(of: servers)
         observations.history = await self.history(after: observations, votes: votes, readings)
-        observations.partitionHistory = await self.partitionHistory(after: observations, from: isDisputed ? nil : state)
+        observations.lacksHistory = observations.history.committed == nil
+        observations = await self.comparingPositions(in: observations, from: isDisputed ? nil : state)
         if await self.rememberRecords(in: observations) {
             observations.servers = await self.each(servers.indices) { [servers = observations.servers] in
                 servers[$0].lacksRecords ? await self.inspectingClosed(servers[$0], self.nodes[$0]) : servers[$0]

@@ -27,7 +27,7 @@ extension KafkaProbeSpec {
         case .assessment:
             [
                 "finding", "evidence", "repair", "objection", "focus", "start_position", "restores_writes",
-                "unknown_brokers", "data_risk", "finding_role", "member", "start_group",
+                "unknown_brokers", "data_risk", "finding_role", "member", "start_group", "lost_records",
             ]
         }
     }

@@ -8,7 +8,7 @@ extension ProbeSummary {
         "Summarizes the query assessment.",
         inputs: [
             "answered", "finding", "finding_role", "evidence", "repair", "objection", "data_risk", "focus",
-            "start_position", "restores_writes", "start_group",
+            "start_position", "restores_writes", "start_group", "lost_records",
         ],
         subject: AssessedResults.init,
         fields: [
@@ -36,8 +36,8 @@ extension ProbeSummary {
             .text("data_risks", "The risks of the starts to acknowledged records, as sentences.") {
                 StartKind.reasons(in: $0.objected.compactMap { $0.text("data_risk") }).sentences
             },
-            .text("faults", "A sentence about each node that is not serving.") {
-                $0.faults.sentences
+            .text("faults", "A sentence about lost records, and one about each node that is not serving.") {
+                ($0.losses + $0.faults).sentences
             },
         ]
     )
@@ -52,6 +52,12 @@ private struct AssessedResults: Sendable {
     }
     var starting: [SummarizedResult] { self.down.filter { $0.text("finding") == "starting" } }
     var objected: [SummarizedResult] { self.all.filter { $0.text("repair") == "start" && $0.text("objection") != "" } }
+
+    /// Every result names the losses of the whole cluster.
+    var losses: [String] {
+        self.all.compactMap { $0.text("lost_records") }.filter { !$0.isEmpty }.prefix(1)
+            .map { "Committed records are lost: \($0)" }
+    }
 
     /// Brokers that are cut off together share a sentence.
     var faults: [String] {
