@@ -49,20 +49,19 @@ define:
   unable: steps.try_backup.results.filter(r, r.problem == '' && r.exit_status != 0)
   session_left: settings.zookeeper_session_timeout + duration('3s') - parameters.settle_time
   cost: "parameters.stop_brokers == 'never' || size(brokers) == 0 ? '' : 'Cost: minutes of downtime. '"
-  # For the triggers. The other voters are then too few for an election.
-  have_crashed: size(ensemble.filter(n, n.voter && has_symptom(n, 'crashed'))) * 2 >= size(ensemble.filter(n, n.voter))
+  crashed: ensemble.filter(n, n.voter && has_symptom(n, 'crashed') && start_kind(n) == 'quorum')
 
 triggers:
   - title: ZooKeeper has no quorum
-    condition: "!has_quorum(ensemble) && !have_crashed"
+    condition: "!has_quorum(ensemble)"
     objection: start_objection(ensemble)
     for: 30s                               # long enough to ignore an election
     cooldown: 30m
     limit: 2 per 24h
   - title: ZooKeeper members have crashed, and the quorum is lost
-    condition: "!has_quorum(ensemble) && have_crashed"
+    condition: "!has_quorum(ensemble) && size(crashed) * 2 >= size(ensemble.filter(n, n.voter))"
     objection: start_objection(ensemble)
-    for: 3s
+    for: 3s                                # the other voters are too few for an election
     cooldown: 30m
     limit: 2 per 24h
 autonomy: approve

@@ -17,7 +17,7 @@ import Testing
             return server
         }
         var observations = KafkaObservations(servers: servers, hasQuorum: false)
-        observations.lacksHistory = true
+        (observations.lacksHistory, observations.topics) = (true, [:])
         let objection = KafkaAssessment(observations).findings[TrueCluster.name(0)]?.objection
         #expect(
             objection?.contains("no daemon has stored what the quorum had committed")

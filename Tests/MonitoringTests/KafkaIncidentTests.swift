@@ -138,6 +138,14 @@ import WatchSettings
         #expect(site.fixture.launches.count == (state == .crashed ? 1 : 0))
         site.fixture.wait(.minutes(2))
         #expect(site.fixture.launches.map(\.plan.runbook) == ["zookeeper_quorum_loss"])
+
+        // The same loss within the cooldown asks as soon.
+        site.show()
+        site.fixture.end(1, .succeeded)
+        site.fixture.wait(.minutes(5))
+        site.show(down: ["c1", "c2"], as: state)
+        site.fixture.wait(state == .crashed ? .seconds(20) : .minutes(1))
+        #expect(site.fixture.launches.count == 2, "\(site.fixture.notified)")
     }
 
     @Test func `the question about a running broker states its finding once`() throws {
