@@ -219,6 +219,13 @@ cases:
         - kafka1: start kafka
         - kafka2: start kafka
 
+  - case: a run that the daemon starts stops the brokers together too
+    durations: { stop_broker_without_quorum: 5m }
+    timeline: [{ at: 20s, wipe: [zk2, zk3] }]
+    start: on_trigger
+    watch: { ask: { from: [role:sre] } }
+    expect: { outcome: succeeded, ends_within: 13m }
+
   - case: brokers that take over 95 s to stop are waited for together
     seeds: 4
     durations: { stop_broker_without_quorum: { min: 95s, max: 105s } }

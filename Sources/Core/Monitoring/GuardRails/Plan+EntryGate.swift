@@ -53,12 +53,15 @@ extension Plan {
         return plan
     }
 
-    /// The plan serialized for a mass failure, so that no batch, loop or parallel branches take down several nodes at
-    /// once.
+    /// The plan serialized for a mass failure, so that no batch, loop or parallel branches take down several nodes at once.
+    ///
+    /// A command keeps its batch if its targets are a selection that is meant to be down together.
     var oneAtATime: Plan {
         var plan = self
+        let fullStop = self.assumptions?.fullStop ?? []
         for (id, state) in self.states where self.holds(in: state, { $0.action.acting?.effect.takesDown ?? false }) {
             switch state.action {
+            case .run(let action) where action.targets.map { fullStop.contains($0.nodes.text) } == true: break
             case .run(var action):
                 (action.batch.size, action.batch.ramp, action.batch.computedSize) = (.number(1), nil, nil)
                 plan.regions[id.region.index].states[id.index].action = .run(action)
