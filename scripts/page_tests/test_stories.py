@@ -242,8 +242,9 @@ class Stories(Story):
             self.narrate("$ selfheal status", self.status("text"))
             self.narrate("Ada starts nginx on these nodes")
             self.phone.recovery = lambda: all(map(shop.release, failing))
-            for node in failing:
-                shop.control(node, "start")
+            # One by one, the starts can take so long that the daemon rightly asks again about the last nodes.
+            with ThreadPoolExecutor(len(failing)) as pool:
+                list(pool.map(lambda node: shop.control(node, "start"), failing))
         self.check_first_messages("out of memory", QUESTION)
 
     def test_daemon_cannot_start(self) -> None:
