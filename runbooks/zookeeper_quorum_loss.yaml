@@ -59,7 +59,7 @@ triggers:
     cooldown: 30m
     limit: 2 per 24h
   - title: ZooKeeper members have crashed, and the quorum is lost
-    condition: "!has_quorum(ensemble) && size(crashed) * 2 >= size(ensemble.filter(n, n.voter))"
+    condition: "!has_quorum(ensemble) && size(crashed) >= quorum(ensemble)"
     objection: start_objection(ensemble)
     for: 3s                                # the other voters are too few for an election
     cooldown: 30m
