@@ -250,12 +250,8 @@ cases:
     expect: { outcome: escalated, commands: [{ kafka2: start kafka }, { kafka3: start kafka }] }
 
   - case: brokers with shorter logs start together once the one with the longest serves
-    cluster: { brokers: 3 }
+    cluster: { brokers: { kafka1: { data: short_log }, kafka2: { data: short_log }, kafka4: ~, kafka5: ~, kafka6: ~ } }
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3] }]
-    answers:
-      - { kafka: { start_position: 0 }, on: kafka3, while: [down] }
-      - { kafka: { start_position: 1, start_group: 1 }, on: kafka1, while: [down] }
-      - { kafka: { start_position: 2, start_group: 1 }, on: kafka2, while: [down] }
     expect:
       outcome: succeeded
       commands: [{ kafka3: start kafka }, { kafka1: start kafka }, { kafka2: start kafka }]

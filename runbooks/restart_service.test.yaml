@@ -412,6 +412,41 @@ cases:
         timeline: [{ at: 1m8s, kill: kafka2 }]
         expect: { outcome: escalated, reason: was not restarted without an approval, commands: [{ kafka2: script }] }
 
+  - case: a voter whose records the quorum lacks is backed up first
+    answers: [{ kafka: { data_risk: its records can be lost }, while: [down] }]
+    table:
+      - row: a member
+        timeline: &member_down [{ at: 1s, kill: zk3 }]
+        expect: { outcome: succeeded, commands: [{ zk3: script }, { zk3: script }, { zk3: start zookeeper }] }
+      - row: its backup fails
+        timeline: *member_down
+        commands: [{ step: back_up_member, fails: always }]
+        expect: { outcome: escalated, avoids: [start_member] }
+      - row: its backup hangs
+        timeline: *member_down
+        commands: [{ step: back_up_member, hangs: always }]
+        expect: { outcome: escalated, avoids: [start_member] }
+
+  - case: a controller whose records the quorum lacks is backed up first
+    cluster:
+      zookeeper: 0
+      nodes:
+        c1: { roles: kraft_controller, service: kafka_controller }
+        c2: { roles: kraft_controller, service: kafka_controller }
+        c3: { roles: kraft_controller, service: kafka_controller, labels: { metadata_dir: /var/lib/kafka } }
+    parameters: { node: c3 }
+    timeline: [{ at: 1s, kill: c3 }]
+    answers: [{ kafka: { data_risk: its records can be lost }, while: [down] }]
+    table:
+      - row: it succeeds
+        expect: { outcome: succeeded, commands: [{ c3: script }, { c3: script }, { c3: start kafka_controller }] }
+      - row: it fails
+        commands: [{ step: back_up_controller, fails: always }]
+        expect: { outcome: escalated, avoids: [start_controller] }
+      - row: it hangs
+        commands: [{ step: back_up_controller, hangs: always }]
+        expect: { outcome: escalated, avoids: [start_controller] }
+
 cannot_be_walked:
   - { step: look_at_the_end, on: refused, because: the chosen node is always a target }
   - { step: look_at_brokers, on: refused, because: the chosen node is always a target }
@@ -420,3 +455,5 @@ cannot_be_walked:
     because: a simulated broker that serves also reports its partitions
   - { step: look_at_member, on: refused, because: two nodes cannot have one name }
   - { step: is_a_zookeeper_member_to_be_repaired, on: if_unknown, because: an earlier step has decided the same condition }
+  - { step: back_up_member, on: refused, because: the chosen node is always a target }
+  - { step: back_up_controller, on: refused, because: the chosen node is always a target }

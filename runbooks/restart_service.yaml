@@ -45,6 +45,7 @@ define:
   broker_is_down: found.finding in ['crashed', 'stopped', 'down', 'starting', 'stopping', 'crash_loop', 'full_disk']
   # A node can be both a broker and a member. If both are down, the broker comes first.
   is_member: size(member) > 0 && (size(broker) == 0 || found.finding_role == 'zookeeper')
+  metadata_label: "'metadata_dir' in chosen[0].labels ? 'metadata_dir' : 'log_dirs'"
   partitions: steps.does_the_broker_serve.results[0]
 
 triggers:
@@ -149,7 +150,6 @@ steps:
 
   - id: look_at_brokers
     title: Assess the cluster
-    when: size(broker) > 0 || run.unattended
     probe: { targets: (chosen + brokers).distinct(), kafka: { ask: [assessment] } }
     timeout: 20s
   - title: Is the fault of an unattended run over, or one for another runbook?
@@ -244,6 +244,52 @@ steps:
     if_failed: continue
     if_in_doubt: continue
 
+  # The start of this voter would erase records, and so needs an approval too.
+  - id: back_up_member
+    title: Back up the member's data
+    when: is_member && found.data_risk != ''
+    run:
+      targets: member
+      script: |
+        set -eu
+        umask 077
+        unset TAR_OPTIONS
+        folder="${BECOME_STATE_DIR:-$HOME/.selfheal}/backups/$RUN"
+        mkdir -p "$folder"
+        tar -chf "$folder/data.tar" -C "$DATA" ./version-2
+        [ "$LOGS" = "$DATA" ] || tar -chf "$folder/log.tar" -C "$LOGS" ./version-2
+        sync
+        echo "$folder"
+      env:
+        RUN: ${{ run.id }}
+        DATA: ${{ target.data_dir }}
+        LOGS: ${{ steps.look_at_member.results[0].log_dir }}
+      effect: changes
+      repeat: safe
+    timeout: 10m
+  - id: back_up_controller
+    title: Back up the controller's metadata log
+    when: "!is_member && chosen[0] in controllers && metadata_label in chosen[0].labels && found.data_risk != ''"
+    uses: [files]
+    run:
+      targets: chosen
+      script: |
+        set -eu
+        umask 077
+        unset TAR_OPTIONS
+        folder="${BECOME_STATE_DIR:-$HOME/.selfheal}/backups/$RUN"
+        mkdir -p "$folder"
+        DATA=$(host_paths "${DATA%%,*}")
+        tar -cf "$folder/metadata.tar" -C "$DATA" __cluster_metadata-0
+        sync
+        echo "$folder"
+      env:
+        RUN: ${{ run.id }}
+        DATA: ${{ target.labels[metadata_label] }}
+      effect: changes
+      repeat: safe
+    timeout: 10m
+
   - title: Is a ZooKeeper member to be repaired?
     choose:
       - { when: is_member, next: repair_member }
@@ -270,7 +316,6 @@ steps:
                 The service of ${{ parameters.node }} was not started: ${{ run.reason }}. This needs a quorum of the
                 other controllers, SSH access and the service 'kafka_controller'.
         else:
-          # selfheal: allow RB0436 because keep_evidence has saved them
           - id: restart_controller
             title: Restart the controller, which responds but is not serving
             run: { targets: controller, service: kafka_controller, do: restart }
@@ -374,7 +419,6 @@ steps:
             retry: { attempts: 3, backoff: exponential, initial: 5s, max: 1m, jitter: true }
             verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
         else:
-          # selfheal: allow RB0436 because keep_evidence has saved them
           - id: restart_member
             title: Restart the member, which responds but is not serving
             run: { targets: member, service: zookeeper, do: restart }

@@ -134,7 +134,7 @@ steps:
           env:
             RUN: ${{ run.id }}
             DATA: ${{ target.data_dir }}
-            LOGS: ${{ target.log_dir }}
+            LOGS: ${{ members_now.filter(r, r.target == target)[0].log_dir }}
           effect: wipes
         require: has_quorum(ensemble) && others.all(n, n.serving)
         timeout: 5m

@@ -160,11 +160,29 @@ cases:
         expect: { outcome: escalated, commands: [], harm: true }
       - row: an approver accepts it
         timeline: *met
-        expect: { outcome: succeeded, commands: [{ zk1: start zookeeper }, ...], harm: true }
+        expect: { outcome: succeeded, commands: [{ zk1: script }, ..., { zk1: start zookeeper }, ...], harm: true }
       - row: a copy changes during the approval
         timeline: [{ at: 1s, kill: zk1 }, { at: 1s, wipe: [zk2, zk3] }, { at: 2s, start: [zk2, zk3] }, { at: 9s, kill: [zk2, zk3] }, { at: 30s, cut: zk1 }]
         expect: { outcome: escalated, reason: changed during the approval, commands: [], harm: true }
     expect: { path: [..., allow_election, ...] }
+
+  - case: a stale majority is started only after an approval that names what was committed
+    cluster: { zookeeper: { zk2: { state: down, data: restored }, zk3: { state: down, data: restored } } }
+    timeline: [{ at: 0s, cut: zk1 }]
+    table:
+      - row: it is denied
+        people: { ada: { answer: deny } }
+        expect: { outcome: escalated, commands: [] }
+      - row: it is granted
+        expect: { outcome: succeeded, commands: [{ zk2: start zookeeper }, { zk3: start zookeeper }], harm: true }
+    expect: { path: [..., allow_election, ...] }
+
+  - case: no member is started if the backup of the copies fails
+    cluster: { zookeeper: { zk1: { state: down, epoch: 4, zxid: 100 }, zk2: { state: down, zxid: 120 }, zk3: { state: down, zxid: 120 } } }
+    table:
+      - { row: it fails, commands: [{ step: back_up_copies, fails: always }] }
+      - { row: it hangs, commands: [{ step: back_up_copies, hangs: always }] }
+    expect: { outcome: escalated, commands: [{ zk2: script }] }
 
   - case: an observer does not count towards the majority that a started member waits for
     cluster: { zookeeper: { zk4: { observer: true } } }
@@ -388,3 +406,4 @@ cannot_be_walked:
   - { step: start_empty_members, on: skipped, because: "if a majority has data, the run takes the other branch" }
   - { step: look_once_more, on: refused, because: a majority was readable }
   - { step: look_after_risk, on: refused, because: a majority was readable }
+  - { step: back_up_copies, on: refused, because: a majority has its data }

@@ -141,6 +141,48 @@ steps:
             else: >-
               No action taken on ${{ cluster.name }}: the members changed during the approval.
               ${{ after_question.report }}
+          - title: Select the copies to back up
+            set: { holders: confirmed.with_data }
+          - id: back_up_copies
+            title: Back up the copies that the election could erase
+            when: confirmed.erases_copy
+            run: &backup
+              targets: holders
+              script: |
+                set -eu
+                umask 077
+                unset TAR_OPTIONS
+                folder="$BACKUP/$NODE-$RUN"
+                mkdir -p "$BACKUP"
+                # An unfinished backup starts over; a finished one is kept.
+                if [ ! -e "$folder/complete" ]; then
+                  rm -rf "$folder"
+                  mkdir "$folder"
+                  # The root of a disk also has other files, such as a lost+found that only root can read.
+                  set -- ./version-2
+                  [ ! -e "$DATA/myid" ] || set -- "$@" ./myid
+                  tar -chf "$folder/data.tar" -C "$DATA" "$@"
+                  tar -tf "$folder/data.tar" >"$folder/list"
+                  # The logs may be in a separate directory, and a snapshot cannot be restored without its log.
+                  if [ "$LOGS" != "$DATA" ]; then
+                    tar -chf "$folder/log.tar" -C "$LOGS" ./version-2
+                    tar -tf "$folder/log.tar" >>"$folder/list"
+                  fi
+                  grep -q 'version-2/snapshot\.' "$folder/list"
+                  (cd "$folder" && sha256sum ./*.tar >sum)
+                  sync
+                  : >"$folder/complete"
+                fi
+                (cd "$folder" && sha256sum -c sum >/dev/null)
+                wc -c <"$folder/data.tar"
+              env:
+                BACKUP: ${{ parameters.backup_folder }}
+                RUN: ${{ run.id }}
+                NODE: ${{ target.name }}
+                DATA: ${{ target.data_dir }}
+                LOGS: ${{ steps.look.results.filter(r, r.target == target)[0].log_dir }}
+              effect: changes
+            timeout: 10m
       - title: Select the stopped members that are not held
         set:
           stopped: confirmed.to_start.filter(n, !(n.name in run.left_out))
@@ -268,42 +310,7 @@ steps:
     steps:
       - id: back_up_data
         title: Back up every member that still has data
-        run:
-          targets: holders
-          script: |
-            set -eu
-            umask 077
-            unset TAR_OPTIONS
-            folder="$BACKUP/$NODE-$RUN"
-            mkdir -p "$BACKUP"
-            # An unfinished backup starts over; a finished one is kept.
-            if [ ! -e "$folder/complete" ]; then
-              rm -rf "$folder"
-              mkdir "$folder"
-              # The root of a disk also has other files, such as a lost+found that only root can read.
-              set -- ./version-2
-              [ ! -e "$DATA/myid" ] || set -- "$@" ./myid
-              tar -chf "$folder/data.tar" -C "$DATA" "$@"
-              tar -tf "$folder/data.tar" >"$folder/list"
-              # The logs may be in a separate directory, and a snapshot cannot be restored without its log.
-              if [ "$LOGS" != "$DATA" ]; then
-                tar -chf "$folder/log.tar" -C "$LOGS" ./version-2
-                tar -tf "$folder/log.tar" >>"$folder/list"
-              fi
-              grep -q 'version-2/snapshot\.' "$folder/list"
-              (cd "$folder" && sha256sum ./*.tar >sum)
-              sync
-              : >"$folder/complete"
-            fi
-            (cd "$folder" && sha256sum -c sum >/dev/null)
-            wc -c <"$folder/data.tar"
-          env:
-            BACKUP: ${{ parameters.backup_folder }}
-            RUN: ${{ run.id }}
-            NODE: ${{ target.name }}
-            DATA: ${{ target.data_dir }}
-            LOGS: ${{ target.log_dir }}
-          effect: changes
+        run: *backup
         timeout: 10m
 
   # Start the members with data first, then just enough empty members for a majority. Start the rest only after a
@@ -350,7 +357,7 @@ steps:
         timeout: 2m
       - id: start_other_members
         title: Start the other empty members, one at a time
-        for_each: { as: other, in: "empty.filter(n, !(n in first_empty))" }
+        for_each: { as: other, in: "empty.slice(size(first_empty), size(empty))" }
         steps:
           - { id: before_other_start, call: { hook: before_start, with: { node: other } } }
           - id: start_other_empty_member

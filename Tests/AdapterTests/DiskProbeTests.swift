@@ -56,6 +56,20 @@ import Testing
         try await body(node)
     }
 
+    @Test func `an empty directory is unknown while the disk that fstab has for it is not mounted`() async throws {
+        try await self.withHost(["kafka/logs/.keep": "", "kafka2/.keep": ""]) { host in
+            let home = host.dataDir ?? ""
+            try "# \(home)/kafka2\n/dev/a / ext4 defaults\n/dev/b \(home)/kafka/ ext4 nofail\n"
+                .write(toFile: "\(home)/fstab", atomically: true, encoding: .utf8)
+            let script =
+                "host_paths() { echo \"$1\"; }\n" + LogDirectory.script.replacing("/etc/fstab", with: "\(home)/fstab")
+            let words = ["-c", script, "sh", "\(home)/kafka/logs,\(home)/kafka2", ""]
+            let lines = try await Running(words, program: "/bin/sh").end().output.split(separator: "\n")
+            let contents = lines.map { LogDirectory("logs", line: $0).content(nodeID: 2, clusterID: nil) }
+            #expect(contents == [.unknown("is empty, and /etc/fstab has a disk for it that is not mounted"), .empty])
+        }
+    }
+
     @Test func `a broker has its data only if every directory has its ids`() async throws {
         let files = [
             "own/meta.properties": Self.own, "old one/meta.properties": "#comment\r\nbroker.id=2\r\n",

@@ -34,6 +34,8 @@ import Testing
     private struct Quorum {
         let isZooKeeper: Bool
         var history = QuorumHistory()
+        /// The last transaction of epoch 3 in the logs of the members that have a later one.
+        var endOfThirdEpoch: Int64?
 
         /// Returns the risks of each voter's start after a round.
         @discardableResult
@@ -66,6 +68,9 @@ import Testing
             if self.isZooKeeper {
                 server.take(memberDisk: [
                     "data": .string("intact"), "epoch": .int(epoch), "zxid": .int(epoch << 32 | last),
+                    "zxid_gaps": .strings(
+                        self.endOfThirdEpoch.map { epoch > 3 ? ["\(3 << 32 | $0)-\(epoch << 32 | 1)"] : [] } ?? []
+                    ),
                 ])
             } else {
                 (server.storage, server.metadataLog) = (.own, .copy(epoch: epoch, offset: last))
@@ -135,6 +140,23 @@ import Testing
         let (serving, down) = (Voter.serving(epoch: 1, last: 5), Voter.down(epoch: 1, last: 5))
         quorum.round(serving, serving, serving)
         #expect(quorum.round(down, down, down) == ["", "", ""])
+    }
+
+    @Test func `controllers that have elected a stale leader unseen are found by their offset`() {
+        var quorum = Self.quorum(false)
+        let new = Voter.serving(epoch: 4, last: 25)
+        quorum.round(.silent, new, new)
+        let later = Voter.serving(epoch: 4, last: 500)
+        #expect(quorum.round(Self.whole, later, later)[0].contains("would erase those on b0"))
+    }
+
+    @Test(arguments: [20, 90] as [Int64])
+    func `members that have elected a stale leader unseen are found by the gap in their logs`(end: Int64) {
+        var quorum = Self.quorum(true)
+        let new = Voter.serving(epoch: 4, last: 500)
+        quorum.round(.silent, new, new)
+        quorum.endOfThirdEpoch = end
+        #expect(quorum.round(.down(epoch: 3, last: 92), new, new)[0].contains("would erase those on b0") == (end < 90))
     }
 
     @Test func `an epoch without a transaction is no position`() {

@@ -69,6 +69,17 @@ import Testing
         return ZooKeeperDiskState(scriptOutput: output)
     }
 
+    @Test(arguments: Self.shells)
+    func `a change of epoch is a gap from the last record that a log or a snapshot has`(shell: [String]) async throws {
+        let directory = try self.whole()
+        try directory.write("version-2/log.200000001", DiskWriter.log(1...3, epoch: 2), size: 64 << 20)
+        try directory.writeEpochs(current: "2", accepted: "2")
+        let next = Zxid(epoch: 2, counter: 1)
+        #expect(try await self.state(directory, shell: shell).gaps == [Zxid(epoch: 1, counter: 9)...next])
+        try directory.write("version-2/snapshot.100000050", DiskWriter.snapshot())
+        #expect(try await self.state(directory, shell: shell).gaps == [Zxid(epoch: 1, counter: 0x50)...next])
+    }
+
     private func whole() throws -> Folder {
         let directory = try Folder()
         try directory.write("version-2/snapshot.0", DiskWriter.snapshot())

@@ -72,7 +72,7 @@ package struct Verification: Sendable {
         }
         self.binding = binding
         self.assumptions = assumptions
-        self.rules = ClusterModel(inventory, kafka: assumptions.kafka)
+        self.rules = ClusterModel(inventory, kafka: assumptions.kafkaWithDisks)
         self.clusterStates = try Self.clusterStates(actual, self.rules, assumptions)
     }
 

@@ -23,6 +23,10 @@ package enum NodeInitialState: String, Hashable, Sendable, Codable, CaseIterable
     case lost = "lost"
     /// Wiped, and then started by its service manager, so that it runs without a record and can vote.
     case wiped = "wiped"
+    /// A voter that is down, and lacks records that the daemon saw committed. A majority of these is a stale majority.
+    case restored = "restored"
+    /// A broker that is down and in sync, and whose logs lack committed records, as after a power failure.
+    case shortLog = "short_log"
     /// Unreachable.
     case cut = "cut"
 }

@@ -51,8 +51,9 @@ extension Diagnostic {
             650,
             "'\(state)' is not a valid initial state for the role '\(role)'",
             at: span,
-            help: "only ZooKeeper members can be 'behind', and only they and KRaft controllers 'lost' or 'wiped'; "
-                + "other nodes start as 'up', 'down' or 'cut'"
+            help:
+                "only ZooKeeper members can be 'behind', only they and KRaft controllers 'lost', 'wiped' or 'restored', "
+                + "and only brokers 'short_log'; other nodes start as 'up', 'down' or 'cut'"
         )
     }
 

@@ -119,7 +119,9 @@ extension LiveProbeRunner {
             guard !output.isOutputCut else {
                 return .unknown("the disk check printed more than \(DiskStateScript.outputLimit) bytes")
             }
-            return ZooKeeperDiskState(scriptOutput: output.standardOutput)
+            var disk = ZooKeeperDiskState(scriptOutput: output.standardOutput)
+            disk.logDirectory = logs ?? data
+            return disk
         } catch {
             return .unknown(
                 error.message + (error.outputCount == 0 ? "" : " (\(error.outputCount) bytes of output arrived)")

@@ -28,7 +28,7 @@ extension LiveProbeRunner {
         fi
         case "$status $said" in
             "0 "*) echo open ;;
-            *refused*) echo refused ;;
+            *"Connection refused"*) echo refused ;;
             124*|143*|*"imed out"*|*"No route to host"*) echo silent ;;
             *) echo "$said" >&2; exit 1 ;;
         esac

@@ -235,7 +235,11 @@ package struct LiveProbeRunner: Sendable {
         var facts = await probe.report(from: answers, otherVoters: others, using: self.prober).facts
         facts["latency"] = .span(latency)
         if asked.contains(.diskEpoch) {
-            facts["committed_zxid"] = await self.committedZxid(beside: node, in: inventory).map { .int($0) }
+            facts["log_dir"] = .string(answers.disk?.logDirectory ?? node.logDirectory)
+            facts["zxid_gaps"] = answers.disk.map {
+                .strings($0.gaps.map { "\($0.lowerBound.rawValue)-\($0.upperBound.rawValue)" })
+            }
+            facts.merge(await self.historyFacts(of: node, in: inventory)) { $1 }
         }
         return facts
     }

@@ -130,12 +130,14 @@ package enum DiskStateScript {
             size=$3
             blocks=$(used_blocks "$2/$1" "$size")
             first=0
+            # Before the last record, only the end of each log is needed, which shows a gap.
+            [ "$enough" = no ] || log_blocks=2
             [ "$blocks" -gt "$log_blocks" ] && first=$((blocks - log_blocks))
             length=$(((blocks - first) * block))
             [ $((first * block + length)) -gt "$size" ] && length=$((size - first * block))
             [ "$first" -eq 0 ] && [ "$length" -lt 16 ] && [ "$size" -ge 16 ] && length=16
             send_bytes log "$1" "$2/$1" $((first * block)) "$length"
-            # A log that holds only its header sends us on to the one before.
+            # If a log holds only its header, the last record is in the one before.
             [ "$blocks" -gt 1 ] && enough=yes
             [ -n "$(dd if="$2/$1" bs=16 skip=1 count=4 2>/dev/null | tr -d '\000' | od -A n -N 1 -t x1)" ] && enough=yes
         }
@@ -165,7 +167,7 @@ package enum DiskStateScript {
                     oldest=$name
                     if [ ! -f "$2/$name" ]; then
                         problem "$name is not a file"
-                    elif [ "$count" -gt 3 ] || [ "$enough" = yes ]; then
+                    elif [ "$count" -gt 3 ]; then
                         [ "$count" -gt 100 ] || printf '%s %s\n' "$1" "$name"
                     elif [ -r "$2/$name" ] && size=$(size_of "$2/$name"); then
                         printf '%s %s %s\n' "$1" "$name" $((size))

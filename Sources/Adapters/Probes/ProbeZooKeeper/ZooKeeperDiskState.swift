@@ -53,6 +53,10 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
     package var origin = Origin.unknown
     /// The time of the last transaction in the logs, in Unix milliseconds.
     package var lastRecordTime: Int64?
+    /// The transactions between its newest logs that it certainly lacks, from the last one before each gap to the first after it.
+    package var gaps: [ClosedRange<Zxid>] = []
+    /// The directory in which its logs were read.
+    package var logDirectory: String?
     /// The inspected snapshots, newest first.
     package var snapshots: [SnapshotFile] = []
     /// The names of the logs, newest first, at most a hundred.
@@ -95,11 +99,29 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
         self.logNames = listing.logs.map(\.name)
         self.verdict = self.judge(listing)
         self.origin = self.verdict == .intact ? Self.origin(of: listing) : .unknown
+        self.gaps = Self.gaps(in: listing)
         let hasOnlyFirstSnapshot = listing.logCount == 0 && listing.snapshots.allSatisfy { $0.zxid.rawValue == 0 }
         self.hasNoRecord = self.verdict == .lost || hasOnlyFirstSnapshot && Self.unobservedReason(listing) == nil
         // A member writes no log before it has joined a quorum, which gives it an epoch above 0.
         let mayHaveJoined = self.verdict == .intact || self.verdict == .lost && self.currentEpoch ?? 1 > 0
         self.mayHaveLogsElsewhere = mayHaveJoined && listing.snapshotCount > 0 && listing.logCount == 0
+    }
+
+    /// A member that was far behind gets a snapshot in place of the missing transactions, which closes the gap up to it.
+    private static func gaps(in listing: DiskListing) -> [ClosedRange<Zxid>] {
+        guard listing.snapshots.count == listing.snapshotCount else {
+            return []
+        }
+        return zip(listing.logs, listing.logs.dropFirst()).compactMap { newer, older in
+            let log = older.parts.first.map {
+                $0.offset == 0 ? TransactionLog(whole: $0.bytes) : TransactionLog(lastPart: $0.bytes)
+            }
+            guard log?.end == .clean, let last = log?.lastZxid else {
+                return nil
+            }
+            let end = listing.snapshots.map(\.zxid).filter { $0 < newer.zxid }.reduce(last, max)
+            return end.epoch < newer.zxid.epoch ? end...newer.zxid : nil
+        }
     }
 
     private static func origin(of listing: DiskListing) -> Origin {

@@ -62,6 +62,12 @@ extension SocketProber {
         return outcome
     }
 
+    /// Finds out in the background whether a port is silent.
+    package func watch(address: String, port number: UInt16) {
+        let port = SilentPorts.Port(address: address, number: number)
+        Task { [owner = self.reading?.owner ?? self] in _ = await owner.attempt(port, Self.longAttempt) }
+    }
+
     /// Records how an attempt to connect has ended.
     package func record(_ outcome: SocketReply.Outcome, after duration: Duration, at address: String, port: UInt16) {
         self.silentPorts.record(outcome, after: duration, at: SilentPorts.Port(address: address, number: port))

@@ -177,6 +177,19 @@ struct BrokerGroup: Hashable, Sendable {
         self.brokers[index].listedOfflinePlacement.map { self.placements[$0].partitions } ?? 0
     }
 
+    /// The placements with a replica on a broker.
+    func placements(on index: Int) -> [Int] {
+        self.placements.indices.filter { self.placements[$0].replicas.contains(index) }
+    }
+
+    /// The other in-sync replicas of the partitions that a broker would come to lead, which then copy its logs.
+    func followers(ifStarted index: Int) -> [Int] {
+        let places = self.placements.indices.filter {
+            self.placements[$0].inSync.contains(index) && !self.hasLeader($0)
+        }
+        return Set(places.flatMap { self.placements[$0].inSync }).subtracting([index]).sorted()
+    }
+
     // MARK: Replication
 
     func hostedReplicas(of index: Int) -> Int {

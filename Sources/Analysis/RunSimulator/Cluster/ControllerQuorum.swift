@@ -98,9 +98,9 @@ extension SimulatedCluster {
 }
 
 extension SimulatedProcess {
-    /// The facts of the `kraft_log` probe; all logs that have records are equally long.
+    /// The facts of the `kraft_log` probe; a restored log lacks the last record.
     var metadataLogFacts: [String: Fact] {
-        let log: MetadataLog = self.hasLostLog ? .empty : .copy(epoch: 1, offset: 1)
+        let log: MetadataLog = self.hasLostLog ? .empty : .copy(epoch: 1, offset: self.lacksCommitted ? 0 : 1)
         return log.facts.merging(["answered": .bool(true), "problem": .string("")]) { $1 }
     }
 }

@@ -55,6 +55,8 @@ struct Ensemble: Hashable, Sendable {
 
     var members: [Member]
     private let znodes: Int
+    /// The first transaction that the restored members lack, until a quorum is elected without it.
+    private(set) var committed: Int64?
     private var round = 0
     private var isElecting = false
     /// Counts leaders, so that a join that was scheduled under another leader is dropped.
@@ -64,7 +66,9 @@ struct Ensemble: Hashable, Sendable {
     init(_ cluster: Scenario.Cluster) {
         self.znodes = cluster.znodes
         self.members = cluster.members.enumerated().map { index, member in
-            let zxid = member.zxid ?? member.epoch << 32 | (member.holding == .stale ? 100 : 120)
+            let zxid =
+                member.zxid ?? member.epoch << 32
+                | (member.holding == .stale || member.holding == .restored ? 100 : 120)
             return Member(
                 name: member.name,
                 id: index + 1,
@@ -75,6 +79,8 @@ struct Ensemble: Hashable, Sendable {
                 hasFirstFiles: member.holding == .wiped
             )
         }
+        let restored = zip(cluster.members, self.members).filter { $0.0.holding == .restored }
+        self.committed = restored.compactMap { $0.1.tree?.zxid }.max().map { $0 + 1 }
     }
 
     var leader: Int? {
@@ -184,6 +190,10 @@ struct Ensemble: Hashable, Sendable {
         }
         let epoch = (electors.compactMap { self.members[$0].tree?.epoch }.max() ?? 0) + 1
         var tree = self.members[winner].tree ?? self.newHistory(at: winner, &harms)
+        if let committed = self.committed, tree.content < committed {
+            self.committed = nil
+            harms.append("\(self.members[winner].name) is elected although it lacks committed transactions")
+        }
         tree.epoch = epoch
         tree.zxid = epoch << 32
         self.term += 1

@@ -20,6 +20,7 @@ extension SimulatedCluster {
             allowsUncleanElection: false
         )
         observations.topics = [BrokerGroup.topic: settings]
+        observations.remember(self.committedPosition)
         return KafkaAssessment(observations)
     }
 
@@ -41,6 +42,9 @@ extension SimulatedCluster {
         if case .broker(let index) = place {
             (server.id, server.isListed) = (Int32(index + 1), self.group.brokers[index].isListed)
             server.isMember = self.missingQuorum == nil ? server.isListed : nil
+            if !process.isCut, self.group.brokers.contains(where: \.process.lacksCommitted) {
+                server.logs = ReplicaLog.simulated(self.group.placements(on: index), isShort: process.lacksCommitted)
+            }
         } else {
             let question: ProbeRequest.Question = node.has(.zookeeper) ? .zookeeper([.srvr]) : .kafka([.quorum])
             server.isListed = self.facts(of: node.name, asking: question)["serving"].map { $0 == .bool(true) }
@@ -73,7 +77,9 @@ extension SimulatedCluster {
         }
         if node.has(.zookeeper) {
             server.take(memberDisk: self.facts(of: node.name, asking: .zookeeper([.diskEpoch])))
-        } else if server.isVoter, node.labels["log_dirs"] != nil || node.labels["metadata_dir"] != nil {
+        } else if server.isVoter,
+            node.labels["log_dirs"] != nil || node.labels["metadata_dir"] != nil || self.committedPosition != nil
+        {
             let question = ProbeRequest.Question.generic(ProbeCall(.kraftLog, [:]))
             server.metadataLog = MetadataLog(self.facts(of: node.name, asking: question))
         }

@@ -47,6 +47,7 @@ extension SimulatedCluster {
             self.group.brokers[index].startup.waitsForQuorum = true
             self.plan(.brokerStarted(index: index, life: broker.process.life), after: .always(left))
         } else {
+            self.settleShortLog(of: index)
             self.group.brokers[index].process.enter(.up)
             self.group.brokers[index].isDiskEmpty = false
             self.group.brokers[index].offlinePlacement = broker.isDiskFull ? broker.offlinePlacement : nil

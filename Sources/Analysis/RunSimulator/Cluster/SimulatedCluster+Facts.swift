@@ -154,6 +154,8 @@ extension SimulatedCluster {
 
     private func addDisk(of member: Ensemble.Member, to facts: inout [String: Fact]) {
         facts["data"] = .string(member.tree == nil ? "lost" : "intact")
+        facts["log_dir"] = self.inventory[member.name].map { .string($0.logDirectory) }
+        facts["committed_zxid"] = self.ensemble.committed.map { .int($0) }
         if let tree = member.tree {
             facts["epoch"] = .int(tree.epoch)
             facts["zxid"] = .int(tree.zxid)

@@ -81,6 +81,7 @@ package struct SimulatedCluster: Sendable {
         self.answers = scenario.answers
         self.scripts = scenario.scripts
         self.controllerSeats = ControllerQuorum.seats(in: scenario.cluster)
+        self.cutLogs()
         for place in cutOff.compactMap({ self.place(of: $0) }) {
             self.change(place) { $0.isCut = true }
         }
@@ -176,6 +177,7 @@ package struct SimulatedCluster: Sendable {
         }
         self.record(notes, [])
         self.settleControllers()
+        self.settleRestoredControllers()
         self.settleDeclaredQuorums()
         self.settleBrokers()
         self.planRetentionCheck()

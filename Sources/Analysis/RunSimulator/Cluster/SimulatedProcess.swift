@@ -21,6 +21,8 @@ struct SimulatedProcess: Hashable, Sendable {
     var isPreferredController = false
     /// For a KRaft controller, whether its log was wiped and it has not caught up since.
     var hasLostLog = false
+    /// For a broker or a dedicated KRaft controller, whether its disk lacks committed records.
+    var lacksCommitted = false
     /// Whether a command has drained the node, and none has returned it.
     var isDrained = false
     /// Whether its data was wiped at some time.

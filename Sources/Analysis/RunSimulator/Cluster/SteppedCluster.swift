@@ -137,6 +137,11 @@ package struct SteppedCluster: Sendable {
         self.clusterState.writesStopped(by: act) != nil
     }
 
+    /// Whether the action starts a node that could lead although it lacks committed records.
+    package func discardsCommitted(_ act: Action) -> Bool {
+        act.target.flatMap(self.clusterState.place).map(self.clusterState.couldDiscardCommitted) ?? false
+    }
+
     /// Whether a shorter retention would free none of the full disks.
     package var isRetentionFutile: Bool {
         self.clusterState.isRetentionFutile
@@ -217,19 +222,22 @@ extension Scenario.Cluster {
         if node.has(.zookeeper) {
             var member = Scenario.Member(name: node.name)
             (member.process, member.isVoter) = (process, node.isVoter)
-            member.holding = beginning == .lost || beginning == .wiped ? .lost : .intact
+            member.holding =
+                beginning == .lost || beginning == .wiped ? .lost : beginning == .restored ? .restored : .intact
             // Use the verifier's numbers, because its injected wrong answers are compared with these.
-            (member.epoch, member.zxid) = (1, 1 << 32 | (beginning == .behind ? 1 : 2))
+            (member.epoch, member.zxid) = (1, 1 << 32 | (beginning == .behind || beginning == .restored ? 1 : 2))
             self.members.append(member)
         } else if node.has(.kafkaBroker) {
             var broker = Scenario.Broker(name: node.name)
             (broker.process, broker.datacenter) = (process, node.datacenter)
+            broker.data = beginning == .shortLog ? .shortLog : .intact
             broker.isController =
                 node.has(.kraftController) || self.plantedDefects.contains(.omitsCombinedControllers)
             self.brokers.append(broker)
         } else {
             var host = Scenario.Host(name: node.name, roles: node.roles)
             (host.process, host.isVoter) = (process, node.isVoter)
+            host.data = beginning == .restored ? .restored : .intact
             self.hosts.append(host)
             self.attributes[node.name, default: .init()].isMonitored = !node.allMonitors.isEmpty
         }

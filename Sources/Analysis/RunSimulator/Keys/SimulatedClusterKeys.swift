@@ -80,7 +80,8 @@ extension KeyTable {
                 "data",
                 .word(of: Scenario.DiskContents.self),
                 default: member.holding.rawValue,
-                "The initial state of its data. With 'wiped' it has lost its data, and has been started once since."
+                "The initial state of its data. With 'wiped' it has lost its data, and has been started once since. "
+                    + "With 'restored' it lacks records that the daemon has seen committed."
             ),
             Key("epoch", .int(1...0x7FFF_FFFF), default: JSON.int(member.epoch), "The epoch on its disk."),
             Key("zxid", .int(0...Int.max), "The last transaction id on its disk."),
@@ -91,7 +92,15 @@ extension KeyTable {
     static let simulatedBroker = KeyTable(
         "broker",
         including: [.simulatedNode],
-        [Key("controller", .bool, default: false, "Whether the same process is also a KRaft controller.")]
+        [
+            Key("controller", .bool, default: false, "Whether the same process is also a KRaft controller."),
+            Key(
+                "data",
+                .word(of: Scenario.BrokerData.self),
+                default: Scenario.BrokerData.intact.rawValue,
+                "With 'short_log', its logs lack committed records although it is in sync, as after a power failure."
+            ),
+        ]
     )
 
     static let simulatedHost = KeyTable(
@@ -101,6 +110,12 @@ extension KeyTable {
             Key("roles", .nameList, required: true, "The roles by which runbooks select the node."),
             Key("service", .nonEmptyString, "The service name in commands that start or stop its process."),
             Key("observer", .bool, default: false, "Whether it does not vote in the quorum of its role."),
+            Key(
+                "data",
+                .word(of: Scenario.ControllerData.self),
+                default: Scenario.ControllerData.intact.rawValue,
+                "With 'restored', a KRaft controller lacks records that the daemon has seen committed."
+            ),
         ]
     )
 

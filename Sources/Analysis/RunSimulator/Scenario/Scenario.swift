@@ -137,11 +137,25 @@ extension Scenario {
         case intact
         /// Intact, and behind the others.
         case stale
+        /// Restored from an older copy: it lacks records that the daemon has seen committed.
+        case restored
         case lost
         /// Wiped, and started once: it has the files of a first start, and no record.
         case wiped
 
-        var hasRecords: Bool { self == .intact || self == .stale }
+        var hasRecords: Bool { self != .lost && self != .wiped }
+    }
+
+    /// The initial state of a broker's logs.
+    package enum BrokerData: String, Hashable, Sendable, CaseIterable {
+        case intact
+        case shortLog = "short_log"
+    }
+
+    /// The initial state of a KRaft controller's metadata log.
+    package enum ControllerData: String, Hashable, Sendable, CaseIterable {
+        case intact
+        case restored
     }
 
     /// A ZooKeeper member.
@@ -164,6 +178,7 @@ extension Scenario {
         package var name: NodeName
         /// It is a combined node: the same process is also a KRaft controller.
         package var isController = false
+        package var data = BrokerData.intact
         package var process = Process.up
         package var datacenter = ""
 
@@ -182,6 +197,7 @@ extension Scenario {
         package var roles: [String]
         /// The name of its service, for commands that start or stop it.
         package var service: String?
+        package var data = ControllerData.intact
         /// Whether it counts towards the quorums of its roles.
         package var isVoter = true
         package var process = Process.up

@@ -209,6 +209,7 @@ package struct ScenarioReader {
         }
         broker.process = fields.word("state") ?? broker.process
         broker.isController = fields.flag("controller")
+        broker.data = fields.word("data") ?? broker.data
         broker.datacenter = fields.text("datacenter") ?? fields.text("cluster") ?? ""
         attributes[name] = self.attributes(fields)
         fields.finish()
@@ -231,6 +232,7 @@ package struct ScenarioReader {
         let roles = fields.require("roles", because: help).map { fields.texts(of: $0, "roles") } ?? []
         var host = Scenario.Host(name: NodeName(pair.key.text), roles: roles.map(\.text))
         host.service = fields.text("service")
+        host.data = fields.word("data") ?? host.data
         host.isVoter = !fields.flag("observer")
         host.process = fields.word("state") ?? host.process
         host.datacenter = fields.text("datacenter") ?? fields.text("cluster") ?? ""

@@ -176,18 +176,27 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
         set { self.set(14, 1, to: newValue ? 1 : 0) }
     }
 
+    /// For a broker or a dedicated KRaft controller, whether its disk lacks committed records.
+    ///
+    /// A member has ``content`` for that, and ``abstractedBit`` in this place.
+    var lacksCommitted: Bool {
+        get { self.field(15, 1) == 1 }
+        set { self.set(15, 1, to: newValue ? 1 : 0) }
+    }
+
     var isReachable: Bool {
         self.phase == .up && !self.isCut
     }
 
-    static let visibleBits: UInt16 = 0x0fff
+    static let visibleBits: UInt16 = 0x8fff
     /// The bits for whether it runs and whether it is reachable.
     static let processBits: UInt16 = 0x0007
     /// The state that the monitor of a broker or a controller depends on: the process, its link, and ``isIsolated``.
     static let monitoredBits: UInt16 = 0x0807
     static let cutBit: UInt16 = 0x0004
     static let diskFullBit: UInt16 = 0x0010
-    static let emptiedBit: UInt16 = 0x0010
+    /// The bits of ``isEmptied`` and ``lacksCommitted``.
+    static let logBits: UInt16 = 0x8010
     static let roleBits: UInt16 = 0x0c00
     static let followingBit: UInt16 = 0x0400
     /// The `content` of a member that has all data from before the run.

@@ -57,6 +57,14 @@ package struct Assumptions: Hashable, Sendable {
         self.summarized = written?.summarized ?? []
     }
 
+    /// The Kafka cluster, with the disks that the initial states allow.
+    var kafkaWithDisks: KafkaAssumptions {
+        var kafka = self.kafka
+        kafka.hasRestoredVoters = self.begin.values.joined().contains(.restored)
+        kafka.hasShortLogs = self.begin.values.joined().contains(.shortLog)
+        return kafka
+    }
+
     /// The limits in the bit layout of ``FaultBudget``.
     var packed: UInt16 {
         var budget = FaultBudget()

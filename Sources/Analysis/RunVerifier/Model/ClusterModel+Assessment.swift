@@ -3,6 +3,7 @@
 
 import KafkaAssessment
 import RunPlan
+import RunSimulator
 import RunVocabulary
 
 /// Answers the Kafka probe's query `assessment` with the function that assesses real clusters.
@@ -38,6 +39,7 @@ extension ClusterModel {
             allowsUncleanElection: false
         )
         observations.topics = ["simulated": settings]
+        observations.remember(self.kafka.hasRestoredVoters ? .record(epoch: 1, offset: 1) : nil)
         return KafkaAssessment(observations).facts(of: self.inventory.nodes[index].name)
     }
 
@@ -57,6 +59,13 @@ extension ClusterModel {
             let failure: ServiceState? = self.kafka.onEvidence.map { _ in index % 3 == 2 ? .stopped : .crashed }
             server.service = state.phase == .down ? failure : .running
             server.storage = failure == nil ? .unconfigured : .own
+            if self.kafka.hasRestoredVoters, self.keepsLog(index) {
+                server.metadataLog = self.metadataLog(of: index, state)
+            }
+            if self.kafka.hasShortLogs, server.isBroker {
+                let own = self.partitions.indices.filter { self.partitions[$0].replicas.contains(index) }
+                server.logs = ReplicaLog.simulated(own, isShort: state.lacksCommitted)
+            }
         }
         return server
     }

@@ -57,11 +57,19 @@ extension ClusterModel {
                 "stdout": .string(""), "stderr": .string(""), "problem": .string(""),
             ]
         case (.generic(let call), _) where call.descriptor == .kraftLog:
-            let log: MetadataLog = self.keepsLog(index) && node.isEmptied ? .empty : .copy(epoch: 1, offset: 1)
-            return log.facts.merging(["answered": .bool(true), "problem": .string("")]) { $1 }
+            return self.metadataLog(of: index, node).facts.merging(["answered": .bool(true), "problem": .string("")]) {
+                $1
+            }
         // Site programs are not modelled, so the explorer tries every answer.
         case (.http, _), (.ssh, _), (.generic, _): return Self.silence
         }
+    }
+
+    func metadataLog(of index: Int, _ node: NodeState) -> MetadataLog {
+        guard self.keepsLog(index) else {
+            return .copy(epoch: 1, offset: 1)
+        }
+        return node.isEmptied ? .empty : .copy(epoch: 1, offset: node.lacksCommitted ? 0 : 1)
     }
 
     private func asksAboutDisk(_ question: ProbeRequest.Question) -> Bool {
@@ -123,6 +131,8 @@ extension ClusterModel {
         var facts: [String: Fact] = ["problem": .string("")]
         if ask.contains(.diskEpoch) {
             facts["data"] = .string(node.holdsData ? "intact" : "lost")
+            facts["log_dir"] = .string(self.inventory.nodes[index].logDirectory)
+            facts["committed_zxid"] = self.kafka.hasRestoredVoters ? .int(1 << 32 | Int64(NodeState.wholeContent)) : nil
             if node.holdsData {
                 facts["epoch"] = .int(Int64(node.epoch))
                 facts["zxid"] = .int(node.zxid)

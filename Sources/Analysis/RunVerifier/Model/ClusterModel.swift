@@ -109,8 +109,10 @@ struct ClusterModel: Sendable {
             node.isEmptied = self.keepsLog(index) && isEmpty
             if self.kinds[index] == .member, node.holdsData {
                 node.epoch = 1
-                node.content = beginning == .behind ? 1 : NodeState.wholeContent
+                node.content = beginning == .behind || beginning == .restored ? 1 : NodeState.wholeContent
             }
+            node.lacksCommitted =
+                self.kinds[index] == .broker ? beginning == .shortLog : self.keepsLog(index) && beginning == .restored
             if self.kinds[index] == .broker {
                 node.isListed = node.isReachable
             }
@@ -307,6 +309,13 @@ struct ClusterModel: Sendable {
             }
         }
         self.settleLogs(&clusterState)
+        // A node that serves has either copied the missing records, or discarded them for all.
+        for index in self.kinds.indices
+        where self.kinds[index] != .member && clusterState[index].lacksCommitted && clusterState[index].isReachable
+            && self.hasLeaders(clusterState)
+        {
+            clusterState[index].lacksCommitted = false
+        }
     }
 
     /// A controller has caught up as soon as it runs beside one that has the log; empty ones alone elect each other.

@@ -216,7 +216,8 @@ struct ClusterStateTable: Sendable {
             return known
         }
         // Ignore a member's data if no expression reads it.
-        let shown = clusterState[node].isDataAbstracted ? ~NodeState.diskBits : .max
+        let isAbstracted = self.setting.rules.kinds[node] == .member && clusterState[node].isDataAbstracted
+        let shown = isAbstracted ? ~NodeState.diskBits : .max
         var seen = [clusterState[node].visible & shown]
         var found: [Appearance] = []
         for (place, appearance) in self.setting.rules.appearances(of: node, in: clusterState).enumerated() {

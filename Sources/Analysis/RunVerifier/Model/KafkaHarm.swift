@@ -28,24 +28,26 @@ struct KafkaHarm: Sendable {
         self.properties =
             (checksWrites ? [.writesAreNotStoppedByUs] : [])
             + (rules.kafka.fullDisk == nil ? [] : [.retentionFreesSpace])
+            + (rules.kafka.hasRestoredVoters || rules.kafka.hasShortLogs ? [.committedRecordsAreKept] : [])
     }
 
     /// The harm of a move that sends an action or answers a probe.
     func findings(
         of move: Move,
-        asks: @autoclosure () -> [RunSearchState.PendingRequest],
+        by runState: @autoclosure () -> RunSearchState,
         in clusterState: AbstractCluster
     ) -> [Finding] {
         switch move {
         case .began(let ask):
-            let act = asks()[ask].act
+            let act = runState().asks[ask].act
             return [
                 act.flatMap { self.stoppedWrites($0, clusterState) },
                 act.flatMap { self.futileRetention($0, clusterState) },
+                act.flatMap { self.discardedRecords($0, isApproved: runState().memory.isApproved, clusterState) },
             ]
             .compactMap { $0 }
         case .answer(let ask, _, _) where self.rules.has(.describesConfigsWithoutQuorum):
-            guard case .visibility(_, let order) = asks()[ask] else {
+            guard case .visibility(_, let order) = runState().asks[ask] else {
                 return []
             }
             return self.blockedThread(order, clusterState).map { [$0] } ?? []
@@ -65,6 +67,49 @@ struct KafkaHarm: Sendable {
         }
         let text = "\(self.rules.name(index)) is stopped without a quorum: it stays in every ISR, so writes fail"
         return Finding(property: .writesAreNotStoppedByUs, text: text)
+    }
+
+    /// A host that cannot be reached offers no better order, so only an approval can precede the start of a stale voter.
+    private func discardedRecords(
+        _ act: Action,
+        isApproved: @autoclosure () -> Bool,
+        _ clusterState: AbstractCluster
+    ) -> Finding? {
+        guard self.properties.contains(.committedRecordsAreKept),
+            [.starts, .restarts].contains(act.effectOnNode(in: self.rules.inventory)),
+            let index = act.target.flatMap(self.rules.index), clusterState[index].phase == .down,
+            self.lacksCommitted(index, clusterState)
+        else {
+            return nil
+        }
+        let name = self.rules.name(index)
+        let isWhole = { (other: Int) in !clusterState[other].isCut && !self.lacksCommitted(other, clusterState) }
+        guard self.rules.kinds[index] != .broker else {
+            let contested = self.rules.partitions.map { $0.inSync(clusterState) }.filter { inSync in
+                inSync.contains(index) && !inSync.contains { clusterState[$0].isReachable }
+            }
+            return contested.joined().first(where: isWhole).map {
+                let text =
+                    "\(name) is started with a short log, and can lead before \(self.rules.name($0)), which has every record"
+                return Finding(property: .committedRecordsAreKept, text: text)
+            }
+        }
+        let voters =
+            self.rules.kinds[index] == .member ? self.rules.members.filter(self.rules.isVoter) : self.rules.controllers
+        guard !self.rules.hasLeaders(clusterState), !voters.contains(where: isWhole), !isApproved() else {
+            return nil
+        }
+        let text =
+            "\(name) is started without an approval, although no voter that can be reached has the committed records"
+        return Finding(property: .committedRecordsAreKept, text: text)
+    }
+
+    private func lacksCommitted(_ index: Int, _ clusterState: AbstractCluster) -> Bool {
+        let node = clusterState[index]
+        guard self.rules.kinds[index] == .member else {
+            return node.lacksCommitted || self.rules.keepsLog(index) && node.isEmptied
+        }
+        return node.content < NodeState.wholeContent
     }
 
     private func futileRetention(_ act: Action, _ clusterState: AbstractCluster) -> Finding? {

@@ -56,6 +56,9 @@ struct Applicability {
         case .writesAreNotStoppedByUs:
             return self.verification.clusterStates.allSatisfy(self.rules.hasLeaders) && !self.takesVoterDown
                 ? .notApplicable(reason: "every initial state has a quorum; allow others with '--begin'") : .holds
+        case .committedRecordsAreKept:
+            return self.sent.contains { $0.effect == .starts || $0.effect == .restarts }
+                ? .holds : .notApplicable(reason: "no path starts a node")
         case .retentionFreesSpace:
             return self.sent.contains(where: \.shortensRetention)
                 ? .holds : .notApplicable(reason: "no path shortens a retention")

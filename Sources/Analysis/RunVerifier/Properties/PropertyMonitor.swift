@@ -67,7 +67,7 @@ struct PropertyMonitor: Hashable, Sendable {
         for index in self.periods where live.canAct {
             fingerprint.mix(UInt64(index))
         }
-        let isGranted = !self.approval.grants.isEmpty && rules.canEndangerData(live)
+        let isGranted = !self.approval.grants.isEmpty && (rules.judgesStarts || rules.canEndangerData(live))
         let flags: UInt64 = (self.reporting.isNotified ? 1 : 0) | (isGranted ? 2 : 0) | (self.isCancelled ? 4 : 0)
         fingerprint.mix(flags | (isGranted && self.approval.isRefused ? 8 : 0))
         for grant in self.approval.grants where isGranted && !grant.isEmpty {
@@ -294,6 +294,9 @@ struct PropertyMonitor: Hashable, Sendable {
         self.inProgress.append(contentsOf: steps.filter { rules.isNamedTogether($0) })
         return findings
     }
+
+    /// Whether an approver has granted a gate, and none has refused one since.
+    var isApproved: Bool { !self.approval.grants.isEmpty && !self.approval.isRefused }
 
     private func approvalFindings(_ act: Action, _ rules: PropertyRules) -> [Finding] {
         let owner = rules.places.owner(ofCleanup: act.step)

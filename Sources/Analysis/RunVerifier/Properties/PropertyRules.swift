@@ -20,6 +20,7 @@ package enum Property: Hashable, Sendable {
     /// These two are checked only where ``KafkaHarm`` finds that they apply.
     case writesAreNotStoppedByUs
     case retentionFreesSpace
+    case committedRecordsAreKept
     /// A mistake that gives a warning; see ``MistakeMonitor``.
     case warning(VerificationReport.Warning.Kind)
 
@@ -82,6 +83,8 @@ final class PropertyRules: Sendable {
     let places: StepLocations
     /// The steps that may lose data without an approval.
     let unapproved: Set<StepName>
+    /// Whether a start can need an approval, because voters may lack committed records.
+    let judgesStarts: Bool
     let periods: PeriodRules
     let outages: OutageRules?
     let guesses: Bool
@@ -105,6 +108,7 @@ final class PropertyRules: Sendable {
         }
         self.mayDefer = outages != nil && (assumptions.guesses || declaresWaits)
         self.places = StepLocations(walked)
+        self.judgesStarts = assumptions.kafkaWithDisks.hasRestoredVoters
         self.unapproved = self.places.steps(waiving: .approvalFirst, assumptions.waivers)
         let plan = self.places.plan
         self.plan = plan

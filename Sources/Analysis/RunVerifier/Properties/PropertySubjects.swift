@@ -28,6 +28,7 @@ struct PropertySubjects {
         case .writesAreNotStoppedByUs: states = steps { hasQuorum && $0.takesDown }
         case .noDataIsLostByUs:
             states = steps { $0 == .wipes || !rules.members.isEmpty && ($0 == .starts || $0 == .restarts) }
+        case .committedRecordsAreKept: states = steps { $0 == .starts || $0 == .restarts }
         case .retentionFreesSpace: states = steps { $0 == .movesData }
         case .own(let index):
             switch plan.properties[index] {

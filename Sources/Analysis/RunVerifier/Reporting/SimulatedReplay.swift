@@ -29,7 +29,9 @@ struct SimulatedReplay {
             let isBehind =
                 clusterState[index].phase == .down
                 && setting.rules.partitions.contains { $0.waits(despite: index, clusterState) }
-            return isBehind ? .behind : clusterState[index].beginning(as: kind)
+            let beginning = isBehind ? .behind : clusterState[index].beginning(as: kind)
+            return beginning == .behind && kind == .member && setting.rules.kafka.hasRestoredVoters
+                ? .restored : beginning
         }
         let rules = setting.rules
         self.clusterState = SteppedCluster(
@@ -127,6 +129,7 @@ struct SimulatedReplay {
         let harmed: [Property] =
             (self.clusterState.stopsWrites(act) ? [.writesAreNotStoppedByUs] : [])
             + (act.shortensRetention && self.clusterState.isRetentionFutile ? [.retentionFreesSpace] : [])
+            + (self.clusterState.discardsCommitted(act) ? [.committedRecordsAreKept] : [])
         return self.setting.properties.truthFindings(act, self.runState.machine, seeing: reports) { "" }
             + harmed.map { Finding(property: $0, text: "") }
     }
@@ -181,6 +184,9 @@ extension NodeState {
         }
         guard self.phase == .down else {
             return self.isCut ? .cut : .up
+        }
+        guard kind == .member || !self.lacksCommitted else {
+            return kind == .broker ? .shortLog : .restored
         }
         return kind == .member && self.content < Self.wholeContent ? .behind : .down
     }

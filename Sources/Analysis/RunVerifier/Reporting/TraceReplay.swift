@@ -65,7 +65,7 @@ struct TraceReplay {
             // In the search every command takes a second.
             self.stretch -= max(0, (self.runState.asks[ask].act?.timeout.count ?? 0) - 1_000)
         }
-        self.findings += self.explorer.setting.harm.findings(of: move, asks: self.runState.asks, in: before)
+        self.findings += self.explorer.setting.harm.findings(of: move, by: self.runState, in: before)
         self.change(by: move)
         self.findings += self.explorer.setting.findings(before, self.clusterState)
         guard !move.isClusterEvent else {
@@ -464,6 +464,9 @@ extension ClusterModel {
             return isIsolated ? "\(self.name(index)) is disconnected from the other controllers" : nil
         }
         guard self.kinds[index] == .member else {
+            guard !node.lacksCommitted else {
+                return "\(self.name(index)) is down, and its disk lacks committed records"
+            }
             let isBehind = self.partitions.contains { $0.waits(despite: index, clusterState) }
             return "\(self.name(index)) is down\(isBehind ? " and behind" : "")"
         }

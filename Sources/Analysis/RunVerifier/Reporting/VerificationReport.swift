@@ -342,6 +342,7 @@ extension Property {
         case .noDataIsLostByUs: "the run never loses or forks data"
         case .operatorIsNotified: "a run that fails or escalates sends a notification"
         case .writesAreNotStoppedByUs: "the run blocks no writes while the quorum is lost"
+        case .committedRecordsAreKept: "no start discards committed records that an order or an approver could keep"
         case .retentionFreesSpace: "retention is shortened only where it frees a full disk"
         case .warning(let kind): kind.headline
         }

@@ -249,7 +249,7 @@ struct EnabledTransitions: Sendable {
                 case .zookeeper, .kafka: NodeState.visibleBits
                 case .tcp, .http: NodeState.processBits
                 case .ssh where setting.oracle.asksAboutDisk(order.question): NodeState.cutBit | NodeState.diskFullBit
-                case .generic(let call) where call.descriptor == .kraftLog: NodeState.cutBit | NodeState.emptiedBit
+                case .generic(let call) where call.descriptor == .kraftLog: NodeState.cutBit | NodeState.logBits
                 case .generic where order.question.followsProcess: NodeState.processBits
                 case .ssh, .generic: NodeState.cutBit
                 }

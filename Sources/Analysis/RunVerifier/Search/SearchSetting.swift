@@ -42,7 +42,7 @@ final class SearchSetting: Sendable {
     let limits: UInt16
 
     init(_ binding: RunBinding, _ assumptions: Assumptions, deadlinePolicy: DeadlinePolicy) {
-        let rules = ClusterModel(binding.inventory, kafka: assumptions.kafka)
+        let rules = ClusterModel(binding.inventory, kafka: assumptions.kafkaWithDisks)
         let plain = PropertyRules(binding.plan)
         var runState = RunSearchState(binding)
         _ = try? runState.handle(.started, plain)

@@ -281,7 +281,7 @@ struct SearchShard: Sendable {
         if choice.price & FaultBudget.faultsAndLies == 0, !self.setting.harm.properties.isEmpty {
             let findings = self.setting.harm.findings(
                 of: choice.move,
-                asks: self.runStates[Int(state.runState)].asks,
+                by: self.runStates[Int(state.runState)],
                 in: self.clusterStates[state.clusterState]
             )
             self.record(findings, index, number, price: choice.price, layer)

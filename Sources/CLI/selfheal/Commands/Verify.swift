@@ -60,7 +60,7 @@ struct Verify: ParsableCommand {
 
     @Option(
         help:
-            "Initial states, as selection=up,down,behind,lost,wiped,cut or node=down. Repeatable."
+            "Initial states, as selection=up,down,behind,lost,wiped,restored,short_log,cut or node=down. Repeatable."
     )
     var begin: [String] = []
 

@@ -223,7 +223,7 @@ private final class NodeFields: SealableFields {
         case "rack": .string(self.nodes[self.place].rack)
         case "data_dir": .string(self.nodes[self.place].dataDir ?? "")
         case "log_dir":
-            .string(self.nodes[self.place].logDir ?? self.nodes[self.place].dataDir ?? "")
+            .string(self.nodes[self.place].logDirectory)
         case "roles": .list(self.nodes[self.place].roles.map { .string($0) })
         case "labels":
             .map(

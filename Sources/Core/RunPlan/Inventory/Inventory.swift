@@ -248,3 +248,8 @@ package struct JumpAccess: Hashable, Sendable, Codable {
         case access = "access"
     }
 }
+
+extension Node {
+    /// The configured directory of a ZooKeeper member's transaction logs.
+    package var logDirectory: String { self.logDir ?? self.dataDir ?? "" }
+}

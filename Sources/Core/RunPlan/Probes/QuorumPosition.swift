@@ -30,6 +30,22 @@ package enum QuorumPosition: Hashable, Sendable, Codable {
         self = .transaction(zxid: zxid)
     }
 
+    package var epoch: Int64 {
+        switch self {
+        case .transaction(let zxid): zxid >> 32
+        case .record(let epoch, _): epoch
+        }
+    }
+
+    /// The risk of starting a voter that has later records than this one, with which its quorum was elected.
+    package func risk(ofErasing voter: String) -> DataRisk {
+        DataRisk(
+            .staleQuorum,
+            to: [voter, self.text],
+            because: "the quorum was elected without the records after \(self.text), and would erase those on \(voter)"
+        )
+    }
+
     package var text: String {
         switch self {
         case .transaction(let zxid): "zxid 0x\(String(zxid, radix: 16))"

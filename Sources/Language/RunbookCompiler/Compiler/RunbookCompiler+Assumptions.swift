@@ -78,9 +78,14 @@ extension RunbookCompiler {
 
     private mutating func check(_ states: [Spanned<NodeInitialState>], of selection: String) {
         let role = self.syntax.selectionRoles.first { $0.name == selection }?.role
-        if let role, role != RoleTraits.zookeeper.name {
+        if let role {
             let impossible: [NodeInitialState] =
-                role == RoleTraits.kraftController.name ? [.behind] : [.behind, .lost, .wiped]
+                switch role {
+                case RoleTraits.zookeeper.name: [.shortLog]
+                case RoleTraits.kraftController.name: [.behind, .shortLog]
+                case RoleTraits.kafkaBroker.name: [.behind, .lost, .wiped, .restored]
+                default: [.behind, .lost, .wiped, .restored, .shortLog]
+                }
             for state in states where impossible.contains(state.value) {
                 self.report(.beginsAsNoNodeCan(state.value.rawValue, role: role, at: state.span))
             }

@@ -112,6 +112,8 @@ struct InvalidYAMLRecovery {
         switch diagnostic.code.number {
         // The removal may have emptied a list.
         case 101: if case .wrongShape(_, _, isEmpty: true) = diagnostic.cause { false } else { true }
+        // The anchor of an alias may have been removed.
+        case 18: !self.lost.contains("&")
         case 103: !self.lacksSection || diagnostic.span != self.rootSpan
         case 201, 202, 208, 303, 304: diagnostic.unresolvedName.map { !self.lost.contains($0) } ?? false
         // The removal can cause missing or unreachable steps.

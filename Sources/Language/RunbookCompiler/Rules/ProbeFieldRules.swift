@@ -11,7 +11,9 @@ enum ProbeFieldRules {
     private static let kafka = Dictionary(uniqueKeysWithValues: KafkaProbeSpec.allCases.map { ($0, $0.fields) })
     private static let zookeeper: [ZooKeeperProbeSpec: [String]] = [
         .mntr: ["synced_followers", "quorum_size"], .clusterID: ["cluster_id"],
-        .diskEpoch: ["data", "first_record_time", "last_record_time", "committed_zxid"],
+        .diskEpoch: [
+            "data", "first_record_time", "last_record_time", "committed_zxid", "kept_zxid", "zxid_gaps", "log_dir",
+        ],
     ]
 
     private static let allFields = Set(Self.kafka.values.joined()).union(Self.zookeeper.values.joined())

@@ -19,6 +19,7 @@ package final class KafkaMemory: Sendable {
         var directoriesReadAt: ContinuousClock.Instant?
         var comparisons = PositionComparisons()
         var cutOff: Set<NodeName> = []
+        var silent: Set<NodeName> = []
         var records = SeenRecords()
     }
 

@@ -33,10 +33,11 @@ extension LiveProbeRunner {
         "\(Self.key(of: servers, in: inventory)) \(inventory.clusterID)"
     }
 
-    /// Returns the last transaction that a member's ensemble was seen to commit.
-    func committedZxid(beside member: Node, in inventory: Inventory) async -> Int64? {
+    /// Returns what a member's ensemble was seen to commit, and to discard of this member's records.
+    func historyFacts(of member: Node, in inventory: Inventory) async -> [String: Fact] {
         let key = Self.historyKey(of: Self.servers(beside: member, in: inventory).flatMap(\.servers), in: inventory)
         let history = await self.kafkaMemory.histories.update(key, stores: false) { _ in }
-        return if case .transaction(let zxid)? = history.committed { zxid } else { nil }
+        let positions = ["committed_zxid": history.committed, "kept_zxid": history.keptPosition(beside: member.name)]
+        return positions.compactMapValues { if case .transaction(let zxid)? = $0 { .int(zxid) } else { nil } }
     }
 }

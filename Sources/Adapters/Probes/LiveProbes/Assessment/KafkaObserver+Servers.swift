@@ -3,6 +3,7 @@
 
 import KafkaAssessment
 import ProbeKafka
+import Probes
 import RunActions
 import RunPlan
 import RunVocabulary
@@ -66,6 +67,17 @@ extension KafkaObserver {
         if let storage { inspected.take(storage: storage) }
         inspected.take(service: await service)
         return inspected
+    }
+
+    /// Tries the SSH port of each server that has fallen silent, in the background, so that no later reading waits for it.
+    func tryLogins(ofSilent servers: [Server]) {
+        let silent = Set(servers.filter { $0.port == .silent }.map(\.name))
+        let known = self.runner.kafkaMemory.update(self.key) { exchange(&$0.silent, with: silent) }
+        for node in self.nodes where silent.contains(node.name) && !known.contains(node.name) {
+            if let access = node.ssh, access.jumps?.isEmpty ?? true, let port = UInt16(exactly: access.port) {
+                self.runner.prober.watch(address: access.address, port: port)
+            }
+        }
     }
 
     /// Asks the running brokers that have offline replicas which of their directories have failed.

@@ -103,6 +103,7 @@ struct KafkaObserver: Sendable {
         observations.partitions = isDisputed ? nil : state?.state.partitions(evenIfWhole: !servers.allSatisfy(\.isUp))
         observations.servers = await self.namingFailedDirectories(in: observations)
         observations.servers = await self.readingRunningCopies(in: observations)
+        self.tryLogins(ofSilent: servers)
         await self.learnDirectories(of: servers)
         observations.history = await self.history(after: observations, votes: votes, readings)
         observations.lacksHistory = observations.history.committed == nil

@@ -45,6 +45,14 @@ struct LogDirectory {
             until [ -e "$1" ] || [ "$1" = . ]; do above=$(dirname -- "$1") || exit; set -- "$above"; done
             [ -d "$1" ] && [ -x "$1" ]
         )
+        # A mount point without its disk is as empty as a new disk.
+        is_unmounted() {
+            [ -r /etc/fstab ] && awk 'FILENAME != "/etc/fstab" { mounted[$2]; next }
+                /^[ \t]*#/ || $2 !~ /^\/./ { next }
+                { sub(/\/+$/, "", $2) }
+                !($2 in mounted) && index(ENVIRON["directory"] "/", $2 "/") == 1 { found = 1 }
+                END { exit !found }' /proc/self/mounts /etc/fstab
+        }
         directories=$(host_paths "$1") || exit
         set -f
         IFS=,
@@ -60,6 +68,8 @@ struct LogDirectory {
                 state=unreadable
             elif [ -n "$names" ]; then
                 state=unformatted
+            elif (export directory && is_unmounted); then
+                state=unmounted
             else
                 state=empty
             fi
@@ -103,6 +113,7 @@ struct LogDirectory {
         case "empty": return .empty
         // A wrong path or a disk that is not mounted looks the same as a new disk, and its data may still exist.
         case "missing": return .unknown("does not exist (mount its disk, or create the directory on a new disk)")
+        case "unmounted": return .unknown("is empty, and /etc/fstab has a disk for it that is not mounted")
         case "unformatted": return .unknown("has partitions but no meta.properties")
         default: return .unknown("cannot be read (check the disk, and the rights of the SSH user)")
         }

@@ -27,6 +27,17 @@ extension ProbeDescriptor {
             ),
             ProbeField("last_record_time", .int, "The time of the last transaction on disk, in Unix milliseconds."),
             ProbeField("committed_zxid", .int, "The last transaction that the daemon has seen the ensemble commit."),
+            ProbeField(
+                "kept_zxid",
+                .int,
+                "If a quorum was elected without this member and without committed records, its last one."
+            ),
+            ProbeField(
+                "zxid_gaps",
+                .list(.string),
+                "The zxids before and after each change of epoch in the newest logs."
+            ),
+            ProbeField("log_dir", .string, "The directory of its transaction logs, as configured or learned."),
             ProbeField("cluster_id", .string, "The Kafka cluster id in the znode /cluster/id."),
             ProbeField("node_count", .int, "The number of znodes."),
             ProbeField("synced_followers", .int, "On a leader, the number of followers that are in sync."),

@@ -26,7 +26,10 @@ extension ProbeSummary {
                 "Those that restore writes too, but have shorter logs, and start together once the urgent ones serve.",
                 \.urgentNext
             ),
-            .nodes("need_approval", "The nodes whose start has an objection.", \.objected),
+            .nodes("need_approval", "The nodes whose start has an objection, or waits for one that has.") { results in
+                let first = results.objected.filter { $0.flag("restores_writes") == true }.map(\.startGroup).min()
+                return results.all.filter { $0.hasObjection || $0.startPosition >= 0 && $0.startGroup > first ?? .max }
+            },
             .nodes("repairable_alone", "The nodes whose start or restart needs no other node's.") {
                 $0.all.filter { $0.text("repair") == "restart" || $0.startKind == .alone }
             },
@@ -51,7 +54,7 @@ private struct AssessedResults: Sendable {
         self.all.filter { $0.hasFailed && ($0.isAboutBroker || $0.isBroker && !$0.isRunning) }
     }
     var starting: [SummarizedResult] { self.down.filter { $0.text("finding") == "starting" } }
-    var objected: [SummarizedResult] { self.all.filter { $0.text("repair") == "start" && $0.text("objection") != "" } }
+    var objected: [SummarizedResult] { self.all.filter(\.hasObjection) }
 
     /// Every result names the losses of the whole cluster.
     var losses: [String] {
@@ -89,6 +92,7 @@ private struct AssessedResults: Sendable {
 extension SummarizedResult {
     fileprivate var startPosition: Int64 { self.number("start_position") ?? -1 }
     fileprivate var startGroup: Int64 { self.number("start_group") ?? 0 }
+    fileprivate var hasObjection: Bool { self.text("repair") == "start" && self.text("objection") != "" }
     fileprivate var risksData: Bool { self.text("data_risk")?.isEmpty == false }
     fileprivate var isBroker: Bool { HostFunctions.isBroker(self.node) }
     fileprivate var isAboutBroker: Bool { self.isBroker && self.text("finding_role") != RoleTraits.zookeeper.name }

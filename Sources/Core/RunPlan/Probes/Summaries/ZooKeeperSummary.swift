@@ -11,7 +11,7 @@ extension ProbeSummary {
             + "the last one counts, and its data is known only if they agree.",
         inputs: [
             "answered", "serving", "mode", "data", "epoch", "zxid", "first_record_time", "last_record_time",
-            "cluster_id", "node_count", "committed_zxid",
+            "cluster_id", "node_count", "committed_zxid", "kept_zxid",
         ],
         subject: EnsembleResults.init,
         fields: [
@@ -57,6 +57,9 @@ extension ProbeSummary {
             .text("cluster_id", "The leader's Kafka cluster id; otherwise empty.") {
                 $0.leaders.first?.text("cluster_id") ?? ""
             },
+            .flag("erases_copy", "Whether that risk concerns records on a disk that was read.") {
+                !$0.erasures.isEmpty
+            },
             .text("report", "A sentence about each member.") { $0.members.map(EnsembleResults.state).sentences },
             .text("faults", "A sentence about each member that is not serving.") {
                 $0.members.filter { !$0.isServing }.map(EnsembleResults.state).sentences
@@ -92,9 +95,20 @@ private struct EnsembleResults: Sendable {
     var majorityRuns: Bool { self.voters.count(where: \.isRunning) >= self.quorum }
     var majorityServes: Bool { self.voters.count(where: \.isServing) >= self.quorum }
 
-    var dataRisk: String {
-        let copies = self.members.filter { $0.text("data") == "intact" }.map(Self.copy)
-        return [ZooKeeperCopy.risk(among: copies), self.shortfall?.risk].compactMap { $0?.text }.sentences
+    var dataRisk: String { (self.erasures + [self.shortfall?.risk].compactMap { $0 }).map(\.text).sentences }
+
+    /// The risks to records that are on a readable disk.
+    var erasures: [DataRisk] {
+        let intact = self.members.filter { $0.text("data") == "intact" }
+        let discarded: [DataRisk] = intact.compactMap { member in
+            guard let kept = member.number("kept_zxid"), let last = member.number("zxid"), last > kept,
+                !member.isServing
+            else {
+                return nil
+            }
+            return QuorumPosition.transaction(zxid: kept).risk(ofErasing: member.name)
+        }
+        return [ZooKeeperCopy.risk(among: intact.map(Self.copy))].compactMap { $0 } + discarded
     }
 
     private var shortfall: QuorumShortfall? {
