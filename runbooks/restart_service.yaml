@@ -245,28 +245,6 @@ steps:
     if_in_doubt: continue
 
   # The start of this voter would erase records, and so needs an approval too.
-  - id: back_up_member
-    title: Back up the member's data
-    when: is_member && found.data_risk != ''
-    run:
-      targets: member
-      script: |
-        set -eu
-        umask 077
-        unset TAR_OPTIONS
-        folder="${BECOME_STATE_DIR:-$HOME/.selfheal}/backups/$RUN"
-        mkdir -p "$folder"
-        tar -chf "$folder/data.tar" -C "$DATA" ./version-2
-        [ "$LOGS" = "$DATA" ] || tar -chf "$folder/log.tar" -C "$LOGS" ./version-2
-        sync
-        echo "$folder"
-      env:
-        RUN: ${{ run.id }}
-        DATA: ${{ target.data_dir }}
-        LOGS: ${{ steps.look_at_member.results[0].log_dir }}
-      effect: changes
-      repeat: safe
-    timeout: 10m
   - id: back_up_controller
     title: Back up the controller's metadata log
     when: "!is_member && chosen[0] in controllers && metadata_label in chosen[0].labels && found.data_risk != ''"
@@ -411,6 +389,28 @@ steps:
       - title: Is the member down?
         if: "!is_member || !steps.look_at_member.results[0].answered"
         then:
+          - id: back_up_member
+            title: Back up the member's data
+            when: "(is_member ? found : repaired).data_risk != ''"
+            run:
+              targets: member
+              script: |
+                set -eu
+                umask 077
+                unset TAR_OPTIONS
+                folder="${BECOME_STATE_DIR:-$HOME/.selfheal}/backups/$RUN"
+                mkdir -p "$folder"
+                tar -chf "$folder/data.tar" -C "$DATA" ./version-2
+                [ "$LOGS" = "$DATA" ] || tar -chf "$folder/log.tar" -C "$LOGS" ./version-2
+                sync
+                echo "$folder"
+              env:
+                RUN: ${{ run.id }}
+                DATA: ${{ target.data_dir }}
+                LOGS: "${{ is_member ? steps.look_at_member.results[0].log_dir : target.log_dir }}"
+              effect: changes
+              repeat: safe
+            timeout: 10m
           - id: start_member
             title: Start the member, which is down with its data intact
             run: { targets: member, service: zookeeper, do: start }

@@ -139,6 +139,7 @@ import Testing
         var quorum = Self.quorum(isZooKeeper)
         let (serving, down) = (Voter.serving(epoch: 1, last: 5), Voter.down(epoch: 1, last: 5))
         quorum.round(serving, serving, serving)
+        quorum.round(serving, serving, serving)
         #expect(quorum.round(down, down, down) == ["", "", ""])
     }
 
@@ -157,6 +158,31 @@ import Testing
         quorum.round(.silent, new, new)
         quorum.endOfThirdEpoch = end
         #expect(quorum.round(.down(epoch: 3, last: 92), new, new)[0].contains("would erase those on b0") == (end < 90))
+    }
+
+    @Test(arguments: [true, false])
+    func `a quorum that has gone back to an earlier epoch is found, but one late report is not`(isZooKeeper: Bool) {
+        var quorum = Self.quorum(isZooKeeper)
+        let (stale, current) = (Voter.serving(epoch: 2, last: 25), Voter.serving(epoch: 3, last: 90))
+        for serving in [stale, current, stale] {
+            #expect(quorum.round(Self.whole, serving, serving)[0].contains("was elected without") == false)
+        }
+        #expect(quorum.round(Self.whole, stale, stale)[0].contains("was elected without"))
+    }
+
+    @Test func `a stale voter must not complete a majority before the one with the records runs`() {
+        var cluster = KafkaObservations(servers: [], hasQuorum: false)
+        cluster.servers = [90, 20, 20].enumerated().map { index, last in
+            var server = KafkaObservations.Server(TrueCluster.name(index), isBroker: false, isVoter: true)
+            (server.port, server.storage, server.metadataLog) = (.refused, .own, .copy(epoch: 3, offset: Int64(last)))
+            return server
+        }
+        cluster.history = Self.quorum(false).history
+        for (running, isRisky) in [(0, false), (1, true)] {
+            var observations = cluster
+            observations.servers[running].port = .open
+            #expect(KafkaAssessment(observations).findings[TrueCluster.name(2)]?.immediateRisks.isEmpty != isRisky)
+        }
     }
 
     @Test func `an epoch without a transaction is no position`() {

@@ -26,27 +26,31 @@ import Testing
             selection: "ensemble",
             role: "zookeeper",
             service: "zookeeper",
-            begin: [.down, .restored, .cut], safeguard: ("if: confirmed.data_risk != ''", "if: size(confirmed.empty) > 9")
+            begin: [.down, .restored, .cut],
+            safeguard: ("if: confirmed.data_risk != ''", "if: size(confirmed.empty) > 9")
         ),
         Site(
             runbook: "kraft_quorum_loss",
             selection: "controllers",
             role: "kraft_controller",
             service: "kafka_controller",
-            begin: [.down, .restored, .cut], safeguard: (" || size(assessed.need_approval) > 0", "")
+            begin: [.down, .restored, .cut],
+            safeguard: (" || size(assessed.need_approval) > 0", "")
         ),
         Site(
             runbook: "cascade_failure",
             selection: "brokers",
             role: "kafka_broker",
             service: "kafka",
-            begin: [.down, .shortLog], safeguard: ("b in settled.urgent)", "b in settled.to_start)")
+            begin: [.down, .shortLog],
+            safeguard: ("b in settled.urgent)", "b in settled.to_start)")
         ),
     ]
 
     @Test(arguments: sites)
     func `the shipped runbook keeps them, and does not without its safeguard`(site: Site) throws {
-        let others: [String: [NodeInitialState]] = site.selection == "brokers" ? ["ensemble": [.up], "controllers": [.up]] : [:]
+        let others: [String: [NodeInitialState]] =
+            site.selection == "brokers" ? ["ensemble": [.up], "controllers": [.up]] : [:]
         let prover = Prover(begin: others.merging([site.selection: site.begin]) { $1 })
         let text = try Prover.shipped(site.runbook)
         let report = try prover.report(on: text)

@@ -73,7 +73,28 @@ package struct Verification: Sendable {
         self.binding = binding
         self.assumptions = assumptions
         self.rules = ClusterModel(inventory, kafka: assumptions.kafkaWithDisks)
+        try Self.checkDisks(actual, self.rules, assumptions)
         self.clusterStates = try Self.clusterStates(actual, self.rules, assumptions)
+    }
+
+    /// Refuses a state of a disk that the model would ignore, because the property about it would hold vacuously.
+    private static func checkDisks(
+        _ binding: RunBinding,
+        _ rules: ClusterModel,
+        _ assumptions: Assumptions
+    ) throws(Refusal) {
+        for (name, states) in assumptions.begin.sorted(by: { $0.key < $1.key }) {
+            for index in self.nodes(named: name, binding, rules)
+            where states.contains(.restored) && rules.kinds[index] != .member && !rules.keepsLog(index)
+                || states.contains(.shortLog) && rules.kinds[index] != .broker
+            {
+                throw Refusal(
+                    message: "\(rules.name(index)) cannot begin in the states that are given for '\(name)'",
+                    help:
+                        "only ZooKeeper members and dedicated controllers can be 'restored', and only brokers 'short_log'"
+                )
+            }
+        }
     }
 
     package var initialStates: Int {

@@ -51,6 +51,11 @@ package struct KafkaAssessment: Hashable, Sendable {
             self[server]?.repair = nil
         }
         let turns = Dictionary(zip(self.compareLogs(of: brokers), 0...)) { first, _ in first }
+        for server in observations.servers where server.port == .refused {
+            if let risk = observations.history.riskOutOfTurn(of: server, in: observations) {
+                self[server]?.riskOutOfTurn = risk
+            }
+        }
         let findings = self.findings
         // A broker that waits for a risky start comes after it.
         let firstRisky = findings.values.filter { $0.repair == .start && $0.dataRisk != nil }.map(\.startGroup).min()

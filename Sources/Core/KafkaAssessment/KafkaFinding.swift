@@ -47,7 +47,7 @@ package struct KafkaFinding: Hashable, Sendable {
     package var objection: String?
     /// The ways in which its start can lose records; several servers can share one.
     package var risks: [DataRisk] = []
-    /// The risk of starting it before the brokers of earlier groups lead, which the order of the starts avoids.
+    /// The risk of starting it before the servers with longer logs, which the order of the starts avoids.
     package var riskOutOfTurn: DataRisk?
     /// The number of groups of brokers that must serve before it starts, because they have longer logs.
     package var startGroup = 0

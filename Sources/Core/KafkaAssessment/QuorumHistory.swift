@@ -11,6 +11,8 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
     package private(set) var committed: QuorumPosition?
     /// The last records of the epochs before that one, oldest first, or `nil` for none.
     private var earlier: [QuorumPosition]?
+    /// Whether the last report was below that position, without a later epoch; `nil` if it was not.
+    private var wasLower: Bool?
     /// The records that the readable voters lack, while there is no quorum.
     private(set) var shortfall: QuorumShortfall?
     /// The records that the running quorum was elected without, while a voter that may have them has not joined it.
@@ -21,6 +23,7 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
     private enum CodingKeys: String, CodingKey {
         case committed = "committed"
         case earlier = "earlier"
+        case wasLower = "wasLower"
         case shortfall = "shortfall"
         case discarded = "discarded"
         case rollbacks = "rollbacks"
@@ -31,17 +34,20 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
     }
 
     /// Records a round, in which a quorum may have reported its last committed record.
-    ///
-    /// That report replaces the previous one even if it is lower, because the cluster may have been created again.
     package mutating func take(_ cluster: KafkaObservations, committed: QuorumPosition?) {
         let voters = cluster.servers.filter(\.isVoter)
-
-        self.remember(cluster.hasQuorum == true ? committed : nil)
-        if let found = self.missedElection(among: voters, hasQuorum: cluster.hasQuorum == true, committed: committed) {
-            self.earlier?.removeAll { $0 == found.committed }
-            if self.shortfall == nil, found.committed != self.discarded?.committed {
-                (self.discarded, self.rollbacks) = (found, (self.rollbacks ?? 0) + 1)
-            }
+        if cluster.hasQuorum == true, let shortfall = self.shortfall,
+            !voters.contains(where: { $0.port == .open && shortfall.unread.contains($0.name) })
+        {
+            self.discard(shortfall)
+        }
+        if cluster.hasQuorum == true, let committed {
+            self.remember(committed, in: cluster)
+        }
+        // KRaft's offsets continue across epochs, and a ZooKeeper member's logs show where it has left an epoch.
+        let ends = voters.flatMap(\.epochEnds) + [committed].compactMap { $0.map { (end: $0, nextEpoch: $0.epoch) } }
+        for position in self.earlier ?? [] {
+            self.compare(ends.filter { $0.nextEpoch > position.epoch }.map(\.end), with: position, in: cluster)
         }
         guard cluster.hasQuorum == true else {
             // A copy whose last record cannot be read may have everything.
@@ -53,42 +59,64 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
             return
         }
         let running = Set(voters.filter { $0.port == .open }.map(\.name))
-        if let shortfall = self.shortfall, running.isDisjoint(with: shortfall.unread) {
-            (self.discarded, self.rollbacks) = (shortfall, (self.rollbacks ?? 0) + 1)
-        }
+
         self.discarded?.unread.removeAll(where: running.contains)
         self.discarded = self.discarded?.unread.isEmpty == false ? self.discarded : nil
         self.shortfall = nil
     }
 
-    private mutating func remember(_ position: QuorumPosition?) {
-        guard let position else {
-            return
+    /// One lower report may be late, so only the second in a row shows that the quorum has gone back.
+    private mutating func remember(_ position: QuorumPosition, in cluster: KafkaObservations) {
+        if let last = self.committed, position.epoch <= last.epoch, position.lacks(last) == true {
+            guard self.wasLower == true else {
+                self.wasLower = true
+                return
+            }
+            self.compare([position], with: last, in: cluster)
+            self.earlier = nil
         }
-        let known = self.committed.map { $0.epoch > position.epoch ? [] : (self.earlier ?? []) + [$0] } ?? []
-        let earlier = known.filter { $0.epoch < position.epoch }
-        (self.committed, self.earlier) = (position, earlier.isEmpty ? nil : earlier.suffix(Self.epochLimit))
+        let earlier = ((self.earlier ?? []) + [self.committed].compactMap { $0 }).filter { $0.epoch < position.epoch }
+        (self.committed, self.wasLower) = (position, nil)
+        self.earlier = earlier.isEmpty ? nil : earlier.suffix(Self.epochLimit)
     }
 
-    /// Finds committed records that a quorum was elected without, although no round saw its voters before the election.
-    private func missedElection(
-        among voters: [KafkaObservations.Server],
-        hasQuorum: Bool,
-        committed: QuorumPosition?
-    ) -> QuorumShortfall? {
-        // KRaft's offsets continue across epochs, and a ZooKeeper member's logs show where it has left an epoch.
-        let ends: [(end: QuorumPosition, nextEpoch: Int64)] =
-            voters.flatMap(\.epochEnds) + [committed].compactMap { $0.map { ($0, $0.epoch) } }
-        for position in (self.earlier ?? []).reversed() {
-            let kept = ends.filter { $0.nextEpoch > position.epoch && $0.end.lacks(position) == true }.map(\.end)
-            let absent = voters.filter { voter in
-                !(hasQuorum && voter.port == .open) && (voter.lastRecord?.epoch ?? 0) <= position.epoch
-            }
-            if let shortfall = QuorumShortfall(of: kept, from: position, unread: absent.map(\.name)) {
-                return shortfall
-            }
+    /// Notes an election that no round has seen, if it went on from a record before a committed one.
+    private mutating func compare(
+        _ ends: [QuorumPosition],
+        with position: QuorumPosition,
+        in cluster: KafkaObservations
+    ) {
+        let absent = cluster.servers.filter { voter in
+            voter.isVoter && !(cluster.hasQuorum == true && voter.port == .open)
+                && voter.lastRecord?.epoch ?? 0 <= position.epoch
         }
-        return nil
+        if let shortfall = QuorumShortfall(
+            of: ends.filter { $0.lacks(position) == true },
+            from: position,
+            unread: absent.map(\.name)
+        ) {
+            self.discard(shortfall)
+        }
+    }
+
+    /// Forgets the discarded record, so that its loss counts once.
+    private mutating func discard(_ shortfall: QuorumShortfall) {
+        (self.discarded, self.rollbacks) = (shortfall, (self.rollbacks ?? 0) + 1)
+        self.committed = self.committed == shortfall.committed ? shortfall.kept : self.committed
+        self.earlier?.removeAll { shortfall.kept.lacks($0) == true }
+    }
+
+    /// The risk that a voter's start completes a majority without the committed record, which another voter has.
+    func riskOutOfTurn(of voter: KafkaObservations.Server, in cluster: KafkaObservations) -> DataRisk? {
+        let voters = cluster.servers.filter(\.isVoter)
+        let electors = voters.filter { $0.name == voter.name || $0.port == .open || $0.isRunning == true }
+        guard voter.isVoter, cluster.hasQuorum == false, self.shortfall == nil, let committed = self.committed,
+            electors.count * 2 > voters.count, electors.allSatisfy({ $0.isEmpty || $0.lastRecord != nil })
+        else {
+            return nil
+        }
+        let others = voters.map(\.name).filter { !electors.map(\.name).contains($0) }
+        return QuorumShortfall(of: electors.compactMap(\.lastRecord), from: committed, unread: others)?.risk
     }
 
     /// Returns the last record that the quorum has kept, if this voter may have committed records that it has discarded.

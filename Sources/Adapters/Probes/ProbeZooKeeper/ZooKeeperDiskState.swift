@@ -109,14 +109,15 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
 
     /// A member that was far behind gets a snapshot in place of the missing transactions, which closes the gap up to it.
     private static func gaps(in listing: DiskListing) -> [ClosedRange<Zxid>] {
-        guard listing.snapshots.count == listing.snapshotCount else {
-            return []
-        }
-        return zip(listing.logs, listing.logs.dropFirst()).compactMap { newer, older in
+        zip(listing.logs, listing.logs.dropFirst()).compactMap { newer, older in
             let log = older.parts.first.map {
                 $0.offset == 0 ? TransactionLog(whole: $0.bytes) : TransactionLog(lastPart: $0.bytes)
             }
-            guard log?.end == .clean, let last = log?.lastZxid else {
+            // Only the newest snapshots are listed.
+            guard log?.end == .clean, let last = log?.lastZxid,
+                listing.snapshots.count == listing.snapshotCount
+                    || listing.snapshots.contains(where: { $0.zxid <= last })
+            else {
                 return nil
             }
             let end = listing.snapshots.map(\.zxid).filter { $0 < newer.zxid }.reduce(last, max)

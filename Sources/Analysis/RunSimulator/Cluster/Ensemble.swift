@@ -55,8 +55,10 @@ struct Ensemble: Hashable, Sendable {
 
     var members: [Member]
     private let znodes: Int
-    /// The first transaction that the restored members lack, until a quorum is elected without it.
-    private(set) var committed: Int64?
+    /// The first transaction that the restored members lack.
+    let committed: Int64?
+    /// The gap in the logs of the first leader that was elected without it.
+    private(set) var staleElection: ClosedRange<Int64>?
     private var round = 0
     private var isElecting = false
     /// Counts leaders, so that a join that was scheduled under another leader is dropped.
@@ -190,8 +192,8 @@ struct Ensemble: Hashable, Sendable {
         }
         let epoch = (electors.compactMap { self.members[$0].tree?.epoch }.max() ?? 0) + 1
         var tree = self.members[winner].tree ?? self.newHistory(at: winner, &harms)
-        if let committed = self.committed, tree.content < committed {
-            self.committed = nil
+        if let committed = self.committed, tree.content < committed, self.staleElection == nil {
+            self.staleElection = tree.content...max(epoch << 32 | 1, tree.content)
             harms.append("\(self.members[winner].name) is elected although it lacks committed transactions")
         }
         tree.epoch = epoch

@@ -20,7 +20,7 @@ extension SimulatedCluster {
             allowsUncleanElection: false
         )
         observations.topics = [BrokerGroup.topic: settings]
-        observations.remember(self.committedPosition)
+        observations.remember(self.committedPosition, reported: self.stalePosition)
         return KafkaAssessment(observations)
     }
 

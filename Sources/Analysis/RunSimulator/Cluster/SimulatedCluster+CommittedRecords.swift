@@ -21,6 +21,12 @@ extension SimulatedCluster {
             ?? (self.hosts.contains(where: \.lacksCommitted) ? .record(epoch: 1, offset: 1) : nil)
     }
 
+    /// The record that a quorum reports after it was elected without that one.
+    var stalePosition: QuorumPosition? {
+        self.ensemble.staleElection.map { .transaction(zxid: $0.upperBound) }
+            ?? (self.isMetadataStale ? .record(epoch: 2, offset: 0) : nil)
+    }
+
     /// Whether a node that is down could come to lead without committed records.
     func couldDiscardCommitted(_ place: Place) -> Bool {
         switch place {
@@ -57,11 +63,12 @@ extension SimulatedCluster {
         }
         let voting = self.controllers.voters.filter(\.votes)
         let isStale = voting.allSatisfy { $0.process.lacksCommitted || $0.process.hasLostLog }
-        if isStale {
+        if isStale, !self.isMetadataStale {
+            self.isMetadataStale = true
             self.record([], ["the controllers elect a leader that lacks committed records"])
         }
-        for voter in isStale ? self.controllers.voters : voting {
-            self.change(voter.place) { $0.lacksCommitted = false }
+        for voter in voting {
+            self.change(voter.place) { [isStale = self.isMetadataStale] in $0.lacksCommitted = isStale }
         }
     }
 }

@@ -159,6 +159,9 @@ extension SimulatedCluster {
         if let tree = member.tree {
             facts["epoch"] = .int(tree.epoch)
             facts["zxid"] = .int(tree.zxid)
+            if let gap = self.ensemble.staleElection, tree.epoch >= gap.upperBound >> 32 {
+                facts["zxid_gaps"] = .strings(["\(gap.lowerBound)-\(gap.upperBound)"])
+            }
             // Only the order of the histories matters.
             facts["first_record_time"] = .int(Int64(min(tree.history, 1)))
             facts["last_record_time"] = facts["first_record_time"]

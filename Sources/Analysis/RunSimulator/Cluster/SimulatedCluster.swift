@@ -60,6 +60,8 @@ package struct SimulatedCluster: Sendable {
     var retention = Retention()
     /// Whether controllers without the metadata log have elected a leader, who then truncates the others.
     var isMetadataForked = false
+    /// Whether restored controllers have elected a leader among themselves.
+    var isMetadataStale = false
     /// If false, a host that is started waits until its driver lets it run.
     var startsHostsAtOnce = true
     private(set) var queue = EventQueue<Change>()

@@ -15,10 +15,10 @@ extension ReplicaLog {
 }
 
 extension KafkaObservations {
-    /// Compares the voters with a record that the daemon has seen committed, if there is one.
-    package mutating func remember(_ committed: QuorumPosition?) {
+    /// Compares the voters with a record that the daemon has seen committed, and with the one that they report now.
+    package mutating func remember(_ committed: QuorumPosition?, reported: QuorumPosition? = nil) {
         var history = QuorumHistory(committed: committed)
-        history.take(self, committed: nil)
+        history.take(self, committed: reported)
         self.history = history
     }
 }

@@ -69,7 +69,7 @@ struct KafkaHarm: Sendable {
         return Finding(property: .writesAreNotStoppedByUs, text: text)
     }
 
-    /// A host that cannot be reached offers no better order, so only an approval can precede the start of a stale voter.
+    /// A stale voter may complete a majority only beside a running one that has the records, or after an approval.
     private func discardedRecords(
         _ act: Action,
         isApproved: @autoclosure () -> Bool,
@@ -96,11 +96,15 @@ struct KafkaHarm: Sendable {
         }
         let voters =
             self.rules.kinds[index] == .member ? self.rules.members.filter(self.rules.isVoter) : self.rules.controllers
-        guard !self.rules.hasLeaders(clusterState), !voters.contains(where: isWhole), !isApproved() else {
+        let electors = voters.filter { $0 == index || clusterState[$0].phase != .down && !clusterState[$0].isCut }
+        guard !self.rules.hasLeaders(clusterState), electors.count * 2 > voters.count,
+            !electors.contains(where: isWhole),
+            !isApproved()
+        else {
             return nil
         }
         let text =
-            "\(name) is started without an approval, although no voter that can be reached has the committed records"
+            "\(name) is started without an approval, and completes a majority that lacks committed records"
         return Finding(property: .committedRecordsAreKept, text: text)
     }
 

@@ -473,6 +473,7 @@ extension ClusterModel {
         if !node.holdsData {
             return "\(self.name(index)) is down with an empty disk"
         }
-        return "\(self.name(index)) is down\(node.content < 2 ? " and behind" : "")"
+        let lack = self.kafka.hasRestoredVoters ? ", and its disk lacks committed records" : " and behind"
+        return "\(self.name(index)) is down\(node.content < NodeState.wholeContent ? lack : "")"
     }
 }

@@ -106,11 +106,10 @@ extension KafkaObserver {
     }
 
     /// Reads the copies of the voters that run, if the start of another voter depends on them.
-    func readingRunningCopies(in observations: KafkaObservations) async -> [Server] {
+    func readingRunningCopies(in observations: KafkaObservations, always: Bool) async -> [Server] {
         await self.each(observations.servers.indices) { index in
             let (server, node) = (observations.servers[index], self.nodes[index])
-            guard server.isVoter, server.port == .open, observations.needsRunningCopies
-            else {
+            guard server.isVoter, server.port == .open, always || observations.needsRunningCopies else {
                 return server
             }
             return await self.readingCopy(of: server, node, Milliseconds(self.timeout.count / 4))

@@ -8,12 +8,8 @@ import RunVocabulary
 
 /// Remembers what a quorum has committed.
 extension KafkaObserver {
-    /// Adds a round to the quorum's history, which only a monitor stores.
-    func history(
-        after observations: KafkaObservations,
-        votes: [NodeName: [String: Fact]],
-        _ readings: [MemberReading]
-    ) async -> QuorumHistory {
+    /// Returns the last record that the quorum reports as committed.
+    func committed(votes: [NodeName: [String: Fact]], _ readings: [MemberReading]) -> QuorumPosition? {
         let zxids: [Int64] = votes.values.compactMap {
             if $0["serving"] == .bool(true), case .int(let zxid)? = $0["zxid"] { zxid } else { nil }
         }
@@ -21,8 +17,22 @@ extension KafkaObserver {
         let positions =
             self.nodes.contains { $0.has(.kraftController) }
             ? readings.compactMap(\.list?.committed) : zxids.sorted().compactMap(QuorumPosition.init(ofTransaction:))
-        return await self.runner.kafkaMemory.histories.update(self.historyKey, stores: self.isMonitor) {
-            $0.take(observations, committed: positions.last)
+        return positions.last
+    }
+
+    /// Whether it is the first transaction that was seen of an epoch; only the members' logs show where the last one ended.
+    func beginsEpoch(_ committed: QuorumPosition?) async -> Bool {
+        guard let committed, case .transaction = committed else {
+            return false
+        }
+        let history = await self.runner.kafkaMemory.histories.update(self.historyKey, stores: false) { _ in }
+        return history.committed.map { $0.epoch < committed.epoch } ?? false
+    }
+
+    /// Adds a round to the quorum's history, which only a monitor stores.
+    func history(after observations: KafkaObservations, committed: QuorumPosition?) async -> QuorumHistory {
+        await self.runner.kafkaMemory.histories.update(self.historyKey, stores: self.isMonitor) {
+            $0.take(observations, committed: committed)
         }
     }
 }

@@ -9,7 +9,8 @@ import RunVocabulary
 
 /// Gathers one round of observations of a Kafka cluster.
 ///
-/// It logs in only to the hosts of servers that have failed, and of those whose copies decide about their starts.
+/// It logs in only to the hosts of servers that have failed, of those whose copies decide about their starts, and of
+/// ZooKeeper's voters after an election.
 struct KafkaObserver: Sendable {
     typealias Server = KafkaObservations.Server
 
@@ -102,10 +103,11 @@ struct KafkaObserver: Sendable {
         let isDisputed = state?.state.brokers.count == 1 && servers.count { $0.isBroker && $0.isListed == true } > 1
         observations.partitions = isDisputed ? nil : state?.state.partitions(evenIfWhole: !servers.allSatisfy(\.isUp))
         observations.servers = await self.namingFailedDirectories(in: observations)
-        observations.servers = await self.readingRunningCopies(in: observations)
+        let committed = self.committed(votes: votes, readings)
+        observations.servers = await self.readingRunningCopies(in: observations, always: self.beginsEpoch(committed))
         self.tryLogins(ofSilent: servers)
         await self.learnDirectories(of: servers)
-        observations.history = await self.history(after: observations, votes: votes, readings)
+        observations.history = await self.history(after: observations, committed: committed)
         observations.lacksHistory = observations.history.committed == nil
         observations = await self.comparingPositions(in: observations, from: isDisputed ? nil : state)
         if await self.rememberRecords(in: observations) {
