@@ -413,7 +413,7 @@ cases:
         expect: { outcome: escalated, reason: was not restarted without an approval, commands: [{ kafka2: script }] }
 
   - case: a voter whose records the quorum lacks is backed up first
-    answers: [{ kafka: { data_risk: its records can be lost }, while: [down] }]
+    answers: [{ kafka: { needs_backup: true }, while: [down] }]
     table:
       - row: a member
         timeline: &member_down [{ at: 1s, kill: zk3 }]
@@ -436,7 +436,7 @@ cases:
         c3: { roles: kraft_controller, service: kafka_controller, labels: { metadata_dir: /var/lib/kafka } }
     parameters: { node: c3 }
     timeline: [{ at: 1s, kill: c3 }]
-    answers: [{ kafka: { data_risk: its records can be lost }, while: [down] }]
+    answers: [{ kafka: { needs_backup: true }, while: [down] }]
     table:
       - row: it succeeds
         expect: { outcome: succeeded, commands: [{ c3: script }, { c3: script }, { c3: start kafka_controller }] }

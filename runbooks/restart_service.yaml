@@ -45,8 +45,10 @@ define:
   broker_is_down: found.finding in ['crashed', 'stopped', 'down', 'starting', 'stopping', 'crash_loop', 'full_disk']
   # A node can be both a broker and a member. If both are down, the broker comes first.
   is_member: size(member) > 0 && (size(broker) == 0 || found.finding_role == 'zookeeper')
+  member_may_follow: repaired.finding_role == 'zookeeper' && repaired.repair == 'start' && !repaired.needs_backup
   metadata_label: "'metadata_dir' in chosen[0].labels ? 'metadata_dir' : 'log_dirs'"
   partitions: steps.does_the_broker_serve.results[0]
+  backup: "is_member ? steps.back_up_member.results[0].stdout : steps.back_up_controller.results[0].stdout"
 
 triggers:
   # Its service manager will not restart it, so there is nothing to wait for.
@@ -247,7 +249,7 @@ steps:
   # The start of this voter would erase records, and so needs an approval too.
   - id: back_up_controller
     title: Back up the controller's metadata log
-    when: "!is_member && chosen[0] in controllers && metadata_label in chosen[0].labels && found.data_risk != ''"
+    when: "!is_member && found.needs_backup"
     uses: [files]
     run:
       targets: chosen
@@ -255,6 +257,7 @@ steps:
         set -eu
         umask 077
         unset TAR_OPTIONS
+        [ -n "$DATA" ] || { echo "add the label metadata_dir, with the path of its log, to the node" >&2; exit 1; }
         folder="${BECOME_STATE_DIR:-$HOME/.selfheal}/backups/$RUN"
         mkdir -p "$folder"
         DATA=$(host_paths "${DATA%%,*}")
@@ -263,7 +266,7 @@ steps:
         echo "$folder"
       env:
         RUN: ${{ run.id }}
-        DATA: ${{ target.labels[metadata_label] }}
+        DATA: "${{ metadata_label in target.labels ? target.labels[metadata_label] : '' }}"
       effect: changes
       repeat: safe
     timeout: 10m
@@ -384,14 +387,14 @@ steps:
   # Without a quorum the start order matters, so zookeeper_quorum_loss handles that case.
   - id: repair_member
     title: Does the node have a ZooKeeper member to repair?
-    if: is_member || size(member) > 0 && repaired.finding_role == 'zookeeper' && repaired.repair == 'start'
+    if: is_member || size(member) > 0 && member_may_follow
     then:
       - title: Is the member down?
         if: "!is_member || !steps.look_at_member.results[0].answered"
         then:
           - id: back_up_member
             title: Back up the member's data
-            when: "(is_member ? found : repaired).data_risk != ''"
+            when: is_member && found.needs_backup
             run:
               targets: member
               script: |
@@ -407,7 +410,7 @@ steps:
               env:
                 RUN: ${{ run.id }}
                 DATA: ${{ target.data_dir }}
-                LOGS: "${{ is_member ? steps.look_at_member.results[0].log_dir : target.log_dir }}"
+                LOGS: ${{ steps.look_at_member.results[0].log_dir }}
               effect: changes
               repeat: safe
             timeout: 10m
@@ -453,3 +456,4 @@ steps:
         ${{ kafka_summary(steps.look_at_the_end.results).faults }}
         ${{ steps.keep_evidence.succeeded && steps.keep_evidence.results[0].stdout.trim() != ''
         ? 'Diagnostics from before the repair: ' + steps.keep_evidence.results[0].stdout.trim() : '' }}
+        ${{ found.needs_backup ? 'Its quorum lacked some of its records. Their backup: ' + backup.trim() : '' }}

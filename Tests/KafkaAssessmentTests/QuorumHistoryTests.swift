@@ -170,6 +170,27 @@ import Testing
         #expect(quorum.round(Self.whole, stale, stale)[0].contains("was elected without"))
     }
 
+    @Test func `a combined node whose records would be erased needs a backup, and is not started with others`() {
+        var quorum = Self.quorum(false)
+        quorum.round(.silent, Self.old, Self.old)
+        let new = Voter.serving(epoch: 4, last: 25)
+        quorum.round(.silent, new, new)
+        let servers = (0..<4).map { index in
+            var server = KafkaObservations.Server(TrueCluster.name(index), isBroker: true, isVoter: index < 3)
+            (server.port, server.storage) = ([0, 3].contains(index) ? .refused : .open, .own)
+            server.metadataLog =
+                index == 0 ? .copy(epoch: 3, offset: 90) : index < 3 ? .copy(epoch: 4, offset: 95) : nil
+            return server
+        }
+        var cluster = KafkaObservations(servers: servers, hasQuorum: true)
+        cluster.history = quorum.history
+        let assessment = KafkaAssessment(cluster)
+        #expect(assessment.startOrder == [TrueCluster.name(3)])
+        #expect(
+            [0, 3].map { assessment.facts(of: TrueCluster.name($0))["needs_backup"] } == [.bool(true), .bool(false)]
+        )
+    }
+
     @Test func `a stale voter must not complete a majority before the one with the records runs`() {
         var cluster = KafkaObservations(servers: [], hasQuorum: false)
         cluster.servers = [90, 20, 20].enumerated().map { index, last in

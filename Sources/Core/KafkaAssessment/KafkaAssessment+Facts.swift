@@ -24,6 +24,7 @@ extension KafkaAssessment {
         ]
         var facts = texts.mapValues { Fact.string(String(($0 ?? "").prefix(Self.textLimit))) }
         facts["start_position"] = .int(Int64(self.startOrder.firstIndex(of: name) ?? -1))
+        facts["needs_backup"] = .bool(finding?.needsBackup ?? false)
         facts["start_group"] = .int(Int64(finding?.startGroup ?? 0))
         facts["restores_writes"] = .bool(finding?.restoresWrites ?? false)
         facts["unknown_brokers"] = .strings(self.unknownBrokers.prefix(Self.listLimit).map { "broker \($0)" })

@@ -57,6 +57,9 @@ package struct KafkaFinding: Hashable, Sendable {
     /// Its risks in words, or `nil` if it has none.
     package var dataRisk: String? { self.risks.isEmpty ? nil : self.risks.map(\.text).joined(separator: "; ") }
 
+    /// Whether its quorum lacks records that it has, and erases them when it starts.
+    var needsBackup: Bool { self.risks.contains(where: \.erasesVoter) }
+
     /// The ways in which it can lose records if it is started now.
     package var immediateRisks: [DataRisk] { self.riskOutOfTurn.map { self.risks + [$0] } ?? self.risks }
 

@@ -51,11 +51,15 @@ package struct DataRisk: Hashable, Sendable {
     }
 
     package let id: ID
+    private let kind: Kind
     private let explanation: String
 
     package init(_ kind: Kind, to subjects: [String], because explanation: String) {
-        (self.id, self.explanation) = (ID(kind, to: subjects), explanation)
+        (self.id, self.kind, self.explanation) = (ID(kind, to: subjects), kind, explanation)
     }
+
+    /// Whether a quorum that is already elected would erase the records of the voter that starts.
+    package var erasesVoter: Bool { self.kind == .staleQuorum || self.kind == .emptyQuorum }
 
     /// The sentence about a start that can lose records, without its final period.
     package var text: String { "acknowledged records can be lost: \(self.explanation) \(self.id.citation)" }

@@ -11,6 +11,8 @@ import RunVocabulary
 struct LackedData: Sendable {
     /// The fields of a command's or a response's output.
     static let outputFields = Oracle.textFields.union(["stderr", "headers"])
+    /// The fields that a probe reads from the disk of a node that does not answer.
+    static let diskFields: Set<String> = ["needs_backup"]
     private static let runFields: Set<String> = ["now", "elapsed", "requested_by"]
 
     /// The other fields of probe results that the model does not vary.

@@ -117,10 +117,9 @@ struct EventMaker: Sendable {
         return reports.map { report in
             // Other brokers supply `registered` for a silent one.
             let own = report.facts.count - (report.facts["registered"] == nil ? 0 : 1)
-            guard own > 1, report.facts["answered"] != .bool(false) else {
-                return report
-            }
-            let hidden = OpaqueSource(resultOf: step, on: report.target).facts(fields)
+            let hasAnswered = own > 1 && report.facts["answered"] != .bool(false)
+            let read = hasAnswered ? fields : fields.intersection(LackedData.diskFields).intersection(report.facts.keys)
+            let hidden = OpaqueSource(resultOf: step, on: report.target).facts(read)
             return ProbeReport(target: report.target, facts: report.facts.merging(hidden) { $1 })
         }
     }

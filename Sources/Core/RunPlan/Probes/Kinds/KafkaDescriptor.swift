@@ -77,6 +77,7 @@ extension ProbeDescriptor {
             ProbeField("finding_role", .string, "zookeeper if the finding is about the member on a broker's node."),
             ProbeField("member", .bool, "Whether ZooKeeper or the active controller lists this broker."),
             ProbeField("start_group", .int, "The groups of brokers with longer logs that must serve before its start."),
+            ProbeField("needs_backup", .bool, "Whether this voter has records that its quorum lacks, and would erase."),
             ProbeField("lost_records", .string, "The committed records that the cluster's latest outage has lost."),
             .latency, .problem,
         ],

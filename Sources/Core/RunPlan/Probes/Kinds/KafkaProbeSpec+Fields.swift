@@ -28,6 +28,7 @@ extension KafkaProbeSpec {
             [
                 "finding", "evidence", "repair", "objection", "focus", "start_position", "restores_writes",
                 "unknown_brokers", "data_risk", "finding_role", "member", "start_group", "lost_records",
+                "needs_backup",
             ]
         }
     }

@@ -108,6 +108,9 @@ extension SummarizedResult {
         guard let evidence = self.text("evidence") else {
             return "\(self.name) was not assessed: \(self.text("problem") ?? "")"
         }
+        if self.isAboutBroker, self.text("repair") == "start", self.risksData, self.startPosition < 0 {
+            return evidence + ". Use runbook restart_service, which first backs up the records that its quorum lacks"
+        }
         return evidence
             + (self.isAboutBroker && self.text("finding") == "empty_disk" ? ". Use runbook replace_broker_disk" : "")
     }
