@@ -86,6 +86,9 @@ cases:
       - { row: its disk is emptied during the approval, timeline: [{ at: 1m, wipe: kafka3 }], expect: { commands: [] } }
       - { row: its host is lost during the approval, timeline: [{ at: 1m, cut: kafka3 }], expect: { commands: [] } }
       - { row: the quorum is lost, timeline: [{ at: 1m, kill: [controller1, controller2] }], expect: { commands: [] } }
+      - row: its quorum would erase its records
+        answers: [{ kafka: { needs_backup: true }, on: kafka3, while: [down], from: 2s }]
+        expect: { commands: [], reason: which backs it up first }
       - { row: the start fails, commands: [{ step: start_brokers, fails: always }] }
       - { row: the start hangs, commands: [{ step: start_brokers, hangs: always }] }
       - row: another broker fails

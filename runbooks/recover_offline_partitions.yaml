@@ -116,8 +116,13 @@ steps:
         ensure: steps.read_disks_again.results.all(r, r.has_data)
       - id: check_holders
         title: Check these brokers
-        probe: { targets: intact, kafka: { ask: [replication] } }
+        probe: { targets: intact, kafka: { ask: [replication, assessment] } }
         timeout: 30s
+      - title: None of them is a voter whose records its quorum would erase
+        ensure: "!steps.check_holders.results.exists(r, r.needs_backup)"
+        else: >-
+          Nothing was started in ${{ cluster.name }}: the controllers lack records that one of ${{ intact }} has. Start
+          it with runbook restart_service, which backs it up first.
       - title: Select those that are down, and those with an offline log directory
         set:
           down: steps.check_holders.results.filter(r, !r.answered).map(r, r.target)

@@ -20,6 +20,12 @@ cases:
     timeline: [{ at: 20s, kill: kafka2 }]
     expect: { outcome: succeeded, path: [look, ..., wait_it_out, ...] }
 
+  - case: a voter whose records its quorum lacks is left to restart_service
+    cluster: { zookeeper: 0, controllers: combined }
+    timeline: [{ at: 1s, kill: kafka2 }]
+    answers: [{ kafka: { needs_backup: true }, while: [down] }]
+    expect: { outcome: escalated, reason: Use runbook restart_service, commands: [] }
+
   - case: several brokers are down
     timeline: [{ at: 1s, kill: [kafka2, kafka3] }]
     expect: { outcome: escalated, reason: Use runbook cascade_failure to start those that, commands: [] }

@@ -149,6 +149,14 @@ steps:
         else: "${{ missed }} was not started: it has an empty log directory. Use runbook replace_broker_disk."
         if_unknown:
           escalate: "${{ missed }} was not started, because it may not have its data: ${{ problems(steps.find_empty_disks.results) }}"
+      - id: assess_voter
+        title: Compare a voter's records with those of its quorum
+        when: missed[0] in controllers
+        probe: { targets: missed, kafka: { ask: [assessment] } }
+        timeout: 20s
+      - title: Its quorum would not erase them
+        ensure: "!steps.assess_voter.succeeded || !steps.assess_voter.results[0].needs_backup"
+        else: "${{ missed }} was not started: it has records that its quorum lacks. Use runbook restart_service."
       - id: keep_evidence
         title: Save diagnostics before the start
         run:

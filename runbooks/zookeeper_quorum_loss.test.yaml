@@ -24,6 +24,14 @@ given:
   start: { at: 10s }
 
 cases:
+  - case: the ending names the records that are lost
+    timeline: [{ at: 1s, kill: [zk2, zk3] }]
+    table:
+      - row: with brokers
+        answers: [{ kafka: { lost_records: the whole topic orders } }]
+        expect: { outcome: succeeded, reason: "Committed records are lost: the whole topic orders" }
+      - { row: without brokers, cluster: { brokers: 0 }, expect: { outcome: succeeded, reason: Every member is running } }
+
   - case: "example: two of three members lose their disks, and the quorum is rebuilt"
     timeline: [{ at: 20s, wipe: zk2 }, { at: 40s, wipe: zk3 }]
     start: on_trigger

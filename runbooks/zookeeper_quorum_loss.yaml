@@ -48,7 +48,8 @@ define:
   after_question: zookeeper_summary(steps.look.results + steps.look_after_risk.results)
   unable: steps.try_backup.results.filter(r, r.problem == '' && r.exit_status != 0)
   session_left: settings.zookeeper_session_timeout + duration('3s') - parameters.settle_time
-  cost: "parameters.stop_brokers == 'never' || size(brokers) == 0 ? '' : 'Cost: minutes of downtime. '"
+  cost: >-
+    parameters.stop_brokers == 'never' || size(brokers) == 0 ? '' : 'Cost: all writes stop for minutes. '
   crashed: ensemble.filter(n, n.voter && has_symptom(n, 'crashed') && start_kind(n) == 'quorum')
 
 triggers:
@@ -419,8 +420,14 @@ steps:
           - title: Let the broker settle
             pause: parameters.broker_pause
 
+  - id: compare
+    title: Compare the partitions with what was committed
+    when: size(brokers) > 0
+    probe: { targets: brokers, kafka: { ask: [assessment] } }
+    timeout: 20s
   - finish:
       outcome: succeeded
       message: >-
         ${{ cluster.name }} has its quorum again after ${{ run.elapsed }}.
         ${{ at_the_end.faults == '' ? 'Every member is running.' : at_the_end.faults }}
+        ${{ steps.compare.succeeded ? kafka_summary(steps.compare.results).faults : '' }}

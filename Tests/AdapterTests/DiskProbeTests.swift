@@ -12,6 +12,7 @@ import RunPlan
 import RunVocabulary
 import SSHClient
 import ServerFixtures
+import TestSupport
 import Testing
 
 @testable import LiveProbes
@@ -99,9 +100,9 @@ import Testing
     /// Calls the body with a runner that remembers directories in the node's home, and with an inventory of the node.
     private func withRunner(for node: Node, _ body: (LiveProbeRunner, Inventory) async throws -> Void) async throws {
         let (prober, client) = (try SocketProber(), try SSHClient())
-        let directories = LearnedDirectories(storeDirectory: node.dataDir)
+        let learned = LearnedFacts(storeDirectory: node.dataDir)
         let inventory = Inventory(clusterName: "practice", clusterID: "", nodes: [node], services: [])
-        try await body(LiveProbeRunner(prober: prober, client: client, directories: directories), inventory)
+        try await body(LiveProbeRunner(prober: prober, client: client, learned: learned), inventory)
         await client.shutDown()
         await prober.shutdown()
     }

@@ -34,7 +34,8 @@ import Testing
     }
 
     @Test(
-        arguments: [(401, nil), (403, nil), (426, nil), (404, "down"), (503, "down"), (204, "up")] as [(Int64, String?)]
+        arguments: [(401, nil), (403, nil), (426, nil), (304, nil), (404, "down"), (503, "down"), (204, "up")]
+            as [(Int64, String?)]
     )
     func `a refusal of the probe itself is not a health state`(status: Int64, health: String?) {
         let monitor = NodeMonitor(probe: .http(HTTPProbeSpec(url: nil, port: "80", path: nil)))

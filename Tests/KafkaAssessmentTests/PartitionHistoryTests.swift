@@ -46,6 +46,14 @@ import Testing
         #expect(cluster.read(epoch: 3, 0..<600) == nil)
     }
 
+    @Test func `a broker that leads again in the same epoch has lost what its log lacks`() {
+        var cluster = Cluster()
+        cluster.read(epoch: 1, 0..<100)
+        #expect(cluster.read(epoch: 1, 0..<80, kept: 100) == nil)
+        #expect(cluster.read(epoch: 1, 0..<35, kept: 35) == "the offsets 35 to 99 of orders-0")
+        #expect(cluster.read(epoch: 1, 0..<40) == nil)
+    }
+
     @Test func `a new leader with all records, expired records and a stale leader are no loss`() {
         var cluster = Cluster()
         cluster.read(epoch: 1, 0..<100)

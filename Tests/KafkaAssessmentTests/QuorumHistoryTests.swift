@@ -170,6 +170,18 @@ import Testing
         #expect(quorum.round(Self.whole, stale, stale)[0].contains("was elected without"))
     }
 
+    @Test(arguments: [true, false])
+    func `members that have elected a stale leader and stopped unseen are not started unasked`(isReadable: Bool) {
+        var quorum = Self.quorum(true)
+        quorum.endOfThirdEpoch = 20
+        let stale = Voter.down(epoch: 4, last: 1)
+        let risks = quorum.round(isReadable ? Self.whole : .silent, stale, stale)
+        #expect(risks[1].contains("had committed zxid 0x30000005a") && risks[1].contains("may still be on b0"))
+        #expect(!isReadable || risks[0].contains("would erase those on b0"))
+        quorum.endOfThirdEpoch = nil
+        #expect(quorum.round(Self.whole, Self.old, Self.old) == ["", "", ""])
+    }
+
     @Test func `a combined node whose records would be erased needs a backup, and is not started with others`() {
         var quorum = Self.quorum(false)
         quorum.round(.silent, Self.old, Self.old)

@@ -325,9 +325,15 @@ import Testing
             in: runbook(withStep: "pause: 5s\nmax_visits: ❶0❶")
         )
         expectProblem(
+            106,
+            "'max_visits' cannot be 0",
+            help: "use a value from 1 to 1000",
+            in: runbook(withStep: "pause: 5s\nmax_visits: ❶'0'❶")
+        )
+        expectProblem(
             101,
             "'max_visits' needs a whole number, but this is text",
-            help: "write it in digits, without quotes or a leading 0",
+            help: "write it in digits, without a leading 0",
             in: runbook(withStep: "pause: 5s\nmax_visits: ❶often❶")
         )
     }

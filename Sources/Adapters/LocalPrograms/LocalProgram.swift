@@ -17,7 +17,7 @@ package struct LocalProgram: Sendable {
 
         /// The exit status and the last line of the error output.
         package var summary: String {
-            let line = self.standardError.split(whereSeparator: \.isNewline).last?.prefix(200).printableLines
+            let line = self.standardError.plainOutput.split(separator: "\n").last?.prefix(200)
             return "exited with status \(self.status)\(line.map { ": \($0)" } ?? "")"
         }
     }

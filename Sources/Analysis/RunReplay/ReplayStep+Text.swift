@@ -63,7 +63,7 @@ extension CommandReport {
             case .inDoubt(let reason, _): "in doubt: \(reason)"
             }
         let printed = self.standardOutput.isEmpty ? self.standardError : self.standardOutput
-        return printed.isEmpty ? ending : "\(ending), printed '\(printed.oneLine)'"
+        return printed.isEmpty ? ending : "\(ending), printed '\(printed.plainOutput.oneLine)'"
     }
 }
 

@@ -424,9 +424,10 @@ package struct Timeline: Sendable {
                 ? "\(left.counted("earlier line")) omitted"
                 : shown.contains { $0.count > Self.outputWidth } ? "long lines are shortened" : nil
         let remark = omission.map { ["… \($0); see 'selfheal show \(self.run) --step \(act.step.path)'"] } ?? []
-        return (remark + shown.map { String($0).shortened(to: Self.outputWidth) }).map {
-            Line(at: at, weight: .detail, text: "\(TimelineMark.output) \($0)").onPages()
-        }
+        return (remark + shown.map { $0.count > Self.outputWidth ? $0.prefix(Self.outputWidth - 1) + "…" : String($0) })
+            .map {
+                Line(at: at, weight: .detail, text: "\(TimelineMark.output) \($0)").onPages()
+            }
     }
 
     /// Whether a line of a command's output is for people.

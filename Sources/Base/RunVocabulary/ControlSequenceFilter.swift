@@ -63,21 +63,25 @@ package struct ControlSequenceFilter: Sendable {
 extension StringProtocol {
     /// A program's output as printable lines, with its tabs and blanks.
     ///
-    /// A carriage return ends a line, so each state of a progress bar is kept.
+    /// Text after a carriage return replaces its line, so a progress bar is its last state.
     package var plainOutput: String {
+        guard self.utf8.contains(where: { !(0x20..<0x7F).contains($0) && $0 != 0x0A }) else {
+            return String(self)
+        }
         var (filter, bytes, followsReturn) = (ControlSequenceFilter(), [UInt8](), false)
-        var isASCII = true
+        var (isASCII, lineStart) = (true, 0)
         bytes.reserveCapacity(self.utf8.count)
         for byte in self.utf8 where filter.keeps(byte) {
             if byte == 0x0D {
                 followsReturn = true
                 continue
             }
-            if followsReturn, byte != 0x0A, bytes.last ?? 0x0A != 0x0A {
-                bytes.append(0x0A)
+            if followsReturn, byte != 0x0A {
+                bytes.removeSubrange(lineStart...)
             }
             (followsReturn, isASCII) = (false, isASCII && byte < 0x80)
             bytes.append(byte)
+            lineStart = byte == 0x0A ? bytes.count : lineStart
         }
         let text = String(decoding: bytes, as: UTF8.self)
         return isASCII ? text : text.printableLines

@@ -248,8 +248,8 @@ package struct MappingReader {
     }
 
     package func int(_ node: YAMLNode, _ key: String, in range: ClosedRange<Int>) -> Spanned<Int>? {
-        guard case .int(let number) = node.scalar?.resolved, let value = Int(exactly: number) else {
-            let help = "write it in digits, without quotes or a leading 0"
+        guard let number = node.scalar?.wholeNumber, let value = Int(exactly: number) else {
+            let help = "write it in digits, without a leading 0"
             self.sink.report(.wrongShape(key, needed: "a whole number", found: node, help: help))
             return nil
         }

@@ -94,6 +94,13 @@ extension YAMLScalar {
         return PlainNumber(self.text)?.resolved ?? .string(self.text)
     }
 
+    /// The value where a whole number is expected, so that quotes around it make no difference.
+    package var wholeNumber: Int64? {
+        let isQuoted = self.style == .singleQuoted || self.style == .doubleQuoted
+        let scalar = isQuoted ? YAMLScalar(text: self.text, style: .plain, span: self.span) : self
+        return if case .int(let number) = scalar.resolved { number } else { nil }
+    }
+
     /// Whether the scalar is a spelling of null.
     package var isNull: Bool {
         guard self.style == .plain else { return false }

@@ -28,7 +28,7 @@ package struct KafkaAssessment: Hashable, Sendable {
     /// The brokers to start: those that restore writes first, and among them the voters and the last copies.
     ///
     /// A start that risks data comes after all that do not, and a shorter log after a longer one. A voter that needs a
-    /// backup is left out while its quorum runs, because it is started alone.
+    /// backup is left out, because it is started alone.
     package private(set) var startOrder: [NodeName] = []
     /// The ids of brokers that the cluster has and the inventory lacks.
     package let unknownBrokers: [Int32]
@@ -67,9 +67,10 @@ package struct KafkaAssessment: Hashable, Sendable {
             let (risk, turn) = (isRisky ? 1 : 0, turns[server.name] ?? 0)
             return finding?.restoresWrites == true ? (risk, group, urgency, turn) : (risk, .max, 0, turn)
         }
-        self.startOrder = brokers.filter { findings[$0.name]?.repair == .start }
-            .filter { observations.hasQuorum != true || findings[$0.name]?.needsBackup == false }
-            .sorted { rank($0) < rank($1) }.map(\.name)
+        self.startOrder = brokers.filter {
+            findings[$0.name]?.repair == .start && findings[$0.name]?.needsBackup == false
+        }
+        .sorted { rank($0) < rank($1) }.map(\.name)
     }
 
     /// Lets the brokers with shorter logs wait for those with longer ones, and adds the risks that no order avoids.

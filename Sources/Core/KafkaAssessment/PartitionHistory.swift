@@ -83,14 +83,13 @@ package struct PartitionHistory: Hashable, Sendable, Codable {
             topic.partitions += Array(repeating: nil, count: max(read.partitions.count - topic.partitions.count, 0))
             for case (let index, let now?) in read.partitions.enumerated() {
                 let before = topic.partitions[index] ?? now.position
-                if now.position.epoch > before.epoch {
-                    topic.mayBeForgotten = false
-                    if let kept = now.endOfRememberedEpoch, case let first = max(kept, before.start), first < before.end
-                    {
-                        found.append("the offsets \(first) to \(before.end - 1) of \(name)-\(index)")
-                    }
-                } else if now.position.end < before.end {
-                    // This broker has not heard that it no longer leads.
+                topic.mayBeForgotten = topic.mayBeForgotten && now.position.epoch <= before.epoch
+                // A broker can lead again in the same epoch after a restart, and that epoch ends where its log does.
+                let kept = now.position.epoch >= before.epoch ? now.endOfRememberedEpoch : nil
+                if let kept, case let first = max(kept, before.start), first < before.end {
+                    found.append("the offsets \(first) to \(before.end - 1) of \(name)-\(index)")
+                } else if now.position.epoch <= before.epoch, now.position.end < before.end {
+                    // This broker has not heard that it no longer leads, or its high watermark lags after a restart.
                     continue
                 }
                 topic.partitions[index] = now.position

@@ -31,7 +31,7 @@ package struct PartitionPosition: Hashable, Sendable, Codable {
 package struct PartitionReading: Sendable {
     package struct Partition: Sendable {
         package let position: PartitionPosition
-        /// The offset at which the remembered epoch ends in the leader's log, if the leader has a later one.
+        /// The offset at which the remembered epoch ends in the leader's log, if it has a later epoch or a lower end.
         package let endOfRememberedEpoch: Int64?
 
         package init(_ position: PartitionPosition, endOfRememberedEpoch: Int64? = nil) {

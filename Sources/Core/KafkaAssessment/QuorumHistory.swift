@@ -15,6 +15,8 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
     private var wasLower: Bool?
     /// The records that the readable voters lack, while there is no quorum.
     private(set) var shortfall: QuorumShortfall?
+    /// Whether those voters have already elected a leader without them, unseen; `nil` if they have not.
+    private var wasElected: Bool?
     /// The records that the running quorum was elected without, while a voter that may have them has not joined it.
     private var discarded: QuorumShortfall?
     /// The number of times that a quorum was elected without committed records, or `nil` for none.
@@ -25,6 +27,7 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
         case earlier = "earlier"
         case wasLower = "wasLower"
         case shortfall = "shortfall"
+        case wasElected = "wasElected"
         case discarded = "discarded"
         case rollbacks = "rollbacks"
     }
@@ -45,11 +48,19 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
             self.remember(committed, in: cluster)
         }
         // KRaft's offsets continue across epochs, and a ZooKeeper member's logs show where it has left an epoch.
-        let ends = voters.flatMap(\.epochEnds) + [committed].compactMap { $0.map { (end: $0, nextEpoch: $0.epoch) } }
+        let gaps = voters.flatMap(\.zxidGaps)
         for position in self.earlier ?? [] {
-            self.compare(ends.filter { $0.nextEpoch > position.epoch }.map(\.end), with: position, in: cluster)
+            let reported = committed.flatMap { $0.epoch > position.epoch ? $0 : nil }
+            let ends = [position.lastRecord(beforeSkipIn: gaps), reported].compactMap { $0 }
+            if let shortfall = Self.shortfall(of: ends, from: position, in: cluster) { self.discard(shortfall) }
         }
+        self.wasElected = nil
         guard cluster.hasQuorum == true else {
+            // The later epoch wins the next election too, even if another voter has the record.
+            if let last = self.committed, let end = last.lastRecord(beforeSkipIn: gaps) {
+                (self.shortfall, self.wasElected) = (Self.shortfall(of: [end], from: last, in: cluster), true)
+                return
+            }
             // A copy whose last record cannot be read may have everything.
             let isComparable = voters.allSatisfy { !$0.hasRecords || $0.lastRecord != nil }
             let unread = voters.filter { !$0.hasRecords && !$0.isEmpty }.map(\.name)
@@ -72,7 +83,7 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
                 self.wasLower = true
                 return
             }
-            self.compare([position], with: last, in: cluster)
+            if let shortfall = Self.shortfall(of: [position], from: last, in: cluster) { self.discard(shortfall) }
             self.earlier = nil
         }
         let earlier = ((self.earlier ?? []) + [self.committed].compactMap { $0 }).filter { $0.epoch < position.epoch }
@@ -80,23 +91,21 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
         self.earlier = earlier.isEmpty ? nil : earlier.suffix(Self.epochLimit)
     }
 
-    /// Notes an election that no round has seen, if it went on from a record before a committed one.
-    private mutating func compare(
-        _ ends: [QuorumPosition],
-        with position: QuorumPosition,
+    /// Returns what an election that no round has seen has skipped, if it went on from a record before a committed one.
+    private static func shortfall(
+        of ends: [QuorumPosition],
+        from position: QuorumPosition,
         in cluster: KafkaObservations
-    ) {
+    ) -> QuorumShortfall? {
         let absent = cluster.servers.filter { voter in
             voter.isVoter && !(cluster.hasQuorum == true && voter.port == .open)
                 && voter.lastRecord?.epoch ?? 0 <= position.epoch
         }
-        if let shortfall = QuorumShortfall(
+        return QuorumShortfall(
             of: ends.filter { $0.lacks(position) == true },
             from: position,
             unread: absent.map(\.name)
-        ) {
-            self.discard(shortfall)
-        }
+        )
     }
 
     /// Forgets the discarded record, so that its loss counts once.
@@ -121,7 +130,9 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
 
     /// Returns the last record that the quorum has kept, if this voter may have committed records that it has discarded.
     package func keptPosition(beside voter: NodeName) -> QuorumPosition? {
-        self.discarded.flatMap { $0.unread.contains(voter) ? $0.kept : nil }
+        (self.wasElected == true ? self.shortfall : self.discarded).flatMap {
+            $0.unread.contains(voter) ? $0.kept : nil
+        }
     }
 
     /// The risk that the start of a voter elects a stale copy, or erases the records that its quorum lacks.

@@ -110,13 +110,9 @@ extension KafkaObservations.Server {
         return if case .int(let zxid)? = self.memberDisk?["zxid"] { .transaction(zxid: zxid) } else { nil }
     }
 
-    /// The last record of a ZooKeeper member before each change of epoch in its newest logs.
-    var epochEnds: [(end: QuorumPosition, nextEpoch: Int64)] {
-        guard case .strings(let gaps)? = self.memberDisk?["zxid_gaps"] else {
-            return []
-        }
-        return gaps.map { $0.split(separator: "-").compactMap { Int64($0) } }.filter { $0.count == 2 }
-            .map { (.transaction(zxid: $0[0]), $0[1] >> 32) }
+    /// The changes of epoch in the newest logs of a ZooKeeper member.
+    var zxidGaps: [String] {
+        if case .strings(let gaps)? = self.memberDisk?["zxid_gaps"] { gaps } else { [] }
     }
 
     fileprivate var hasKnownEnd: Bool {

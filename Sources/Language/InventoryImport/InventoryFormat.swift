@@ -7,6 +7,10 @@ package enum InventoryFormat: String, CaseIterable, Sendable {
     case sshConfig = "ssh-config"
     case kafka
 
+    /// The message for a file in any other format.
+    static let unknown =
+        "the file is not an inventory in a known format; those are Ansible's INI, YAML and JSON, and OpenSSH's ssh_config"
+
     /// Determines the format of a file from its contents.
     package init(of source: SourceText) {
         self = !source.isYAML && SSHConfigFile.isOne(source) ? .sshConfig : .ansible

@@ -3,7 +3,7 @@
 
 import CurlTransfer
 import KafkaAssessment
-import LiveProbes
+package import LiveProbes
 import Monitoring
 import Probes
 package import RootCauses
@@ -47,6 +47,7 @@ package struct Diagnoser: Sendable {
 
     private let configuration: SelfhealConfiguration
     private let rules: DiagnosisRules
+    private let kafkaMemory: KafkaMemory
     private let hasBegunChanges: @Sendable () async -> Bool
 
     /// Creates a diagnoser that discards the results which arrive once `hasBegunChanges` returns `true`.
@@ -56,11 +57,13 @@ package struct Diagnoser: Sendable {
     package init(
         _ configuration: SelfhealConfiguration,
         rules: DiagnosisRules,
+        kafkaMemory: KafkaMemory,
         hasBegunChanges: @escaping @Sendable () async -> Bool = { false }
     ) {
         self.hasBegunChanges = hasBegunChanges
         self.configuration = configuration
         self.rules = rules
+        self.kafkaMemory = kafkaMemory
     }
 
     /// Diagnoses the nodes.
@@ -84,7 +87,8 @@ package struct Diagnoser: Sendable {
             transfer: transfer,
             observationTimeout: self.configuration.watch.timeout,
             requests: RequestLedger(storeDirectory: self.configuration.storeDirectory),
-            directories: LearnedDirectories(storeDirectory: self.configuration.storeDirectory),
+            learned: LearnedFacts(storeDirectory: self.configuration.storeDirectory),
+            kafkaMemory: self.kafkaMemory,
             secrets: self.configuration.secrets
         )
         let checks = NodeChecks(

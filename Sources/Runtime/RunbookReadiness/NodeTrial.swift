@@ -116,9 +116,11 @@ struct NodeTrial {
 
         /// The first line of the output, or else the last line of the errors.
         var line: String {
-            let output = self.facts["stdout"]?.text.split(separator: "\n").first
-            return (output ?? self.facts["stderr"]?.text.split(separator: "\n").last ?? "").prefix(Self.quoteLimit)
-                .printable
+            let output = self.facts["stdout"]?.text.plainOutput.split(separator: "\n").first
+            return (output ?? self.facts["stderr"]?.text.plainOutput.split(separator: "\n").last ?? "").prefix(
+                Self.quoteLimit
+            )
+            .printable
         }
 
         /// Passes with the exit status 0, and has the flaw with any other.

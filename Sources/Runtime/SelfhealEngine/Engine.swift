@@ -5,7 +5,6 @@ import AuditLog
 package import CurlTransfer
 import HTTPRequests
 import HostCommands
-import KafkaAssessment
 package import Leadership
 import LiveProbes
 import MonitorProbes
@@ -120,14 +119,7 @@ package final class Engine: Sendable {
             clock: self.clock
         )
         self.silences = SilenceKeeper(self.holds, of: self.store)
-        self.kafkaMemory = KafkaMemory(
-            histories: StoredHistories(startingWith: QuorumHistory(), in: self.store) {
-                StateKeys.history(ofQuorum: $0)
-            },
-            partitionHistories: StoredHistories(startingWith: PartitionHistory(), in: self.store) {
-                StateKeys.history(ofPartitions: $0)
-            }
-        )
+        self.kafkaMemory = KafkaMemory(in: self.store)
         self.transfer = CurlTransfer()
         self.requests = RequestLedger(storeDirectory: configuration.storeDirectory)
         let hidden = configuration.variables.union(self.traceExport.secretVariables)
@@ -206,7 +198,7 @@ package final class Engine: Sendable {
             client: self.client,
             transfer: self.transfer,
             requests: self.requests,
-            directories: LearnedDirectories(storeDirectory: self.configuration.storeDirectory),
+            learned: LearnedFacts(storeDirectory: self.configuration.storeDirectory),
             kafkaMemory: self.kafkaMemory,
             secrets: self.configuration.secrets
         )
@@ -227,7 +219,7 @@ package final class Engine: Sendable {
             transfer: self.transfer,
             observationTimeout: self.configuration.watch.timeout,
             requests: self.requests,
-            directories: LearnedDirectories(storeDirectory: self.configuration.storeDirectory),
+            learned: LearnedFacts(storeDirectory: self.configuration.storeDirectory),
             kafkaMemory: self.kafkaMemory,
             secrets: self.configuration.secrets
         )

@@ -22,8 +22,14 @@ extension LiveProbeRunner {
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
+        func get(_ url: String) async -> [String: Fact] {
+            guard self.followsRedirects, let node else {
+                return await self.get(url, in: inventory, timeout)
+            }
+            return await self.getFollowingRedirects(url, of: node, in: inventory, timeout)
+        }
         if let url {
-            return await self.get(url, in: inventory, timeout)
+            return await get(url)
         }
         guard let node, let port, let number = node.port(named: port).flatMap({ UInt16(exactly: $0) }) else {
             return .failed(.unconfigured, "the node has no port '\(port ?? "")'")
@@ -31,10 +37,10 @@ extension LiveProbeRunner {
         guard path.hasPrefix("/") else {
             return .failed(.unconfigured, "the path must start with '/'")
         }
-        return await self.get(inventory.url(of: node, port: number, path: path), in: inventory, timeout)
+        return await get(inventory.url(of: node, port: number, path: path))
     }
 
-    private func get(_ url: String, in inventory: Inventory, _ timeout: Milliseconds) async -> [String: Fact] {
+    func get(_ url: String, in inventory: Inventory, _ timeout: Milliseconds) async -> [String: Fact] {
         guard url.hasPrefix("https://") || url.hasPrefix("http://") else {
             // Do not quote the URL, because it may contain a password.
             return .failed(.unconfigured, "the URL must begin with 'http://' or 'https://'")

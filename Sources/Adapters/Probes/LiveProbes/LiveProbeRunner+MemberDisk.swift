@@ -19,7 +19,7 @@ extension LiveProbeRunner {
     func readDisk(of node: Node, in inventory: Inventory, _ timeout: Milliseconds) async -> ZooKeeperDiskState {
         let deadline = ContinuousClock.now + timeout.duration
         var left: Milliseconds { Milliseconds(max(ContinuousClock.now.duration(to: deadline), .milliseconds(1))) }
-        let known = node.logDir ?? self.directories.paths(.memberLog, of: node)
+        let known = node.logDir ?? self.learned.text(.memberLog, of: node)
         let disk = await self.readDisk(of: node, logs: known, timeout)
         guard node.logDir == nil, disk.mayHaveLogsElsewhere else {
             return disk
@@ -43,11 +43,11 @@ extension LiveProbeRunner {
     @discardableResult
     func logDirectory(of node: Node, in inventory: Inventory, _ timeout: Milliseconds) async -> String? {
         guard let configured = node.dataDir, let paths = await self.memberPaths(of: node, in: inventory, timeout) else {
-            return self.directories.paths(.memberLog, of: node)
+            return self.learned.text(.memberLog, of: node)
         }
         let isSameView = paths.data.split(separator: "/") == configured.split(separator: "/")
         let logs = paths.logs == paths.data ? configured : isSameView && paths.logs.hasPrefix("/") ? paths.logs : nil
-        self.directories.remember(logs, .memberLog, of: node)
+        self.learned.remember(logs, .memberLog, of: node)
         return logs
     }
 

@@ -29,11 +29,13 @@ extension LiveProbeRunner {
     ) async -> [String: Fact] {
         let inventory = inventory.cluster(of: node)
         let timeout = time ?? monitor.timeout ?? self.observationTimeout
+        var runner = self.keeping(monitor.maxOutput)
+        runner.followsRedirects = monitor.followsRedirects
         let facts =
             if case .kafka(let ask) = question {
                 await self.askKafka(ask, of: node, in: inventory, timeout)
             } else {
-                await self.keeping(monitor.maxOutput).ask(
+                await runner.ask(
                     revealing: question,
                     of: node.becoming(monitor.probe.become),
                     in: inventory,

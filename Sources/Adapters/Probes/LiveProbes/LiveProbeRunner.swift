@@ -26,8 +26,10 @@ package struct LiveProbeRunner: Sendable {
     let witnesses = BrokerWitnesses()
     let kafkaMemory: KafkaMemory
     var sharing = KafkaSharing.none
+    /// Whether an HTTP probe is that of a monitor which judges the last answer.
+    var followsRedirects = false
     let requests: RequestLedger
-    let directories: LearnedDirectories
+    let learned: LearnedFacts
     /// The libcurl client.
     ///
     /// Without it, TLS and `https` probes are unavailable.
@@ -59,7 +61,7 @@ package struct LiveProbeRunner: Sendable {
         resolverFile: String = "/etc/resolv.conf",
         observationTimeout: Milliseconds = Inventory.probeTimeout,
         requests: RequestLedger = RequestLedger(),
-        directories: LearnedDirectories = LearnedDirectories(),
+        learned: LearnedFacts = LearnedFacts(),
         kafkaMemory: KafkaMemory = KafkaMemory(),
         secrets: ConfiguredSecrets = ConfiguredSecrets()
     ) {
@@ -70,7 +72,7 @@ package struct LiveProbeRunner: Sendable {
         self.resolverFile = resolverFile
         self.observationTimeout = observationTimeout
         self.requests = requests
-        self.directories = directories
+        self.learned = learned
         self.kafkaMemory = kafkaMemory
         self.secrets = secrets
     }

@@ -65,7 +65,7 @@ enum LogExcerpt {
 
     /// Returns the lines of the last process, without stack frames, and without systemd's own unless there are no others.
     private static func lines(of log: String) -> [Substring] {
-        let all = log.split(whereSeparator: \.isNewline).filter { line in
+        let all = log.plainOutput.split(whereSeparator: \.isNewline).filter { line in
             let words = line.drop(while: \.isWhitespace)
             let isFrame = line.first?.isWhitespace == true && (words.hasPrefix("at ") || words.hasPrefix("... "))
             return !words.isEmpty && !isFrame && !self.isAboutUnitFile(line)

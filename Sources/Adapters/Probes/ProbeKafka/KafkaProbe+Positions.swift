@@ -15,7 +15,7 @@ extension KafkaProbe {
         }
         var reading = PartitionReading(clusterID: client.clusterID, topics: [:])
         var shares: [KafkaEndpoint: [TopicPartition]] = [:]
-        var remembered: [TopicPartition: Int32] = [:]
+        var remembered: [TopicPartition: PartitionPosition] = [:]
         for topic in topics {
             guard topic.error == .none, let id = topic.id else {
                 return nil
@@ -25,7 +25,7 @@ extension KafkaProbe {
                 let partition = TopicPartition(topic: topic.name, partition: Int32(index))
                 guard let leader = try? client.leader(of: partition) else { continue }
                 shares[leader, default: []].append(partition)
-                remembered[partition] = history.position(of: topic.name, index, id: id)?.epoch
+                remembered[partition] = history.position(of: topic.name, index, id: id)
             }
         }
         await withTaskGroup(of: [TopicPartition: PartitionReading.Partition]?.self) { [remembered] group in
@@ -49,7 +49,7 @@ extension KafkaProbe {
     /// Leaves out a partition whose new leader does not say where the remembered epoch ends, so that it is asked again.
     private static func positions(
         of share: [TopicPartition],
-        remembered: [TopicPartition: Int32],
+        remembered: [TopicPartition: PartitionPosition],
         over connection: inout KafkaConnection
     ) async throws(KafkaProblem) -> [TopicPartition: PartitionReading.Partition] {
         var answers: [[TopicPartition: ListOffsetsRequest.Answer]] = []
@@ -59,7 +59,9 @@ extension KafkaProbe {
                 Dictionary(reply.filter { $0.error == .none && $0.offset >= 0 }.map { ($0.partition, $0) }) { $1 }
             )
         }
-        let ended = remembered.filter { partition, epoch in answers[0][partition].map { $0.epoch > epoch } == true }
+        let ended = remembered.filter { partition, old in
+            answers[0][partition].map { $0.epoch > old.epoch || $0.epoch == old.epoch && $0.offset < old.end } == true
+        }.mapValues(\.epoch)
         let ends = ended.isEmpty ? [:] : try await connection.ask(OffsetForLeaderEpochRequest(epochs: ended))
         var found: [TopicPartition: PartitionReading.Partition] = [:]
         for partition in share where ended[partition] == nil || ends[partition] != nil {

@@ -126,7 +126,7 @@ package struct ScenarioFields {
     package func int(of node: YAMLNode, _ key: String, name: String? = nil, least: Int? = nil) -> Int64? {
         let limits = self.table.range(of: key)
         let (key, range) = (name ?? key, Int64(least ?? limits.lowerBound)...Int64(limits.upperBound))
-        guard case .int(let value) = node.scalar?.resolved else {
+        guard let value = node.scalar?.wholeNumber else {
             self.mistakes.report(.scenarioShape("'\(key)'", needed: "a whole number", found: node))
             return nil
         }

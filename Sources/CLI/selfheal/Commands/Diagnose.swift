@@ -79,7 +79,9 @@ struct Diagnose: AsyncParsableCommand {
         guard !self.listRules else {
             return self.list(loaded.rules)
         }
-        let diagnoser: LiveDiagnoser = { [rules = loaded.rules] in try await Diagnoser($1, rules: rules).diagnose($0) }
+        let diagnoser: LiveDiagnoser = { [rules = loaded.rules] in
+            try await Diagnoser($1, rules: rules, kafkaMemory: StoreState(configuration: $1).kafkaMemory).diagnose($0)
+        }
         let document: Document
         do {
             document = try await self.query.answer(in: configuration, for: nil, by: diagnoser) {
@@ -176,8 +178,13 @@ struct Diagnose: AsyncParsableCommand {
         hasBegunChanges: @escaping @Sendable () async -> Bool = { false }
     ) async throws -> Diagnosis {
         let loaded = LoadedRules(configuration.diagnosis.rules)
-        var diagnosis = try await Diagnoser(configuration, rules: loaded.rules, hasBegunChanges: hasBegunChanges)
-            .diagnose(subjects)
+        var diagnosis = try await Diagnoser(
+            configuration,
+            rules: loaded.rules,
+            kafkaMemory: StoreState(configuration: configuration).kafkaMemory,
+            hasBegunChanges: hasBegunChanges
+        )
+        .diagnose(subjects)
         diagnosis.notes += loaded.skipped.map {
             "The rules in \($0) were not applied; 'selfheal diagnose --list-rules' shows the error."
         }

@@ -11,6 +11,7 @@ import RunPlan
 import RunVocabulary
 import SSHClient
 import SelfhealConfiguration
+import SelfhealEngine
 
 /// Runs one probe as a runbook would, and shows the result that expressions see.
 struct ProbeCommand: AsyncParsableCommand {
@@ -169,7 +170,8 @@ struct ProbeCommand: AsyncParsableCommand {
             transfer: transfer,
             observationTimeout: timeout,
             requests: RequestLedger(storeDirectory: configuration.storeDirectory),
-            directories: LearnedDirectories(storeDirectory: configuration.storeDirectory),
+            learned: LearnedFacts(storeDirectory: configuration.storeDirectory),
+            kafkaMemory: StoreState(configuration: configuration).kafkaMemory,
             secrets: configuration.secrets
         )
         let reports: [ProbeReport]

@@ -47,7 +47,7 @@ struct WatchedRunbookChecks {
             transfer: transfer,
             observationTimeout: self.configuration.watch.timeout,
             requests: RequestLedger(storeDirectory: self.configuration.storeDirectory),
-            directories: LearnedDirectories(storeDirectory: self.configuration.storeDirectory),
+            learned: LearnedFacts(storeDirectory: self.configuration.storeDirectory),
             secrets: self.configuration.secrets
         )
         runner.hiddenVariables = self.configuration.variables.union(TraceSettings.secretVariables)

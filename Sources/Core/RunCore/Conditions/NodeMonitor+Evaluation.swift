@@ -99,7 +99,7 @@ extension NodeMonitor {
     private func adding(_ symptoms: [Symptom], to facts: [String: Fact], about node: Node) -> [String: Fact] {
         let variables = self.variables(facts, about: node)
         let stream = if case .string(let text)? = facts["stderr"] { text } else { "" }
-        let errors = stream.prefix(200).split(whereSeparator: \.isNewline).map { "; \($0)" }.joined()
+        let errors = stream.plainOutput.prefix(200).split(whereSeparator: \.isNewline).map { "; \($0)" }.joined()
         var facts = facts
         for symptom in symptoms {
             facts[symptom.factName] =

@@ -25,9 +25,12 @@ extension RunContext {
                     text += interpolation.expression.placeholder
                     continue
                 }
-                text +=
+                let shown =
                     self.partialText(of: interpolation.expression, insteadOf: value, with: extra)
                     ?? value.uncertainty.map { "(unknown: \($0))" } ?? value.text
+                // What a requester has typed must not hide a part of itself from an approver.
+                let plain = shown.plainOutput
+                text += plain == shown || interpolation.expression.freeNames.contains("parameters") ? shown : plain
             }
         }
         return text

@@ -45,6 +45,11 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
         self.isOptional = isOptional
     }
 
+    /// Whether it judges the answer that the redirects of an HTTP probe lead to.
+    package var followsRedirects: Bool {
+        if case .http = self.probe { self.healthy == nil && self.symptoms == nil } else { false }
+    }
+
     /// The display name: its own name, or else its probe kind.
     package var title: String {
         self.name.isEmpty ? self.probe.method : self.name

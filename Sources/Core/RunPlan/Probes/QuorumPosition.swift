@@ -53,6 +53,13 @@ package enum QuorumPosition: Hashable, Sendable, Codable {
         }
     }
 
+    /// Returns the record before this one from which ZooKeeper's logs go on to a later epoch, given their `zxid_gaps`.
+    package func lastRecord(beforeSkipIn gaps: [String]) -> Self? {
+        gaps.map { $0.split(separator: "-").compactMap { Int64($0) } }
+            .filter { $0.count == 2 && $0[1] >> 32 > self.epoch }.map { Self.transaction(zxid: $0[0]) }
+            .first { $0.lacks(self) == true }
+    }
+
     /// Whether a log that ends here lacks another record, or `nil` if that record is of the other system.
     ///
     /// KRaft's offsets continue across epochs, so a later epoch does not make up for a lower offset.

@@ -51,11 +51,10 @@ struct AnsibleHost {
     /// an unknown route a jump host that does not exist.
     static func node(
         named host: String,
-        _ all: [AnsibleVariable],
+        _ written: [String: AnsibleVariable],
         _ files: inout SSHFiles,
         _ result: inout ImportedInventory
     ) -> ImportedNode? {
-        let written = Dictionary(all.map { ($0.name, $0) }, uniquingKeysWith: { $1 })
         let variables = written.mapValues {
             $0.name.hasPrefix("ansible_") ? $0.expanded(with: written, host: host) : $0
         }

@@ -33,9 +33,8 @@ extension AnsibleInventory {
             }
             let groups = self.groups(of: host, depths)
             used.formUnion(groups)
-            let inherited = groups.compactMap { self.groups[$0] }
-            let variables = inherited.flatMap(\.variables) + inherited.flatMap(\.fileVariables) + host.variables
-            guard var node = AnsibleHost.node(named: name, self.settings + variables, &files, &result) else {
+            let variables = self.variables(of: host, in: groups, &result)
+            guard var node = AnsibleHost.node(named: name, variables, &files, &result) else {
                 let reason = "its address, port or route cannot be converted"
                 result.omit("host \(name.quotedIfPlain)", at: host.place, because: reason)
                 continue
@@ -127,10 +126,7 @@ extension AnsibleInventory {
                 next += self.groups[name]?.parents ?? []
             }
         }
-        let ranks = found.map { name -> (Int, Int, String) in
-            let priority = self.groups[name]?.variables.last { $0.name == "ansible_group_priority" }?.value
-            return (depths[name] ?? 1, priority.flatMap { Int($0) } ?? 1, name)
-        }
+        let ranks = found.map { (depths[$0] ?? 1, self.priority(of: $0), $0) }
         return ranks.sorted { $0 < $1 }.map(\.2)
     }
 }

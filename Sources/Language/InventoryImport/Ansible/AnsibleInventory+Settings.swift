@@ -41,7 +41,7 @@ extension AnsibleInventory {
             let value = line[separator...].dropFirst().trimmed
             let unquoted = value.words.flatMap { $0.count == 1 ? $0[0] : nil }
             var variable = AnsibleVariable(name: name, value: unquoted ?? String(value), place: place)
-            variable.subject = subject
+            (variable.subject, variable.isPreferred) = (subject, false)
             self.settings.append(variable)
         }
     }

@@ -33,7 +33,7 @@ extension AnsibleInventory {
             return
         }
         guard let pairs = root.mapping else {
-            throw ImportFailure("expected a mapping of groups; a playbook is not an inventory", at: source.whole)
+            throw ImportFailure(InventoryFormat.unknown, at: source.whole)
         }
         guard root["plugin"]?.spannedText == nil else {
             throw ImportFailure("the file configures an inventory plugin; \(Self.exportAdvice)", at: source.whole)

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import SelfhealConfiguration
+
 /// The groups, hosts and variables of an Ansible inventory, in either of its formats.
 package struct AnsibleInventory {
     /// The maximum number of groups.
@@ -20,6 +22,10 @@ package struct AnsibleInventory {
         let place: SourceLine
         var groups: Set<String> = []
         var variables: [AnsibleVariable] = []
+        /// The variables from `host_vars`, which override those in the inventory file.
+        var fileVariables: [AnsibleVariable] = []
+        /// The port after its name in its first line; Ansible ignores those of later lines.
+        var port: Int?
     }
 
     /// The two directories of variable files beside an inventory.
@@ -57,6 +63,14 @@ package struct AnsibleInventory {
         } else {
             try self.readINI(source)
         }
+        // Lines and keys of another format are either not converted, or taken for hosts with impossible names.
+        let hasAddress = { (host: Host) in host.variables.contains { $0.name == "ansible_host" } }
+        let usable = self.hosts.count { Characters.isHost($0.key) || hasAddress($0.value) }
+        let hasSections = !source.isYAML && source.lines.contains { $0.text.hasPrefix("[") }
+        let allowance = source.isYAML && usable > 0 ? Int.max : usable
+        guard hasSections || self.result.omissions.count + self.hosts.count - usable <= allowance else {
+            throw ImportFailure(InventoryFormat.unknown, at: source.whole)
+        }
     }
 
     static let exportAdvice = "import the output of 'ansible-inventory -i FILE --list --yaml' instead"
@@ -86,12 +100,17 @@ package struct AnsibleInventory {
         }
         let port = address.port.map { [AnsibleVariable(name: "ansible_port", value: String($0), place: place)] } ?? []
         for name in names {
-            if self.hosts[name] == nil {
-                self.hosts[name] = Host(place: place)
+            if let first = self.hosts[name] {
+                if address.port != nil, address.port != first.port {
+                    let reason = "Ansible reads a port only where the host first appears, at \(first.place); "
+                    self.result.omit("the port", at: place, because: reason + "give another machine its own name")
+                }
+            } else {
+                self.hosts[name] = Host(place: place, variables: port, port: address.port)
                 self.hostNames.append(name)
             }
             self.hosts[name]?.groups.insert(group)
-            self.hosts[name]?.variables += port + variables
+            self.hosts[name]?.variables += variables
         }
         self.memberships += names.count
         guard self.hostNames.count <= ImportedInventory.hostLimit, self.memberships <= Self.membershipLimit else {
@@ -116,7 +135,7 @@ package struct AnsibleInventory {
             let variables = try Self.parse(source).map { self.variables($0, in: source) } ?? []
             switch directory {
             case .groups: self.groups[name]?.fileVariables += variables
-            case .hosts: self.hosts[name]?.variables += variables
+            case .hosts: self.hosts[name]?.fileVariables += variables
             }
         } catch {
             self.result.omit("the file", at: error.place, because: error.message)

@@ -12,6 +12,11 @@ struct AnsibleVariable {
         "ansible_sudo_user": "ansible_become_user", "ansible_become_pass": "ansible_become_password",
         "ansible_sudo_pass": "ansible_become_password", "ansible_sudo_password": "ansible_become_password",
     ]
+    /// The names that Ansible prefers to their synonyms, wherever each of them is set.
+    private static let preferredNames: Set<String> = [
+        "ansible_ssh_host", "ansible_ssh_port", "ansible_ssh_user", "ansible_ssh_private_key_file", "ansible_sudo_user",
+    ]
+
     /// Parts of names that suggest a secret, erring towards leaving a variable out.
     private static let secretWords = [
         "pass", "pw", "secret", "token", "key", "cred", "auth", "vault", "jaas", "cert", "salt", "private", "licen",
@@ -29,9 +34,12 @@ struct AnsibleVariable {
     let place: SourceLine
     /// The variable as a message names it.
     var subject: String
+    /// Whether its spelling wins over the other spellings of the same setting.
+    var isPreferred: Bool
 
     init(name: String, value: String?, place: SourceLine) {
         self.name = Self.aliases[name] ?? name
+        self.isPreferred = Self.preferredNames.contains(name)
         self.value = value
         self.place = place
         self.subject = "variable \(name.quotedIfPlain)"

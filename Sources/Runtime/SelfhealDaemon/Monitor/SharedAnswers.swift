@@ -60,8 +60,8 @@ extension NodeMonitor {
     ///
     /// Probes are not shared if vantage nodes are configured.
     fileprivate func mayShare(with monitors: [NodeMonitor], in inventory: Inventory) -> Bool {
-        // Only the probe runner can resolve a secret in the health rule.
-        guard !ReferenceText.occurs(in: self.healthy?.text ?? "") else {
+        // Only the probe runner can resolve a secret in the health rule, or follow a redirect.
+        guard !ReferenceText.occurs(in: self.healthy?.text ?? ""), !self.followsRedirects else {
             return false
         }
         return switch self.probe {

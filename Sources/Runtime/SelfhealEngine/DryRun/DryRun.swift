@@ -59,7 +59,8 @@ package struct DryRun {
             client: client,
             transfer: transfer,
             requests: RequestLedger(storeDirectory: self.configuration.storeDirectory),
-            directories: LearnedDirectories(storeDirectory: self.configuration.storeDirectory),
+            learned: LearnedFacts(storeDirectory: self.configuration.storeDirectory),
+            kafkaMemory: self.store.kafkaMemory,
             secrets: configured
         )
         probeRunner.hiddenVariables = self.configuration.variables.union(TraceSettings.secretVariables)

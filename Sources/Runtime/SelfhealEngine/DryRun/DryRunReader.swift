@@ -55,7 +55,7 @@ extension CommandReport {
     /// Describes the failure of a read with its last line of output, or returns `nil` if it has succeeded.
     func failure(of act: Action) -> String? {
         let output = self.standardError.isEmpty ? self.standardOutput : self.standardError
-        let line = output.split(separator: "\n").last.map { " (\($0))" } ?? ""
+        let line = output.plainOutput.split(separator: "\n").last.map { " (\($0))" } ?? ""
         switch self.ending {
         case .exited(let status): return act.isDone(with: status) ? nil : "it fails now with status \(status)\(line)"
         case .notSent(let reason), .inDoubt(let reason, _): return "it cannot run now: \(reason)"

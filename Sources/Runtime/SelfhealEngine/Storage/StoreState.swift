@@ -12,7 +12,7 @@ package import SelfhealConfiguration
 /// Reports which process owns the store and whether a freeze is active.
 ///
 /// Several commands print this.
-package struct StoreState {
+package struct StoreState: Sendable {
     let configuration: SelfhealConfiguration
     /// The store, if this process has it open already.
     private let store: (any Store)?

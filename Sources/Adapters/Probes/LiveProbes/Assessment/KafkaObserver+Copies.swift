@@ -97,7 +97,7 @@ extension KafkaObserver {
             }
             let timeout = Milliseconds(self.timeout.count / 4)
             var node = self.nodes[index]
-            node.labels["log_dirs"] = node.labels["log_dirs"] ?? self.runner.directories.paths(.brokerLogs, of: node)
+            node.labels["log_dirs"] = node.labels["log_dirs"] ?? self.runner.learned.text(.brokerLogs, of: node)
             server.logs = await self.runner.replicaLogs(of: wanted, on: node, in: self.inventory, timeout)
             server.hasUnreadLogs = server.logs == nil && !node.kafkaLogDirectories.isEmpty
             server.leftPartitions = server.id.flatMap { left[$0] } ?? []

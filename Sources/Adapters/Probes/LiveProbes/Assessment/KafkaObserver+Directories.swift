@@ -30,7 +30,7 @@ extension KafkaObserver {
                 let probe = try? self.runner.probe(of: node, asking: [.metadata], in: self.inventory, timeout)
                 let paths = await probe?.logDirectories(using: self.runner.prober) ?? []
                 if !paths.isEmpty, paths.allSatisfy({ $0.hasPrefix("/") }) {
-                    self.runner.directories.remember(paths.joined(separator: ","), .brokerLogs, of: node)
+                    self.runner.learned.remember(paths.joined(separator: ","), .brokerLogs, of: node)
                 }
             }
         }
@@ -40,7 +40,7 @@ extension KafkaObserver {
     ///
     /// The paths are those that the broker sees, and its host may have others.
     func learnedStorage(of node: Node, _ timeout: Milliseconds) async -> [String: Fact]? {
-        guard let paths = self.runner.directories.paths(.brokerLogs, of: node) else {
+        guard let paths = self.runner.learned.text(.brokerLogs, of: node) else {
             return nil
         }
         var node = node

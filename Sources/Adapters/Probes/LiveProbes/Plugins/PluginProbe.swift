@@ -107,7 +107,7 @@ struct PluginProbe {
     }
 
     private static func firstLine(of text: String) -> String {
-        text.prefix { !$0.isNewline }.printableLines
+        String(text.plainOutput.prefix { $0 != "\n" })
     }
 
     private static func json(_ node: Node) -> JSON {

@@ -84,7 +84,9 @@ extension Rules {
             }
             let risk = risks.map(\.text).joined(separator: "; ")
             let advice =
-                node.has(.kafkaBroker) ? "bring back the other brokers first if you can" : "back up the copies first"
+                risks.contains(where: \.erasesVoter)
+                ? "be sure that its data is backed up, as runbook restart_service does before it asks"
+                : node.has(.kafkaBroker) ? "bring back the other brokers first if you can" : "back up the copies first"
             return .ask(
                 "\(risk). Going on with the start of \(node.name) accepts that loss, so \(advice)",
                 risks: risks.map(\.id)

@@ -15,7 +15,7 @@ extension ProbeDescriptor {
             ProbeField("headers", .map(.string, .string), "The response headers, with names in lower case."),
             .latency, .problem,
         ],
-        health: ProbeHealthRule("the status is 200 to 399") { facts in
+        health: ProbeHealthRule("the status is 200 to 299, after redirects on the same host") { facts in
             guard case .int(let status) = facts["status"] else {
                 return nil
             }
@@ -28,10 +28,19 @@ extension ProbeDescriptor {
                 facts.setFailure(.refused)
                 return nil
             }
-            if !(200...399).contains(status) {
+            guard !(300...399).contains(status) else {
+                if facts["problem"]?.text.isEmpty != false {
+                    facts["problem"] = .string(
+                        "it responded with status \(status), so its health is unknown; decide with 'healthy'"
+                    )
+                }
+                facts.setFailure(.refused)
+                return nil
+            }
+            if !(200...299).contains(status) {
                 facts["problem"] = .string("it responded with status \(status)")
             }
-            return .bool((200...399).contains(status))
+            return .bool((200...299).contains(status))
         }
     )
 }

@@ -32,6 +32,10 @@ struct SummarizedResult: Sendable {
     func number(_ field: String) -> Int64? { if case .int(let number)? = self[field] { number } else { nil } }
     func text(_ field: String) -> String? { if case .string(let text)? = self[field] { text } else { nil } }
 
+    func texts(_ field: String) -> [String] {
+        if case .list(let elements)? = self[field] { elements.map(\.text) } else { [] }
+    }
+
     var isRunning: Bool { self.flag("answered") == true }
     var isDown: Bool { self.flag("answered") == false }
     var isSilent: Bool { self.flag("answered") == nil }

@@ -11,7 +11,7 @@ extension ProbeSummary {
             + "the last one counts, and its data is known only if they agree.",
         inputs: [
             "answered", "serving", "mode", "data", "epoch", "zxid", "first_record_time", "last_record_time",
-            "cluster_id", "node_count", "committed_zxid", "kept_zxid",
+            "cluster_id", "node_count", "committed_zxid", "kept_zxid", "zxid_gaps",
         ],
         subject: EnsembleResults.init,
         fields: [
@@ -101,25 +101,41 @@ private struct EnsembleResults: Sendable {
     var erasures: [DataRisk] {
         let intact = self.members.filter { $0.text("data") == "intact" }
         let discarded: [DataRisk] = intact.compactMap { member in
-            guard let kept = member.number("kept_zxid"), let last = member.number("zxid"), last > kept,
-                !member.isServing
+            let skipped = self.skippedElection.flatMap { $0.unread.contains(NodeName(member.name)) ? $0.kept : nil }
+            guard let kept = member.number("kept_zxid").map(QuorumPosition.transaction) ?? skipped,
+                let last = member.number("zxid"), kept.lacks(.transaction(zxid: last)) == true, !member.isServing
             else {
                 return nil
             }
-            return QuorumPosition.transaction(zxid: kept).risk(ofErasing: member.name)
+            return kept.risk(ofErasing: member.name)
         }
         return [ZooKeeperCopy.risk(among: intact.map(Self.copy))].compactMap { $0 } + discarded
+    }
+
+    private var committed: QuorumPosition? {
+        self.members.compactMap { $0.number("committed_zxid") }.max().map(QuorumPosition.transaction)
+    }
+
+    /// The committed records without which voters have already elected a leader, whose later epoch would win again.
+    private var skippedElection: QuorumShortfall? {
+        guard let committed = self.committed,
+            let end = committed.lastRecord(beforeSkipIn: self.holders.flatMap { $0.texts("zxid_gaps") })
+        else {
+            return nil
+        }
+        let earlier = self.voters.filter { !$0.isServing && ($0.number("zxid") ?? 0) >> 32 <= committed.epoch }
+        return QuorumShortfall(of: [end], from: committed, unread: earlier.map { NodeName($0.name) })
     }
 
     private var shortfall: QuorumShortfall? {
         let ends = self.holders.compactMap { $0.number("zxid") }.map(QuorumPosition.transaction)
         guard !self.voters.contains(where: \.isServing), ends.count == self.holders.count,
-            let committed = self.members.compactMap({ $0.number("committed_zxid") }).max()
+            let committed = self.committed
         else {
             return nil
         }
         let unread = self.voters.filter { !["intact", "lost"].contains($0.text("data")) }.map { NodeName($0.name) }
-        return QuorumShortfall(of: ends, from: .transaction(zxid: committed), unread: unread)
+        return self.skippedElection ?? QuorumShortfall(of: ends, from: committed, unread: unread)
     }
 
     /// A silent member does not count, because an empty one could vote in its place.
