@@ -23,10 +23,8 @@ struct ProbeFindings {
     private static let shownFields =
         Self.headlineFields + [
             "open", "serving", "ready", "trusted", "mode", "controller", "data", "epoch", "status", "exit_status",
-            "value",
-            "text",
-            "under_replicated", "offline", "lag_seconds", "ready_pods", "days_left", "addresses",
-        ]
+            "value", "text", "under_replicated", "offline", "lag_seconds", "ready_pods", "days_left", "addresses",
+        ].filter { !Self.headlineFields.contains($0) }
 
     /// The lists whose entries come first, each on its own line after a label.
     private static let listedFields = [("obstacles", "obstacle"), ("risks", "risk")]

@@ -32,7 +32,7 @@ extension AnsibleInventory {
             else {
                 continue
             }
-            let reason = "it conflicts with the value at \(winner.variable.place), which Ansible uses; keep one of them"
+            let reason = "Ansible uses the \(winner.variable.subject) at \(winner.variable.place) instead; keep one of them"
             result.omit(loser.subject, at: loser.place, because: reason)
         }
         return winners.mapValues(\.variable)
