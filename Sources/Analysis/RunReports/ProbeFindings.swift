@@ -21,7 +21,8 @@ struct ProbeFindings {
     ///
     /// Long texts and latencies are in the journal.
     private static let shownFields =
-        Self.headlineFields + [
+        Self.headlineFields
+        + [
             "open", "serving", "ready", "trusted", "mode", "controller", "data", "epoch", "status", "exit_status",
             "value", "text", "under_replicated", "offline", "lag_seconds", "ready_pods", "days_left", "addresses",
         ].filter { !Self.headlineFields.contains($0) }

@@ -47,9 +47,13 @@ package struct KafkaAssumptions: Hashable, Sendable {
     package var fullDisk: FullDisk?
     /// Set in the search of a run that began without an approval.
     var onEvidence: RunBinding.EvidenceStart?
-    /// Whether voters may begin `restored`. Only then does the model tell a run what was committed.
+    /// Whether voters may begin `restored`.
+    ///
+    /// Only then does the model tell a run what was committed.
     var hasRestoredVoters = false
-    /// Whether brokers may begin with a `short_log`. Only then does the model tell a run where their logs end.
+    /// Whether brokers may begin with a `short_log`.
+    ///
+    /// Only then does the model tell a run where their logs end.
     var hasShortLogs = false
     /// Only tests set this.
     package var plantedDefects: Set<ProbeDefect> = []

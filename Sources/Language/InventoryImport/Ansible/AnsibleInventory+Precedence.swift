@@ -32,7 +32,8 @@ extension AnsibleInventory {
             else {
                 continue
             }
-            let reason = "Ansible uses the \(winner.variable.subject) at \(winner.variable.place) instead; keep one of them"
+            let used = winner.variable
+            let reason = "Ansible uses the \(used.subject) at \(used.place) instead; keep one of them"
             result.omit(loser.subject, at: loser.place, because: reason)
         }
         return winners.mapValues(\.variable)
