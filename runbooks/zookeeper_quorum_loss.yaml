@@ -48,8 +48,7 @@ define:
   after_question: zookeeper_summary(steps.look.results + steps.look_after_risk.results)
   unable: steps.try_backup.results.filter(r, r.problem == '' && r.exit_status != 0)
   session_left: settings.zookeeper_session_timeout + duration('3s') - parameters.settle_time
-  cost: >-
-    parameters.stop_brokers == 'never' || size(brokers) == 0 ? '' : 'Cost: all writes stop for minutes. '
+  cost: "parameters.stop_brokers == 'never' || size(brokers) == 0 ? '' : 'Writes stop for minutes. '"
   crashed: ensemble.filter(n, n.voter && has_symptom(n, 'crashed') && start_kind(n) == 'quorum')
 
 triggers:
@@ -127,8 +126,8 @@ steps:
             title: Start the members although records can be lost?
             approve:
               message: >-
-                Risk: ${{ confirmed.data_risk }} To keep them, deny this. Bring back their member, or stop the stale
-                one and move its version-2 aside. Then rerun. ${{ confirmed.report }}
+                Risk: ${{ confirmed.data_risk }} To keep them, deny. Bring back their member, or stop the stale one
+                and move version-2 aside. ${{ confirmed.report }}
               from: ["role:${{ settings.quorum_approver_role }}"]
               timeout: 15m
               on_timeout: refused
@@ -145,7 +144,7 @@ steps:
           - title: Select the copies to back up
             set: { holders: confirmed.with_data }
           - id: back_up_copies
-            title: Back up the copies that the election could erase
+            title: Back up copies
             when: confirmed.erases_copy
             run: &backup
               targets: holders

@@ -51,7 +51,13 @@ class Store:
         if not os.path.exists(path):
             return 0
         with contextlib.closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as database:
-            return database.execute(f"SELECT count(*) FROM {rows}").fetchone()[0]
+            try:
+                return database.execute(f"SELECT count(*) FROM {rows}").fetchone()[0]
+            except sqlite3.OperationalError as error:
+                # A killed engine has left a recovery, which only the next engine may do.
+                if not error.sqlite_errorname.startswith("SQLITE_READONLY"):
+                    raise
+                return 0
 
     def journal(self, run):
         done = self.engine("show", run, "--format", "json")
