@@ -449,6 +449,7 @@ cases:
 
 cannot_be_walked:
   - { step: look_at_the_end, on: refused, because: the chosen node is always a target }
+  - { step: compare_records, on: refused, because: the chosen node is always a target }
   - { step: look_at_brokers, on: refused, because: the chosen node is always a target }
   - step: are_its_partitions_healthy
     on: unknown

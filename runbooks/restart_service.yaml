@@ -48,7 +48,10 @@ define:
   member_may_follow: repaired.finding_role == 'zookeeper' && repaired.repair == 'start' && !repaired.needs_backup
   metadata_label: "'metadata_dir' in chosen[0].labels ? 'metadata_dir' : 'log_dirs'"
   partitions: steps.does_the_broker_serve.results[0]
-  backup: "is_member ? steps.back_up_member.results[0].stdout : steps.back_up_controller.results[0].stdout"
+  needs_backup: steps.compare_records.succeeded && steps.compare_records.results[0].needs_backup
+  backup: >-
+    steps.back_up_member.succeeded ? steps.back_up_member.results[0].stdout
+    : steps.back_up_controller.succeeded ? steps.back_up_controller.results[0].stdout : ''
 
 triggers:
   # Its service manager will not restart it, so there is nothing to wait for.
@@ -152,6 +155,7 @@ steps:
 
   - id: look_at_brokers
     title: Assess the cluster
+    when: size(broker) > 0 || run.unattended
     probe: { targets: (chosen + brokers).distinct(), kafka: { ask: [assessment] } }
     timeout: 20s
   - title: Is the fault of an unattended run over, or one for another runbook?
@@ -246,10 +250,15 @@ steps:
     if_failed: continue
     if_in_doubt: continue
 
+  - id: compare_records
+    title: Compare a voter's records with those of its quorum
+    when: is_member || chosen[0] in controllers
+    probe: { targets: chosen, kafka: { ask: [assessment] } }
+    timeout: 20s
   # The start of this voter would erase records, and so needs an approval too.
   - id: back_up_controller
     title: Back up the controller's metadata log
-    when: "!is_member && found.needs_backup"
+    when: "!is_member && needs_backup"
     uses: [files]
     run:
       targets: chosen
@@ -394,7 +403,7 @@ steps:
         then:
           - id: back_up_member
             title: Back up the member's data
-            when: is_member && found.needs_backup
+            when: is_member && needs_backup
             run:
               targets: member
               script: |
@@ -456,4 +465,4 @@ steps:
         ${{ kafka_summary(steps.look_at_the_end.results).faults }}
         ${{ steps.keep_evidence.succeeded && steps.keep_evidence.results[0].stdout.trim() != ''
         ? 'Diagnostics from before the repair: ' + steps.keep_evidence.results[0].stdout.trim() : '' }}
-        ${{ found.needs_backup ? 'Its quorum lacked some of its records. Their backup: ' + backup.trim() : '' }}
+        ${{ backup == '' ? '' : 'Its quorum lacked some of its records. Their backup: ' + backup.trim() }}

@@ -111,6 +111,8 @@ steps:
         ensure: >-
           members_now.filter(r, r.target.name != parameters.member).all(r, r.serving && r.cluster_id == cluster.id)
           && members_now.exists(r, r.target.name == parameters.member && members_now.exists(s, s.serving && s.epoch >= r.epoch))
+      - title: Note the directory of its logs
+        set: { logs: "members_now.filter(r, r.target.name == parameters.member)[0].log_dir" }
       - id: stop_member
         title: Stop the member
         run: { targets: lost, service: zookeeper, do: stop }
@@ -134,7 +136,7 @@ steps:
           env:
             RUN: ${{ run.id }}
             DATA: ${{ target.data_dir }}
-            LOGS: ${{ members_now.filter(r, r.target == target)[0].log_dir }}
+            LOGS: ${{ logs }}
           effect: wipes
         require: has_quorum(ensemble) && others.all(n, n.serving)
         timeout: 5m

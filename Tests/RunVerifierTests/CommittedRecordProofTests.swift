@@ -43,7 +43,7 @@ import Testing
             role: "kafka_broker",
             service: "kafka",
             begin: [.down, .shortLog],
-            safeguard: ("b in settled.urgent)", "b in settled.to_start)")
+            safeguard: ("settled.to_start.filter(", "settled.down.filter(")
         ),
     ]
 

@@ -85,7 +85,8 @@ package struct PartitionHistory: Hashable, Sendable, Codable {
                 let before = topic.partitions[index] ?? now.position
                 topic.mayBeForgotten = topic.mayBeForgotten && now.position.epoch <= before.epoch
                 // A broker can lead again in the same epoch after a restart, and that epoch ends where its log does.
-                let kept = now.position.epoch >= before.epoch ? now.endOfRememberedEpoch : nil
+                let isShorter = now.position.epoch == before.epoch && now.position.end < before.end
+                let kept = now.position.epoch > before.epoch || isShorter ? now.endOfRememberedEpoch : nil
                 if let kept, case let first = max(kept, before.start), first < before.end {
                     found.append("the offsets \(first) to \(before.end - 1) of \(name)-\(index)")
                 } else if now.position.epoch <= before.epoch, now.position.end < before.end {

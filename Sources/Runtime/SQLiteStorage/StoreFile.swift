@@ -34,10 +34,18 @@ package enum StoreFile {
         try directory.inspect()
         // The file exists, so this only refuses a link.
         try directory.createDatabase()
-        do {
-            return try Connection.plain(directory.database, isReadOnly: true).read { database in
+        func inspect(isReadOnly: Bool) throws -> Int? {
+            try Connection.plain(directory.database, isReadOnly: isReadOnly).read { database in
                 let found = try StoreSchema.inspect(database, path: directory.database)
                 return try 1..<StoreSchema.version ~= found && StoreSchema.destination(database) == nil ? found : nil
+            }
+        }
+        do {
+            do {
+                return try inspect(isReadOnly: true)
+            } catch DatabaseError.SQLITE_READONLY_ROLLBACK {
+                // An engine has ended while it switched the file to its write-ahead log. Only a writer can roll that back.
+                return try inspect(isReadOnly: false)
             }
         } catch {
             throw .opening(directory.database, error)
