@@ -36,7 +36,7 @@ cases:
     timeline: [{ at: 1s, kill: zk3 }]
     expect:
       outcome: succeeded
-      path: [..., look, ..., allow_rebuild, look_again, ..., still_so, stop_member, move_data_aside, start_member, it_has_everything, ...]
+      path: [..., look, ..., allow_rebuild, look_again, ..., still_so, note_the_directory_of_its_logs, stop_member, move_data_aside, start_member, it_has_everything, ...]
       commands: [{ zk3: stop zookeeper }, { zk3: script }, { zk3: start zookeeper }]
       ends_after: 4m
 

@@ -140,6 +140,22 @@ import Testing
         #expect(end.complaint.contains("true on alpha: not sent: the receipt could not be written"), "\(end)")
     }
 
+    @Test func `messages and show have plain output, with its columns`() async throws {
+        let project = try Project([
+            "it.yaml": #"""
+            runbook: it
+            report_to: [chat]
+            steps:
+              - { id: say, run: { local: true, command: [printf, '\033[32mok\033[0m\n10%%\r100%%\na   b\n'], effect: reads } }
+              - finish: { outcome: succeeded, message: "Result: ${{ steps.say.results[0].stdout }}" }
+            """#,
+            "selfheal.yaml": "cluster: {}\nnotifications: { channels: { chat: { kind: file, path: chat.jsonl } } }\n",
+        ])
+        #expect(try await project.run("run", "it.yaml").status == 0)
+        let shown = try await project.run("show").output
+        #expect(shown.contains("│ a   b\n") && shown.contains("Result: ok\n100%\na   b"), "\(shown)")
+    }
+
     @Test func `show says that long output was cut`() async throws {
         let project = try Project([
             "it.yaml": "runbook: it\nsteps: [{ run: { local: true, command: [seq, '20000'], effect: reads } }]\n",

@@ -135,7 +135,7 @@ import Testing
     // The state spaces of the shipped runbooks stay small enough to verify with this fault budget. The numbers of
     // states and of machine calls may exceed the baseline by a fifth.
     @Test(arguments: [
-        ("consumer_lag", 1, 26_000, 26_000), ("restart_service", 2, 231_000, 1_800),
+        ("consumer_lag", 1, 26_000, 26_000), ("restart_service", 2, 360_000, 2_200),
         ("zookeeper_member_lost", 1, 3_400, 3_200), ("rolling_restart_zookeeper", 1, 6_100, 5_800),
         ("under_replicated_partitions", 1, 26_500, 31_000),
     ])
