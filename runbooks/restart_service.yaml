@@ -306,6 +306,7 @@ steps:
                 The service of ${{ parameters.node }} was not started: ${{ run.reason }}. This needs a quorum of the
                 other controllers, SSH access and the service 'kafka_controller'.
         else:
+          # selfheal: allow RB0436 because keep_evidence has saved them
           - id: restart_controller
             title: Restart the controller, which responds but is not serving
             run: { targets: controller, service: kafka_controller, do: restart }
@@ -431,6 +432,7 @@ steps:
             retry: { attempts: 3, backoff: exponential, initial: 5s, max: 1m, jitter: true }
             verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
         else:
+          # selfheal: allow RB0436 because keep_evidence has saved them
           - id: restart_member
             title: Restart the member, which responds but is not serving
             run: { targets: member, service: zookeeper, do: restart }

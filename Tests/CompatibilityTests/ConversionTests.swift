@@ -41,9 +41,9 @@ import Testing
                 let audited = try await store.audited([run], keys: fixture.auditKeys)[RunID(run.id)]
                 try Self.expectAllRecords(of: journal, in: text, audited)
                 if release == .sixth {
-                    // That release did not keep the columns of a command's output.
-                    let shown = text.printableLines.replacing(/│.*/) { String($0.output).shortened(to: .max) }
-                    #expect(shown + "\n" == (try fixture.shown("\(name)/\(run.id).show.txt")))
+                    // That release printed a probe's field `data` twice.
+                    let shown = try fixture.shown("\(name)/\(run.id).show.txt").replacing(/(data \w+), \1/) { $0.1 }
+                    #expect(text.printableLines + "\n" == shown)
                 }
             }
         }

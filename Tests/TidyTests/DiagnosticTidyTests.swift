@@ -79,8 +79,10 @@ import Testing
         #expect(checked.plan != nil)
         // These run an unclean election, a format, and moves that keep their throttle, each after an approval.
         // restart_http_service also restarts an unhealthy service whose manager cannot report a stop.
+        // The last one saves its diagnostics with a command that writes files.
         let mayAllow = [
             "recover_offline_partitions", "replace_broker_disk", "drain_broker", "restart_http_service",
+            "restart_service",
         ].contains { name == "runbooks/\($0).yaml" }
         #expect(file.text.contains("# selfheal: allow") == mayAllow, "other runbooks must not silence a warning")
     }
