@@ -18,6 +18,8 @@ struct ReplicaSurvey {
         var leaderless: String?
         /// Whether it is in sync or eligible in such a partition.
         var hasLastCopy = false
+        /// Whether no live replica is in sync in such a partition, so that none takes over when its session ends.
+        var hasNoSuccessor = false
         /// A partition that it could come to lead although it may lack records.
         var staleIn: String?
         /// Those of such partitions that have no live replica with all records.
@@ -54,6 +56,7 @@ struct ReplicaSurvey {
                     let isComplete = partition.complete.contains(id)
                     broker.leaderless = broker.leaderless ?? partition.name
                     broker.hasLastCopy = broker.hasLastCopy || isComplete
+                    broker.hasNoSuccessor = broker.hasNoSuccessor || isComplete && inSync.isEmpty
                     broker.staleIn = broker.staleIn ?? (isExposed && !isComplete ? partition.name : nil)
                     if isExposed, !isComplete, !partition.complete.contains(where: live.contains) {
                         broker.endangered.append(partition.name)

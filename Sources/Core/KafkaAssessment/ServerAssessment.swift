@@ -144,7 +144,7 @@ struct ServerAssessment {
 
     private var riskOfUncheckedLeader: DataRisk? {
         let brokers = self.cluster.servers.filter(\.isBroker)
-        let mayLead = self.replicas.hasLastCopy || !brokers.contains { $0.port == .open }
+        let mayLead = self.replicas.hasNoSuccessor || !brokers.contains { $0.port == .open }
         guard self.server.storage == .unchecked || self.server.hasUnreadLogs, mayLead, brokers.count > 1 else {
             return nil
         }
