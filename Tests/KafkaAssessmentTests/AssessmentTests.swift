@@ -67,6 +67,17 @@ import Testing
         #expect((finding.dataRisk?.contains("without the label 'log_dirs'") == true) == areAllDown)
     }
 
+    @Test(arguments: [true, false])
+    func `the unchecked disk of a listed leader is a risk only if no live replica can take over`(isAlone: Bool) {
+        var observations = TrueCluster([.crashed, .up, .up]).observations
+        observations.servers[0].storage = .unchecked
+        let ids = observations.servers.prefix(3).compactMap(\.id)
+        let inSync = isAlone ? [ids[0]] : ids
+        observations.partitions = [.init("t0", 0, leader: ids[0], replicas: ids, inSync: inSync, offline: [])]
+        let risk = KafkaAssessment(observations).findings["b0"]?.dataRisk
+        #expect((risk?.contains("without the label 'log_dirs'") == true) == isAlone)
+    }
+
     @Test func `a process that has not served may be recovering its logs`() {
         var observations = TrueCluster([.frozen, .up, .up]).observations
         #expect(KafkaAssessment(observations).findings["b0"]?.objection == nil)
