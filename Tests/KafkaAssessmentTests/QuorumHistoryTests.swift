@@ -203,6 +203,18 @@ import Testing
         )
     }
 
+    @Test func `a combined node is compared with voters whose brokers are still recovering their logs`() {
+        let servers = (0..<3).map { index in
+            var server = KafkaObservations.Server(TrueCluster.name(index), isBroker: true, isVoter: true)
+            (server.port, server.storage, server.isRunning) = (.refused, .own, index > 0)
+            server.service = index > 0 ? .running : .crashed
+            server.metadataLog = index > 0 ? .copy(epoch: 4, offset: 95) : .copy(epoch: 3, offset: 90)
+            return server
+        }
+        let finding = KafkaAssessment(KafkaObservations(servers: servers, hasQuorum: true)).findings["b0"]
+        #expect(finding?.repair == .start && finding?.objection?.contains("cannot be compared") != true)
+    }
+
     @Test func `a stale voter must not complete a majority before the one with the records runs`() {
         var cluster = KafkaObservations(servers: [], hasQuorum: false)
         cluster.servers = [90, 20, 20].enumerated().map { index, last in

@@ -42,7 +42,7 @@ struct VoterCopies {
 
     private func riskToMetadata(of server: KafkaObservations.Server) -> DataRisk? {
         // Beside a quorum, only this log and those of the quorum meet.
-        let meeting = self.voters.filter { !self.hasQuorum || $0.port == .open || $0.name == server.name }
+        let meeting = self.voters.filter { !self.hasQuorum || $0.canVote || $0.name == server.name }
         let copies = MetadataCopies(meeting.compactMap { voter in voter.metadataLog.map { (voter.name.text, $0) } })
         if let risk = copies.risk {
             return risk
@@ -87,11 +87,11 @@ struct VoterCopies {
 
     /// Returns the voters of a quorum that this server would join.
     private func servingVoters(beside server: KafkaObservations.Server) -> [KafkaObservations.Server] {
-        self.voters.filter { self.hasQuorum && $0.port == .open && $0.name != server.name }
+        self.voters.filter { self.hasQuorum && $0.canVote && $0.name != server.name }
     }
 
     private var runningEmpty: KafkaObservations.Server? {
-        self.hasQuorum ? nil : self.voters.first { $0.isEmpty && ($0.port == .open || $0.isRunning == true) }
+        self.hasQuorum ? nil : self.voters.first { $0.isEmpty && $0.canVote }
     }
 }
 
@@ -114,6 +114,9 @@ extension KafkaObservations.Server {
     var zxidGaps: [String] {
         if case .strings(let gaps)? = self.memberDisk?["zxid_gaps"] { gaps } else { [] }
     }
+
+    /// A combined node votes while its broker is still recovering its logs, with its port closed.
+    fileprivate var canVote: Bool { self.port == .open || self.isRunning == true }
 
     fileprivate var hasKnownEnd: Bool {
         if let copy = self.zooKeeperCopy { copy.hasKnownEnd } else { self.hasRecords }
