@@ -219,7 +219,7 @@ cases:
     timeline: [{ at: 1s, kill: [kafka1, kafka4] }]
     table:
       - row: a broker that it started crashes again
-        timeline: [{ at: 4m35s, kill: kafka1 }]
+        timeline: [{ at: 4m15s, kill: kafka1 }]
         expect: { path: [..., validate_cluster, escalate] }
       - row: a broker never catches up
         durations: { catch_up: 2h }

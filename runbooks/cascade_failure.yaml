@@ -203,7 +203,6 @@ steps:
               targets: &started "node in first ? first : node in second ? second : [node]"
               kafka: { ask: [metadata, process] }
               until: result.serving || result.exited
-              every: 1s
               consecutive: 3
             timeout: parameters.validation_timeout   # includes log recovery after an unclean shutdown
             if_timed_out: continue
