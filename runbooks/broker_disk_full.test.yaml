@@ -8,6 +8,7 @@ given:
     - { ssh: has-room, stdout: "61 % used\n" }
     - { ssh: has-room, on: kafka2, from: 1s, exit_status: 1, stdout: "100 % used\n" }
     - { ssh: what-takes-room, stdout: "402110 /var/lib/kafka/orders-3" }
+    - { kafka_topic: orders }
     - { ssh: topic-is-there }
   people:
     ada: { roles: sre, after: 10s }
@@ -74,10 +75,11 @@ cases:
 
   - case: the run escalates if the disk is still full and no topic is set
     timeline: [{ at: 40s, start: kafka2 }]
-    answers: [{ ssh: topic-is-there, from: 1s, exit_status: 1, stdout: the topic parameter is not set }]
+    answers: [{ kafka_topic: "", no_retention: it does not exist }]
     expect:
       outcome: escalated
-      path: [..., which_topic, ...]
+      reason: because the topic parameter is not set
+      avoids: [which_topic]
       commands: [{ kafka2: script }]
       notices: [{ severity: critical }, { severity: critical, says: were not restarted }]
 
@@ -118,10 +120,22 @@ cases:
       - { row: after the approval, answers: [{ ssh: topic-is-there, from: 3m, exit_status: 1, stdout: would free 3 KiB }] }
     expect: { outcome: escalated, reason: "kafka2: would free 3 KiB", commands: [{ kafka2: script }] }
 
+  - case: the retention is lowered only if it deletes what the approver has seen
+    parameters: { topic: orders }
+    timeline: [{ at: 40s, start: kafka2 }]
+    table:
+      - row: the topic is compacted
+        answers: [{ kafka_topic: orders, from: 1s, no_retention: its cleanup.policy is 'compact' }]
+        expect: { reason: no retention applies to orders, avoids: [may_records_go] }
+      - { row: it cannot be read, answers: [{ kafka_topic: orders, from: 1s, silent: true }] }
+      - { row: it becomes tiered during the approval, answers: [{ kafka_topic: orders, from: 3m, tiered: true }] }
+      - { row: it cannot be read after the approval, answers: [{ kafka_topic: orders, from: 3m, silent: true }] }
+    expect: { outcome: escalated, commands: [{ kafka2: script }] }
+
   - case: of a tiered topic, the local retention is lowered
     parameters: { topic: orders }
     timeline: [{ at: 40s, start: kafka2 }]
-    answers: [{ ssh: topic-is-there, from: 1s, stdout: tiered storage }]
+    answers: [{ kafka_topic: orders, from: 1s, tiered: true }]
     commands: [{ step: set_retention_back, fails: always }]
     expect: { notices: [..., { says: The local retention of topic }, ...] }
 
@@ -331,3 +345,5 @@ cannot_be_walked:
   - { step: start_brokers, on: [skipped, refused], because: down_or_not leads here only if a port is known to be closed }
   - { step: restart_brokers, on: refused, because: look_at_directories waits until the offline replicas are known }
   - { step: set_retention_back, on: refused, because: it runs only if let_records_go had a target }
+  - { step: read_topic, on: refused, because: it runs only if a broker is still full }
+  - { step: read_topic_again, on: refused, because: it runs only if a broker is still full }

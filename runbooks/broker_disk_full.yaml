@@ -48,7 +48,10 @@ define:
   estimates: >-
     (steps.estimate_again.succeeded ? steps.estimate_again.results : steps.which_topic.results)
     .map(r, r.target.name + ': ' + (r.exit_status > 1 ? r.stdout + r.stderr : r.stdout).trim())
-  is_tiered: steps.which_topic.results[0].stdout.startsWith('tiered storage')
+  topic: steps.read_topic.results[0]
+  topic_now: steps.read_topic_again.results[0]
+  is_tiered: topic.tiered
+  setting: "is_tiered ? 'local.retention.ms' : 'retention.ms'"
   largest: "steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout)"
 
 triggers:
@@ -209,9 +212,20 @@ steps:
           broker is down or has an offline log directory. Kafka applies no retention there, so only the other brokers
           would lose records. Enlarge the disk or move files that are not Kafka's, then run this runbook again.${{ also_check }} Largest
           directories: ${{ largest }}
+      - id: read_topic
+        title: Read the topic's retention
+        probe: &read_topic { targets: "still_short.slice(0, 1)", kafka_topic: { topic: "${{ parameters.topic }}" } }
+        timeout: 1m
+      - title: A lower retention deletes records of the topic
+        ensure: topic.no_retention == ''
+        else: >-
+          The disks of ${{ full }} in ${{ cluster.name }} are still full, and the runbook cannot free more space, because
+          ${{ parameters.topic == '' ? 'the topic parameter is not set'
+          : 'no retention applies to ' + parameters.topic + ': ' + topic.no_retention }}. The brokers were not
+          restarted, because a restart fails on a full disk. Free space manually.${{ also_check }} Largest directories: ${{ largest }}
       - id: which_topic
         title: Estimate the space that a lower retention frees
-        uses: [kafka-topics, kafka-configs, files]
+        uses: [files]
         probe: &estimate
           targets: still_short
           ssh:
@@ -219,16 +233,6 @@ steps:
               - sh
               - -c
               - |
-                [ -n "$1" ] || { echo "the topic parameter is not set"; exit 1; }
-                topics=$(run_tool kafka-topics --list) || exit 2
-                printf '%s\n' "$topics" | grep -Fqx -- "$1" || { echo "there is no topic '$1'"; exit 1; }
-                config=$(run_tool kafka-configs --entity-type topics --entity-name "$1" --describe --all) || exit 2
-                has() { printf '%s\n' "$config" | grep -Eq "^ *$1( |\$)"; }
-                ! has cleanup.policy=compact || { echo "topic '$1' is compacted, so no retention applies to it"; exit 1; }
-                if has remote.storage.enable=true; then
-                  ! has remote.log.copy.disable=true || { echo "topic '$1' is tiered, but its uploads are disabled"; exit 1; }
-                  echo "tiered storage, if the segments are uploaded:"
-                fi
                 topic=$1 limit=$3 cutoff=$(($(date +%s) * 1000 + 999 - $4))
                 folders=$(host_paths "$2") || exit 2
                 # Kafka deletes a partition's segments in order, up to the first with a record that is to be kept. The time
@@ -279,15 +283,13 @@ steps:
             The disks of ${{ full }} in ${{ cluster.name }} are still full, and the runbook cannot free more space. The
             brokers were not restarted, because a restart fails on a full disk. Free space manually.${{ also_check }} ${{ run.reason }}
             ${{ estimates.join(' ') }} Largest directories: ${{ largest }}
-      - title: Keep the estimate that the approver sees
-        set: { proposal: "steps.which_topic.results[0].stdout" }
       - id: may_records_go
         title: Delete the oldest records of a topic?
         approve:
           message: |
             Full disks, without a reserve file: ${{ steps.look_for_room.results.map(r, r.target.name + ' ' + r.stdout.trim()).join(', ') }}.
             Delete ${{ is_tiered ? 'local' : 'all' }} records of '${{ parameters.topic }}' older than ${{ parameters.keep }}?
-            ${{ is_tiered ? 'They stay in remote storage.' : 'Risk: consumers that have not read them lose them.' }}
+            ${{ is_tiered ? 'They stay in remote storage, and only uploaded segments free space.' : 'Risk: consumers that have not read them lose them.' }}
             ${{ estimates.join('\n') }}
           from: [role:kafka_owner]
           timeout: 30m
@@ -304,7 +306,7 @@ steps:
         then:
           - id: estimate_again
             title: Estimate the space again
-            uses: [kafka-topics, kafka-configs, files]
+            uses: [files]
             probe: *estimate
             timeout: 5m
           - title: The deletion still frees enough
@@ -319,36 +321,21 @@ steps:
           - title: The full brokers are still running
             ensure: steps.do_they_still_run.results.all(r, r.serving && r.offline_replicas == 0)
             else: *retention_cannot_help
+          - id: read_topic_again
+            title: Read the retention that is to be restored
+            probe: *read_topic
+            timeout: 1m
+          - title: The topic is still as the approver has seen it
+            ensure: topic_now.no_retention == '' && topic_now.tiered == is_tiered
           - id: let_records_go
             title: Lower the topic's retention
-            uses: [kafka-configs, files]
+            uses: [kafka-configs]
             require: still_short.all(b, b.serving) && quorum_is_up
             run:
-              # The script writes a file, so prefer a host with free space.
+              # The tool writes files, so prefer a host with free space.
               targets: measured_brokers.filter(b, b.serving).sortBy(b, b in full).slice(0, 1)
-              script: |
-                set -eu
-                umask 077
-                folder="${BECOME_STATE_DIR:-$HOME/.selfheal}/retention-$RUN"
-                mkdir -p "$folder"
-                case $APPROVED in 'tiered storage'*) setting=local.retention.ms ;; *) setting=retention.ms ;; esac
-                # Save the topic's own retention, if it has one, so that it can be restored.
-                if [ ! -e "$folder/before" ]; then
-                  run_tool kafka-configs --entity-type topics --entity-name "$TOPIC" --describe >"$folder/all"
-                  if [ "$setting" = retention.ms ] && grep -q '^ *remote\.storage\.enable=true' "$folder/all"; then
-                    echo "the topic has tiered storage now; run this runbook again" >&2
-                    exit 1
-                  fi
-                  sed -n "s/^ *$setting=\(-\{0,1\}[0-9][0-9]*\).*/\1/p" "$folder/all" >"$folder/part"
-                  echo "$setting" >"$folder/setting"
-                  mv "$folder/part" "$folder/before"
-                fi
-                run_tool kafka-configs --entity-type topics --entity-name "$TOPIC" --alter --add-config "$setting=$KEEP"
-              env:
-                RUN: ${{ run.id }}
-                TOPIC: ${{ parameters.topic }}
-                APPROVED: ${{ proposal }}
-                KEEP: ${{ keep_ms }}
+              script: run_tool kafka-configs --entity-type topics --entity-name "$TOPIC" --alter --add-config "$SETTING=$KEEP"
+              env: { TOPIC: "${{ parameters.topic }}", SETTING: "${{ setting }}", KEEP: "${{ keep_ms }}" }
               effect: moves_data           # tells the guard rails that this step can lose data and needs the approval above
             timeout: 2m
           # Brokers check retention every five minutes (log.retention.check.interval.ms), and delete files a minute later.
@@ -496,26 +483,20 @@ finally:
             timeout: 15m
           - id: set_retention_back
             title: Set the topic's retention back
-            uses: [kafka-configs, files]
+            uses: [kafka-configs]
             run:
               targets: steps.let_records_go.results.map(r, r.target)
               script: |
                 set -eu
-                before="${BECOME_STATE_DIR:-$HOME/.selfheal}/retention-$RUN/before"
-                # The file is written before the change, so without it there is nothing to restore.
-                [ -e "$before" ] || exit 0
-                old=$(cat "$before")
-                setting=$(cat "${before%/*}/setting")
-                if [ -n "$old" ]; then
-                  set -- --add-config "$setting=$old"
-                else
-                  set -- --delete-config "$setting"
-                fi
-                run_tool kafka-configs --entity-type topics --entity-name "$TOPIC" --alter "$@"
-                rm -rf "${BECOME_STATE_DIR:-$HOME/.selfheal}/retention-$RUN" || true
+                alter() { run_tool kafka-configs --entity-type topics --entity-name "$TOPIC" --alter "$@"; }
+                # The tool refuses to delete a setting that the topic does not have, so it is always set first.
+                alter --add-config "$SETTING=$OLD"
+                [ "$IS_OWN" = true ] || alter --delete-config "$SETTING"
               env:
-                RUN: ${{ run.id }}
                 TOPIC: ${{ parameters.topic }}
+                SETTING: ${{ setting }}
+                OLD: ${{ string(topic_now.retention_ms) }}
+                IS_OWN: ${{ string(topic_now.own_retention) }}
               effect: changes
               repeat: safe                         # restoring twice is harmless
             timeout: 2m
@@ -528,5 +509,5 @@ finally:
               channels: [oncall]
               severity: critical
               message: >-
-                The ${{ is_tiered ? 'local ' : '' }}retention of topic '${{ parameters.topic }}' could not be restored and is still ${{ parameters.keep }}.
+                The ${{ is_tiered ? 'local ' : '' }}retention of topic '${{ parameters.topic }}' could not be restored and may still be ${{ parameters.keep }}.
                 Restore it manually, or Kafka will keep deleting its records.

@@ -86,3 +86,4 @@ cannot_be_walked:
   - { step: check, on: refused, because: &live the run has checked that a broker is up }
   - { step: check_progress, on: refused, because: *live }
   - { step: moves_end, on: refused, because: *live }
+  - { step: find_topics, on: refused, because: it runs only if a live broker is throttled }

@@ -160,18 +160,19 @@ steps:
   - title: Is a broker throttled?
     if: size(throttled) > 0
     then:
+      - id: find_topics
+        title: Find the throttled topics
+        probe: { targets: "live.slice(0, 1)", kafka: { ask: [topic_throttles] } }
+        timeout: 1m
       # With --verify, the tool removes the brokers' rates and the listed topics' replicas, unless a move has begun.
       - id: remove_throttles
         title: Remove the throttles
-        uses: [kafka-topics, kafka-reassign-partitions]
+        uses: [kafka-reassign-partitions]
         run:
           targets: live.slice(0, 1)
           script: |
-            topics=$(run_tool kafka-topics --describe --topics-with-overrides) || exit
-            partitions=$(echo "$topics" | awk '/replication\.throttled\.replicas=/ {
-              printf "%s{\"topic\":\"%s\",\"partition\":0,\"replicas\":[]}", comma, $2; comma = "," }')
-            echo "{\"version\":1,\"partitions\":[$partitions]}" |
-              run_tool kafka-reassign-partitions --reassignment-json-file /dev/stdin --verify
+            printf '%s\n' "$PLAN" | run_tool kafka-reassign-partitions --reassignment-json-file /dev/stdin --verify
+          env: { PLAN: "${{ steps.find_topics.results[0].throttle_plan }}" }
           effect: changes
           repeat: safe
         require: quorum_is_up

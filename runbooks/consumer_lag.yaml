@@ -28,11 +28,12 @@ targets:
 define:
   hosts: consumers.filter(c, !('group' in c.labels) || c.labels.group == parameters.group)
   cluster_is_healthy: "!brokers.exists(b, has_symptom(b, 'focus') || has_symptom(b, 'hanging_transaction'))"
+  first: steps.lag.results[0]
+  second: steps.lag_again.results[0]
+  third: steps.does_it_read.results[0]
   acceptable_lag: >-
     parameters.remaining_percent == 0 ? parameters.most
-    : math.greatest(parameters.most, int(steps.lag.results[0].stdout.trim()) * parameters.remaining_percent / 100)
-  first_lag: steps.lag.results.map(r, r.stdout.trim()).join(', ')
-  second_lag: steps.lag_again.results.map(r, r.stdout.trim()).join(', ')
+    : math.greatest(parameters.most, first.lag * parameters.remaining_percent / 100)
 
 triggers:
   # The symptom is the age of the oldest unread record, so the run measures against the lag that it finds.
@@ -90,67 +91,20 @@ steps:
       escalate: >-
         No action taken on group ${{ parameters.group }}: brokers of ${{ cluster.name }} are down, or partitions are
         under-replicated. Run the runbook under_replicated_partitions first. ${{ problems(steps.look_at_brokers.results).join('; ') }}
-  - title: Select the broker for Kafka's tools
+  - title: Select the broker to ask
     set: { asked: "brokers.slice(0, 1)" }
 
   - id: lag
-    title: Measure the lag
-    uses: [kafka-consumer-groups]
-    probe:
-      targets: asked
-      ssh:
-        command:
-          - sh
-          - -c
-          - &lag |
-            # Sums the lag of all partitions with a committed offset ('-' means none). The sum plus $3 must not exceed $2.
-            table=$(run_tool kafka-consumer-groups --describe --group "$1") || exit 2
-            case $table in *"is not a consumer group"*)
-              echo "Ask its owner to check it with kafka-streams-groups or kafka-share-groups." >&2; exit 2 ;;
-            esac
-            printf '%s\n' "$table" | awk -v most="$2" -v less="${3:-0}" '
-              $1 == "GROUP" { for (i = 1; i <= NF; i++) if ($i == "LAG") column = i; next }
-              column && $column ~ /^[0-9]+$/ { rows++; sum += $column }
-              END { if (rows == 0) exit 3; printf "%.0f\n", sum; exit sum + less > most }'
-          - lag-within                     # exit 0: within the limit; 1: above it, and stdout has the lag; other: unknown
-          - ${{ parameters.group }}
-          - ${{ string(parameters.most) }}
+    title: Read the lag and the state of the group
+    probe: &read_group { targets: asked, kafka_group: &group { group: "${{ parameters.group }}" } }
     timeout: 1m
   - title: Is the lag within the limit?
-    if: steps.lag.results.all(r, r.answered && r.exit_status == 0)
+    if: first.lag <= parameters.most
     then:
       - finish: { outcome: not_needed, message: the group is not lagging }
-  - title: The lag was measured
-    ensure: steps.lag.results.all(r, r.answered && r.exit_status == 1)
-    else:
-      severity: warning
-      escalate: >-
-        No action taken on group ${{ parameters.group }}, because a check gave no clear result: ${{ run.reason }}
-        ${{ steps.lag.results[0].stderr.trim().split('\n').filter(line, !line.startsWith('\t')).join(' ') }}
-  - id: who_is_in_it
-    title: Check that the group has members and is stable
-    uses: [kafka-consumer-groups]
-    probe:
-      targets: asked
-      ssh:
-        command:
-          - sh
-          - -c
-          - |
-            table=$(run_tool kafka-consumer-groups --describe --state --group "$1") || exit 2
-            printf '%s\n' "$table"
-            case $table in
-              *" Stable "*) exit 0 ;;
-              *" Empty "* | *" Dead "*) exit 1 ;;
-              *Rebalance* | *Assigning* | *Reconciling*) exit 4 ;;
-              *) exit 2 ;;
-            esac
-          - group-state                    # exit 0: stable; 1: empty; 4: rebalancing; other: unknown
-          - ${{ parameters.group }}
-    timeout: 1m
 
   - title: Is the group empty?
-    if: steps.who_is_in_it.results.all(r, r.answered && r.exit_status == 1)
+    if: first.state == 'empty'
     then:
       - id: do_they_run
         title: Check whether the consumer service is running
@@ -163,9 +117,9 @@ steps:
         else:
           severity: warning
           escalate: >-
-            Group ${{ parameters.group }} is ${{ first_lag }} records behind, but the configuration has no host with the
+            Group ${{ parameters.group }} is ${{ first.lag }} records behind, but the configuration has no host with the
             role 'consumer' for it. Ask the group's owner, and delete the group if it is abandoned.
-            ${{ steps.who_is_in_it.results.map(r, r.stdout).join(' ') }}
+            Its state is ${{ first.state }}.
       - title: The service is not running everywhere
         ensure: steps.do_they_run.results.exists(r, !r.running)
         else:
@@ -193,102 +147,48 @@ steps:
             timeout: 2m
         next: catches_up
 
-  - title: Is the group unstable?
-    if: "!steps.who_is_in_it.results.all(r, r.answered && r.exit_status == 0)"
-    then:
-      - title: The group is rebalancing    # which usually takes less than a minute
-        ensure: steps.who_is_in_it.results.all(r, r.answered && r.exit_status == 4)
-        else: *unclear
-      - id: settles
-        title: Wait until the group is stable
-        uses: [kafka-consumer-groups]
-        wait:
-          targets: asked
-          ssh:
-            command:
-              - sh
-              - -c
-              - 'run_tool kafka-consumer-groups --describe --state --group "$1" | grep -q " Stable "'
-              - group-is-stable
-              - ${{ parameters.group }}
-          until: result.exit_status == 0
-          every: 30s
-          consecutive: 2
-        timeout: 5m
-        if_failed:
-          severity: warning
-          escalate: >-
-            Group ${{ parameters.group }} keeps rebalancing. Its members may exceed 'max.poll.interval.ms' between polls, or
-            keep joining and leaving. Nothing was restarted, because that would cause another rebalance.
-            ${{ steps.who_is_in_it.results.map(r, r.stdout).join(' ') }}
+  - id: settles
+    title: Wait until the group is stable
+    when: first.state == 'rebalancing'     # which usually takes less than a minute
+    wait: { targets: asked, kafka_group: *group, until: result.state == 'stable', every: 30s, consecutive: 2 }
+    timeout: 5m
+    if_failed:
+      severity: warning
+      escalate: >-
+        Group ${{ parameters.group }} keeps rebalancing. Its members may exceed 'max.poll.interval.ms' between polls, or
+        keep joining and leaving. Nothing was restarted, because that would cause another rebalance.
 
   # The lag must shrink by at least one record. A stuck group on an idle topic keeps the same lag.
   - title: Let the group work
     pause: parameters.window
   - id: lag_again
     title: Check whether the lag is shrinking
-    uses: [kafka-consumer-groups]
-    probe:
-      targets: asked
-      ssh:
-        command:
-          - sh
-          - -c
-          - *lag
-          - lag-shrinks                    # exit 0: less than before; 1: the same or more; other: unknown
-          - ${{ parameters.group }}
-          - "${{ steps.lag.results[0].stdout.trim() }}"
-          - "1"
+    probe: *read_group
     timeout: 1m
   - title: Is the lag shrinking?
-    if: steps.lag_again.results.all(r, r.answered && r.exit_status == 0)
+    if: second.lag < first.lag
     then:
       - id: tell_it_catches_up
         title: Report the progress
         notify:
           channels: [oncall]
           message: >-
-            The lag of group ${{ parameters.group }} fell from ${{ first_lag }} to ${{ second_lag }} records. The group is
+            The lag of group ${{ parameters.group }} fell from ${{ first.lag }} to ${{ second.lag }} records. The group is
             catching up on its own, and the run keeps monitoring it.
     else:
-      - title: The lag was measured again
-        ensure: steps.lag_again.results.all(r, r.answered && r.exit_status == 1)
-        else: *unclear
+      - title: Let the group commit
+        pause: 30s
       - id: does_it_read
         title: Check whether the group commits offsets
-        uses: [kafka-consumer-groups]
-        probe:
-          targets: asked
-          ssh:
-            command:
-              - sh
-              - -c
-              - |
-                # Compare the sum of the committed offsets at two points in time.
-                committed() {
-                  run_tool kafka-consumer-groups --describe --group "$1" | awk '
-                    $1 == "GROUP" { for (i = 1; i <= NF; i++) if ($i == "CURRENT-OFFSET") column = i; next }
-                    column && $column ~ /^[0-9]+$/ { rows++; sum += $column }
-                    END { if (rows == 0) exit 3; printf "%.0f\n", sum }'
-                }
-                before=$(committed "$@") || exit 2
-                sleep 30
-                after=$(committed "$@") || exit 2
-                echo "$before records committed, and $after after 30 seconds"
-                [ "$before" != "$after" ]
-              - commits-move                   # exit 0: the offsets move; 1: they do not; other: unknown
-              - ${{ parameters.group }}
-        timeout: 2m
-      - title: The group is not just slow
-        ensure: "!steps.does_it_read.results.all(r, r.answered && r.exit_status == 0)"
+        probe: *read_group
+        timeout: 1m
+      - title: The group is stuck, and not just slow
+        ensure: third.committed == second.committed
         else:
           severity: warning
           escalate: >-
-            Group ${{ parameters.group }} is consuming but not catching up: its lag went from ${{ first_lag }} to
-            ${{ second_lag }} records. It needs more members (at most one per partition), faster members, or fewer records.
-      - title: The group is stuck
-        ensure: steps.does_it_read.results.all(r, r.answered && r.exit_status == 1)
-        else: *unclear
+            Group ${{ parameters.group }} is consuming but not catching up: its lag went from ${{ first.lag }} to
+            ${{ second.lag }} records. It needs more members (at most one per partition), faster members, or fewer records.
       - id: read_hosts
         title: Check the group's hosts
         when: size(hosts) > 0
@@ -302,8 +202,7 @@ steps:
         title: Restart the consumers of the group?
         approve:
           message: |
-            Group ${{ parameters.group }} is ${{ second_lag }} records behind and is not committing offsets.
-            ${{ steps.does_it_read.results.map(r, r.stdout.trim()).join(' ') }}
+            Group ${{ parameters.group }} is ${{ third.lag }} records behind, and has committed no offset for 30 seconds.
             Restart its consumers, one host at a time? They read uncommitted records again, and stay stuck if they cannot process one.
           from: [role:sre, role:kafka_owner]
           timeout: 30m
@@ -326,13 +225,6 @@ steps:
   # Success means that the lag is gone, not only that a process is running.
   - id: catches_up
     title: Wait until the group has caught up
-    uses: [kafka-consumer-groups]
-    wait:
-      targets: asked
-      ssh:
-        command: [sh, -c, *lag, lag-within, "${{ parameters.group }}", "${{ string(acceptable_lag) }}"]
-      until: result.exit_status == 0
-      every: 1m
-      consecutive: 3
+    wait: { targets: asked, kafka_group: *group, until: result.lag <= acceptable_lag, every: 1m, consecutive: 3 }
     timeout: parameters.catch_up
   - finish: { outcome: succeeded, message: "Group ${{ parameters.group }} has caught up after ${{ run.elapsed }}." }

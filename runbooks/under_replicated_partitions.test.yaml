@@ -3,8 +3,6 @@ tests: under_replicated_partitions.yaml
 
 given:
   cluster: { zookeeper: { zk1: {}, zk2: {}, zk3: {} }, brokers: { kafka1: {}, kafka2: {}, kafka3: {} } }
-  answers:
-    - { ssh: missed-by-all, stdout: "broker 2 is out of sync in 31 of 31 partitions\n2\n" }
   people: { ada: { roles: sre, after: 2m } }
   durations: { start_broker: 20s, stop_broker: 10s, catch_up: 20s, election: 500ms, command: 500ms, probe: 10ms, notice: 200ms }
   start: { at: 10s }
@@ -53,8 +51,10 @@ cases:
       commands: []
 
   # ── The quorum comes first ──
-  - case: without a quorum nothing is done, and Kafka's tools are not called
-    answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
+  - case: without a quorum nothing is done
+    answers:
+      - &behind { kafka: { under_replicated: 31, offline: 0 } }
+      - &missed { kafka: { under_replicated: 31, offline: 0, lagging_replicas: 31 }, on: kafka2 }
     table:
       - row: from the start
         timeline: [{ at: 1s, kill: [zk1, zk2] }]
@@ -100,37 +100,26 @@ cases:
     expect: { outcome: escalated, commands: [] }
 
   - case: partitions without a leader escalate
-    table:
-      - row: the brokers report them
-        answers: [{ kafka: { under_replicated: 31, offline: 4 } }]
-        expect: { reason: have no leader although every broker is }
-      - row: kafka-topics.sh reports them
-        answers: [{ kafka: { under_replicated: 31, offline: 0 } }, { ssh: missed-by-all, from: 1s, exit_status: 4 }]
-        expect: { path: [..., complaints, ...], reason: have no leader although every broker is }
-    expect: { outcome: escalated, commands: [] }
+    answers: [{ kafka: { under_replicated: 31, offline: 4 } }]
+    expect: { outcome: escalated, reason: have no leader although every broker is, commands: [] }
 
   - case: the broker that is out of sync everywhere is restarted after an approval
-    answers: [{ kafka: { under_replicated: 31, offline: 0 } }, { kafka: { under_replicated: 0, offline: 0 }, from: 6m }]
+    answers: [*behind, *missed, { kafka: { under_replicated: 0, offline: 0 }, from: 6m }]
     expect:
       outcome: succeeded
-      path: [..., complaints, ..., may_i_restart, still_so, ..., complaints_again, ..., restart_broker, it_takes_connections, all_replicas, ...]
+      path: [..., may_i_restart, still_so, ..., restart_broker, it_takes_connections, all_replicas, ...]
       commands: [{ kafka2: restart kafka }]
 
   - case: no broker is restarted if several are out of sync
-    answers: [{ kafka: { under_replicated: 31, offline: 0 } }, { ssh: missed-by-all, from: 1s, exit_status: 1 }]
-    expect: { outcome: escalated, path: [..., complaints, ...], reason: and replicas are out of sync on, commands: [] }
-
-  - case: the search for the broker gives no result
-    answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
     table:
-      - row: the program gives no clear result
-        answers: [{ ssh: missed-by-all, from: 1s, exit_status: 2 }]
-      - row: the probe times out
-        answers: [{ ssh: missed-by-all, from: 1s, silent: true }]
-    expect: { outcome: escalated, path: [..., complaints, ...], commands: [] }
+      - row: each in some of the partitions
+        answers: [*behind, { kafka: { under_replicated: 31, offline: 0, lagging_replicas: 30 }, on: kafka2 }]
+      - row: two in all of them
+        answers: [*behind, *missed, { kafka: { under_replicated: 31, offline: 0, lagging_replicas: 31 }, on: kafka3 }]
+    expect: { outcome: escalated, reason: and replicas are out of sync on, commands: [] }
 
   - case: without an approval nothing is restarted
-    answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
+    answers: [*behind, *missed]
     table:
       - row: denied
         people: { ada: { answer: deny } }
@@ -140,16 +129,15 @@ cases:
     expect: { outcome: escalated, path: [..., may_i_restart, escalate], commands: [] }
 
   - case: the checks are repeated after the approval
-    answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
+    answers: [*behind, *missed]
     table:
       - row: the partitions have recovered
         answers: [{ kafka: { under_replicated: 0, offline: 0 }, from: 4m }]
         expect: { outcome: not_needed, reason: is fully replicated again }
-      - row: the second search times out
-        answers: [{ ssh: missed-by-all, from: 4m, silent: true }]
-        expect: { outcome: escalated, reason: because a check gave no clear result }
       - row: another broker is out of sync by now
-        answers: [{ ssh: missed-by-all, from: 4m, stdout: "3" }]
+        answers:
+          - { kafka: { under_replicated: 31, offline: 0 }, from: 4m }
+          - { kafka: { under_replicated: 31, offline: 0, lagging_replicas: 31 }, on: kafka3, from: 4m }
         expect: { outcome: escalated, reason: "'The same broker is still out of sync' failed" }
       - row: another broker failed
         timeline: [{ at: 4m, kill: kafka3 }]
@@ -187,14 +175,16 @@ cases:
         expect: { outcome: escalated, path: [..., all_replicas, escalate] }
 
   - case: a failed restart escalates
-    answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
+    answers: [*behind, *missed]
     table:
       - row: it fails
         commands: [{ on: kafka2, do: restart, fails: always }]
       - row: it hangs
         commands: [{ on: kafka2, do: restart, hangs: always }]
-      - row: no broker has the reported id
-        answers: [{ ssh: missed-by-all, from: 1s, stdout: "broker 9 is out of sync in 31 of 31 partitions\n9\n" }]
+      - row: another broker has failed since the last check
+        timeline: [{ at: 4m, kill: kafka3 }]
+        probe_results:
+          - { step: still_so, on: kafka3, result: { serving: true, under_replicated: 31, offline: 0, lagging_replicas: 0 } }
     expect: { outcome: escalated, path: [..., restart_broker, escalate] }
 
   - case: an inventory without brokers
@@ -218,6 +208,4 @@ cases:
     expect: { outcome: escalated, commands: [], reason: kafka3 }
 
 cannot_be_walked:
-  - { step: complaints, on: refused, because: "without brokers, the step look is refused first" }
-  - { step: complaints_again, on: refused, because: "without brokers, the step look is refused first" }
   - { step: find_empty_disks, on: refused, because: its 'when' has found a broker with the label }

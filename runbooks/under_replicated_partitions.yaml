@@ -36,8 +36,9 @@ define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
   found: steps.which_are_missed.results
   not_serving: found.filter(r, !r.serving)
-  named_ids: steps.complaints.results[0].stdout.trim().split('\n')
-  named_ids_now: steps.complaints_again.results[0].stdout.trim().split('\n')
+  # A broker that is out of sync in every under-replicated partition.
+  missed_by_all: found.filter(r, r.under_replicated > 0 && r.lagging_replicas == r.under_replicated)
+  missed_now: steps.still_so.results.filter(r, r.under_replicated > 0 && r.lagging_replicas == r.under_replicated)
 
 triggers:
   - title: Exactly one broker is down
@@ -64,14 +65,12 @@ properties:
   - before: { first: keep_evidence, then: start_broker }
   - before: { first: may_i_restart, then: restart_broker }
   - before: { first: which_are_missed, then: restart_broker }
-  - before: { first: complaints_again, then: restart_broker }
+  - before: { first: still_so, then: restart_broker }
   - never: { together: [start_broker, restart_broker] }
   - at_most: { down_by_us: 1, of: brokers }
   - every_path: { notifies: oncall, unless: not_needed }
   - every_path: { ends_within: 4h5m }
   - possible: { ends: succeeded }
-assume:
-  prints: ["2"]                            # 'complaints' prints a broker id; without one, 'verify' would never reach the restart
 
 report_to: [oncall]
 if_failed: escalate
@@ -85,7 +84,7 @@ steps:
         probe: &replication { targets: brokers, kafka: { ask: [metadata, replication] } }
         timeout: 10s
         if_failed: fail
-      # Without a quorum the brokers' metadata is frozen, and in ZooKeeper mode kafka-topics.sh would block their request handlers.
+      # Without a quorum the brokers' metadata is frozen.
       - &has_quorum
         title: ZooKeeper or the controllers have a quorum
         ensure: quorum_is_up
@@ -196,7 +195,7 @@ steps:
       # A partition without a leader has lost every in-sync replica. An operator must choose among the remaining ones.
       - title: Every partition has a leader
         ensure: "!found.exists(r, r.offline > 0)"
-        else: &without_leader >-
+        else: >-
           Partitions of ${{ cluster.name }} have no leader although every broker is serving. Their replicas are on a
           failed disk or out of sync. Check the disks, then use runbook recover_offline_partitions. To list them:
           kafka-topics --describe --unavailable-partitions
@@ -209,57 +208,19 @@ steps:
               message: >-
                 No action taken on ${{ cluster.name }}: ${{ found.map(r, r.under_replicated).max() }} partitions are
                 under-replicated while ${{ found.map(r, r.reassigning).max() }} are being moved.
-      - id: complaints
-        title: Look for one broker that is out of sync in every affected partition
-        uses: [kafka-topics]
-        probe: &missed_by_all
-          targets: "[brokers[0]]"
-          ssh:
-            command:
-              - sh
-              - -c
-              - |
-                list=$(run_tool kafka-topics --describe --under-replicated-partitions) || exit 2
-                printf '%s\n' "$list" | awk '
-                  /Replicas:/ && /Isr:/ {
-                    partitions++
-                    if ($0 ~ /Leader: *(none|-1)/) leaderless++
-                    wanted = $0; sub(/.*Replicas: */, "", wanted); sub(/[ \t].*/, "", wanted)
-                    have = $0; sub(/.*Isr: */, "", have); sub(/[ \t].*/, "", have)
-                    n = split(wanted, ids, ",")
-                    for (i = 1; i <= n; i++) if (index("," have ",", "," ids[i] ",") == 0) missed[ids[i]]++
-                  }
-                  END {
-                    for (id in missed) {
-                      printf "broker %s is out of sync in %d of %d partitions\n", id, missed[id], partitions
-                      if (missed[id] == partitions) { common++; one = id }
-                    }
-                    if (partitions == 0) exit 3
-                    if (leaderless) { printf "%d have no leader\n", leaderless; exit 4 }
-                    if (common != 1) exit 1
-                    print one
-                  }'
-              # exit 0: one broker, whose id is the last line; 1: none or several; 4: some have no leader; other: unknown
-              - missed-by-all
-        timeout: 1m
-      - title: Every affected partition has a leader
-        ensure: "!steps.complaints.results.exists(r, r.answered && r.exit_status == 4)"
-        else: *without_leader
       - title: The replicas that are out of sync have one broker in common
-        ensure: "!steps.complaints.results.exists(r, r.answered && r.exit_status == 1)"
+        ensure: size(missed_by_all) == 1
         else: >-
           No action taken on ${{ cluster.name }}: all brokers are serving, and replicas are out of sync on several of
-          them. Check their load and the network between them. ${{ steps.complaints.results.map(r, r.stdout).join(' ') }}
-      - title: That broker was found
-        ensure: steps.complaints.results.all(r, r.answered && r.exit_status == 0)
-        else: "No action taken on ${{ cluster.name }}: the broker that is out of sync was not found. ${{ steps.complaints.results[0].stderr.trim() }}"
+          them. Check their load and the network between them. Replicas that are out of sync:
+          ${{ found.map(r, r.target.name + ' ' + string(r.lagging_replicas)).join(', ') }}.
       - title: Select the suspect
-        set: { suspect: "brokers.filter(b, string(b.id) in named_ids)" }
+        set: { suspect: "missed_by_all.map(r, r.target)" }
       - id: may_i_restart
         title: Restart the broker that is out of sync?
         approve:
           message: |
-            Broker ${{ named_ids[size(named_ids) - 1] }} is serving, but it is out of sync in every under-replicated partition of ${{ cluster.name }}.
+            ${{ suspect[0] }} is serving, but it is out of sync in every under-replicated partition of ${{ cluster.name }}.
             The cause may be its disk, its network or its replica fetchers.
             Restart it? Check its disk first: a restart makes a disk problem worse.
           from: [role:sre]
@@ -278,13 +239,8 @@ steps:
       - title: All brokers are still serving
         ensure: steps.still_so.results.all(r, r.serving && r.offline == 0)
       # The broker may have caught up in the meantime, and may now be the only in-sync replica.
-      - id: complaints_again
-        title: Look for the broker that is out of sync again
-        uses: [kafka-topics]
-        probe: *missed_by_all
-        timeout: 1m
       - title: The same broker is still out of sync
-        ensure: steps.complaints_again.results.all(r, r.answered && r.exit_status == 0 && suspect.all(b, string(b.id) in named_ids_now))
+        ensure: missed_now.map(r, r.target) == suspect
       - id: restart_broker
         title: Restart the broker
         run: { targets: suspect, expect_targets: 1, service: kafka, do: restart }

@@ -38,10 +38,14 @@ import Testing
     }
 
     private func probe(_ inventory: Inventory, _ ask: [KafkaProbeSpec]) async throws -> [ProbeReport] {
+        try await self.probe(inventory, asking: .kafka(ask))
+    }
+
+    private func probe(_ inventory: Inventory, asking question: ProbeRequest.Question) async throws -> [ProbeReport] {
         let prober = try SocketProber()
         let client = try SSHClient()
         let order = ProbeRequest(
-            question: .kafka(ask),
+            question: question,
             targets: inventory.nodes.map(\.name),
             timeout: .seconds(120)
         )
@@ -49,6 +53,53 @@ import Testing
         await client.shutDown()
         await prober.shutdown()
         return reports
+    }
+
+    @Test(
+        arguments: [
+            ([:], "", false, 604_800_000, false), (["retention.ms": "-1"], "", false, -1, true),
+            (["cleanup.policy": "compact,delete"], "", false, 604_800_000, false),
+            (["cleanup.policy": "compact"], "its cleanup.policy is 'compact'", false, 604_800_000, false),
+            (["remote.storage.enable": "true", "local.retention.ms": "60", "retention.ms": "900"], "", true, 60, true),
+            (
+                ["remote.storage.enable": "true", "local.retention.ms": "-2", "remote.log.copy.disable": "true"],
+                "it is tiered, but its uploads are disabled", true, -2, true
+            ),
+        ] as [([String: String], String, Bool, Int64, Bool)]
+    )
+    func `a topic's retention is the one that frees the brokers' disks`(
+        settings: [String: String],
+        obstacle: String,
+        isTiered: Bool,
+        retention: Int64,
+        isOwn: Bool
+    ) async throws {
+        var scene = Self.scene
+        scene.topicSettings["orders"] = settings
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
+        defer { stage.stop() }
+        func facts(of topic: String) async throws -> [String: Fact] {
+            try await self.probe(Self.inventory(stage), asking: .generic(ProbeCall(.kafkaTopic, ["topic": topic])))[0]
+                .facts
+        }
+        let found = try await facts(of: "orders")
+        #expect(found["no_retention"] == .string(obstacle) && found["tiered"] == .bool(isTiered), "\(found)")
+        #expect(found["retention_ms"] == .int(retention) && found["own_retention"] == .bool(isOwn), "\(found)")
+        #expect(try await facts(of: "order")["no_retention"] == .string("it does not exist"))
+    }
+
+    @Test func `the plan against throttles names only the throttled topics`() async throws {
+        var scene = Self.scene
+        scene.topics["slow"] = [.init(leader: 1, replicas: [1, 2, 3])]
+        scene.topicSettings = [
+            "slow": ["follower.replication.throttled.replicas": "0:2"],
+            "orders": ["leader.replication.throttled.replicas": ""],
+        ]
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
+        defer { stage.stop() }
+        let facts = try await self.probe(Self.inventory(stage), [.topicThrottles])[0].facts
+        let plan = #"{"version":1,"partitions":[{"topic":"slow","partition":0,"replicas":[]}]}"#
+        #expect(facts["throttle_plan"] == .string(plan), "\(facts)")
     }
 
     @Test func `every declared field is returned with its type`() async throws {

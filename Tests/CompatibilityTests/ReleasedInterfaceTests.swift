@@ -17,8 +17,14 @@ import Testing
         "failover_readiness",
     ]
 
+    /// The runbooks that no longer use Kafka's tools, and so lack their settings.
+    private static let removedSettings = ["consumer_lag", "under_replicated_partitions"].flatMap { runbook in
+        ["bootstrap", "command_config", "kafka_bin", "kafka_tools_local"].map { "setting \(runbook) \($0) " }
+    }
+
     /// The released test files that need an upgrade step.
     private static let outdatedTests: Set<String> = [
+        "broker_disk_full.test.yaml", "under_replicated_partitions.test.yaml",
         "consumer_lag.test.yaml", "rolling_restart_etcd.test.yaml", "rolling_restart_kafka.test.yaml",
         "rolling_restart_zookeeper.test.yaml", "zookeeper_hosts_lost.test.yaml", "zookeeper_quorum_loss.test.yaml",
     ]
@@ -38,6 +44,7 @@ import Testing
         let missing = manifest.split(separator: "\n").filter { item in
             // The items of a runbook have its name as their second word.
             !current.contains(item) && !Self.removedRunbooks.contains(String(item.split(separator: " ")[1]))
+                && !Self.removedSettings.contains { item.hasPrefix($0) }
         }
         #expect(missing == [], "The manual shows these. Keep them, or list the removal here and in CHANGELOG.md.")
     }

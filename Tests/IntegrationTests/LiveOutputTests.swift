@@ -145,9 +145,10 @@ import Testing
             "it.yaml": #"""
             runbook: it
             report_to: [chat]
+            parameters: { lead: { type: string, default: "Result: " } }
             steps:
               - { id: say, run: { local: true, command: [printf, '\033[32mok\033[0m\n10%%\r100%%\na   b\n'], effect: reads } }
-              - finish: { outcome: succeeded, message: "Result: ${{ steps.say.results[0].stdout }}" }
+              - finish: { outcome: succeeded, message: "${{ parameters.lead + steps.say.results[0].stdout }}" }
             """#,
             "selfheal.yaml": "cluster: {}\nnotifications: { channels: { chat: { kind: file, path: chat.jsonl } } }\n",
         ])

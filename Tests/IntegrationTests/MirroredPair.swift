@@ -101,6 +101,10 @@ final class MirroredPair {
         try await self.run(["probe", "mirror", "w1"] + (["source_alias=east"] + arguments).flatMap { ["--arg", $0] })
     }
 
+    func probeGroup(_ name: String) async throws -> Reply {
+        try await self.run(["probe", "kafka_group", "e2", "--arg", "group=\(name)"])
+    }
+
     func probeCanary(_ words: String...) async throws -> Reply {
         try await self.run(["probe", "kafka_canary"] + words)
     }

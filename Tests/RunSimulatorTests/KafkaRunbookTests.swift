@@ -137,16 +137,10 @@ import Testing
     }
 
     @Test(arguments: [
-        (
-            "offline: 0 } }\n  - { kafka: { under_replicated: 0",
-            "offline: 0, reassigning: 1 } }\n  - { kafka: { under_replicated: 0", "being moved"
-        ),
-        (
-            "offline: 0 } }\n  - { kafka: { under_replicated: 0", "offline: 2 } }\n  - { kafka: { under_replicated: 0",
-            "have no leader"
-        ),
+        ("lagging_replicas: 31 }", "lagging_replicas: 31, reassigning: 1 }", "being moved"),
+        ("offline: 0, lagging_replicas", "offline: 2, lagging_replicas", "have no leader"),
         ("answer: grant", "answer: deny", "denied by"),
-        ("missed-by-all,", "missed-by-all, exit_status: 3,", "out of sync was not found"),
+        ("lagging_replicas: 31", "lagging_replicas: 30", "out of sync on several"),
         ("from: 12m", "from: 2m", "is fully replicated again"),
         ("people:", "timeline: [{ at: 10s, kill: [kafka2, kafka3] }]\npeople:", "Use runbook cascade_failure"),
         ("people:", "timeline: [{ at: 10s, cut: kafka2 }]\npeople:", "no clear result"),
@@ -219,7 +213,7 @@ import Testing
                 ("answer: never", "answer: grant"),
                 (
                     "\n\npeople",
-                    "\n  - { service: consumer, running: true }\n  - { ssh: lag-within, from: 20m }\n\npeople"
+                    "\n  - { service: consumer, running: true }\n  - { kafka_group: billing, from: 20m, lag: 0 }\n\npeople"
                 ),
             ]
         )
@@ -228,12 +222,11 @@ import Testing
     }
 
     @Test(arguments: [
-        ("ssh: lag-within, exit_status: 1", "ssh: lag-within, exit_status: 0", "is not lagging"),
-        ("ssh: lag-within, exit_status: 1", "ssh: lag-within, exit_status: 3", "no clear result"),
-        ("ssh: lag-shrinks, exit_status: 1", "ssh: lag-shrinks, exit_status: 0", "catching up on its own"),
-        ("ssh: commits-move, exit_status: 1", "ssh: commits-move, exit_status: 0", "not catching up"),
-        ("ssh: group-state,", "ssh: group-state, exit_status: 4,", "keeps rebalancing"),
-        ("ssh: group-state,", "ssh: group-state, exit_status: 2,", "no clear result"),
+        ("lag: 830000", "lag: 100000", "is not lagging"),
+        ("state: stable, lag: 830000, committed: 410998", "silent: true", "no clear result"),
+        ("lag: 871000", "lag: 829999", "catching up on its own"),
+        ("from: 2m, state: stable, lag: 871000, committed: 410998", "from: 2m45s, lag: 871000", "not catching up"),
+        ("state: stable", "state: rebalancing", "keeps rebalancing"),
         ("answers:", "timeline: [{ at: 5s, kill: kafka2 }]\nanswers:", "under_replicated_partitions first"),
     ])
     func `consumers are left alone when starting them would not help`(old: String, new: String, reason: String) throws {

@@ -14,60 +14,13 @@ import Testing
         var runbook: String
         var program: String
         var arguments: [String]
-        /// The output of the stubbed Kafka tool.
-        var prints = ""
         var status: Int32
         var says: String
 
         var testDescription: String { "\(self.program) \(self.arguments) → \(self.status)" }
     }
 
-    private static let table = """
-        GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID\\n\
-        billing orders 0 100 150 50 - - -\\nbilling orders 1 - 10 - - - -\\nbilling orders 2 5 12 7 - - -
-        """
-    private static let complaints = """
-        \\tTopic: t\\tPartition: 0\\tLeader: 1\\tReplicas: 1,2,3\\tIsr: 1,3\\tElr: \\tLastKnownElr: \\n\
-        \\tTopic: t\\tPartition: 1\\tLeader: 3\\tReplicas: 2,3,12\\tIsr: 3,12
-        """
-
-    private static func state(_ word: String) -> String {
-        "GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS\\nbilling k2:9092 (2) range \(word) 2"
-    }
-
     static let cases: [Case] = [
-        .healthChecks(
-            "under_replicated_partitions",
-            "missed-by-all",
-            complaints,
-            0,
-            says: "out of sync in 2 of 2 partitions\n2"
-        ),
-        .healthChecks("under_replicated_partitions", "missed-by-all", complaints + "\\n\\tReplicas: 1,3\\tIsr: 1", 1),
-        .healthChecks(
-            "under_replicated_partitions",
-            "missed-by-all",
-            complaints + "\\nLeader: none Replicas: 2 Isr: 2",
-            4
-        ),
-        .healthChecks("under_replicated_partitions", "missed-by-all", "", 3),
-        .healthChecks("consumer_lag", "lag-within", table, 0, ["billing", "57"], says: "57"),
-        .healthChecks("consumer_lag", "lag-within", table, 1, ["billing", "56"], says: "57"),
-        .healthChecks("consumer_lag", "lag-shrinks", table, 0, ["billing", "58", "1"], says: "57"),
-        .healthChecks("consumer_lag", "lag-shrinks", table, 1, ["billing", "57", "1"], says: "57"),
-        .healthChecks(
-            "consumer_lag",
-            "lag-within",
-            "Error: Consumer group 'billing' does not exist.",
-            3,
-            ["billing", "9"]
-        ),
-        .healthChecks("consumer_lag", "group-state", state("Stable"), 0, ["billing"]),
-        .healthChecks("consumer_lag", "group-state", state("Empty"), 1, ["billing"]),
-        .healthChecks("consumer_lag", "group-state", state("PreparingRebalance"), 4, ["billing"]),
-        .healthChecks("consumer_lag", "group-state", state("Fine"), 2, ["billing"]),
-        .healthChecks("consumer_lag", "group-is-stable", state("Stable"), 0, ["billing"]),
-        .healthChecks("consumer_lag", "group-is-stable", state("Empty"), 1, ["billing"]),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["/", "101"], status: 0, says: "% used"),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["/", "0"], status: 1, says: "% used"),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["/nowhere", "50"], status: 2, says: ""),
@@ -80,32 +33,25 @@ import Testing
         ),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["/,/nowhere", "101"], status: 2, says: ""),
         Case(runbook: "broker_disk_full", program: "has-room", arguments: ["", "101"], status: 2, says: ""),
-        .healthChecks(
-            "broker_disk_full",
-            "topic-is-there",
-            "orders\\nclicks",
-            1,
-            ["clicks", ".", "0", "0"],
+        Case(
+            runbook: "broker_disk_full",
+            program: "topic-is-there",
+            arguments: ["clicks", ".", "0", "0"],
+            status: 1,
             says: "no partition"
         ),
-        .healthChecks("broker_disk_full", "topic-is-there", "orders\\nclicks", 0, ["clicks", ".", "101", "0"]),
-        .healthChecks("broker_disk_full", "topic-is-there", "orders\\nclicks", 1, ["order"], says: "no topic 'order'"),
-        .healthChecks(
-            "broker_disk_full",
-            "topic-is-there",
-            "orders\\nclicks",
-            1,
-            [""],
-            says: "the topic parameter is not set"
+        Case(
+            runbook: "broker_disk_full",
+            program: "topic-is-there",
+            arguments: ["clicks", ".", "101", "0"],
+            status: 0,
+            says: ""
         ),
     ]
 
     @Test(arguments: cases)
     func `a probe script returns what its runbook expects`(one: Case) async throws {
         try await Self.withFolder { directory in
-            for name in ["kafka-topics", "kafka-configs", "kafka-consumer-groups"] {
-                try await Self.write("#!/bin/sh\nprintf '\(one.prints)\\n'\n", directory, "\(name).sh")
-            }
             for partition in ["orders-12", "clicks-eu-0"] {
                 try await Self.write("", directory, partition)
             }
@@ -117,18 +63,13 @@ import Testing
 
     // The disk needs 60 KiB, and each of the two segments has 40 KiB.
     @Test(arguments: [
-        ("touch -d 2020-01-01 *.log", "", 0, "would free 80 KiB on /data, and 60 KiB are needed"),
-        ("touch -d 2020-01-01 0.log", "", 1, "would free 40 KiB"),
-        ("touch -d 2020-01-01 1.log", "", 1, "would free 0 KiB"),
-        (#"printf '\0\0\1\0\0\0\0\0\0\0\0\1' | tee 0.timeindex >1.timeindex"#, "", 0, "would free 80 KiB"),
-        ("touch -d 2020-01-01 *.log", "cleanup.policy=compact", 1, "is compacted"),
-        ("touch -d 2020-01-01 *.log", "cleanup.policy=compact,delete", 0, "would free 80 KiB"),
-        ("touch -d 2020-01-01 *.log", "remote.storage.enable=true", 0, "tiered storage"),
+        ("touch -d 2020-01-01 *.log", 0, "would free 80 KiB on /data, and 60 KiB are needed"),
+        ("touch -d 2020-01-01 0.log", 1, "would free 40 KiB"),
+        ("touch -d 2020-01-01 1.log", 1, "would free 0 KiB"),
+        (#"printf '\0\0\1\0\0\0\0\0\0\0\0\1' | tee 0.timeindex >1.timeindex"#, 0, "would free 80 KiB"),
     ])
-    func `a deletion must free enough space`(ageing: String, setting: String, status: Int, says: String) async throws {
+    func `a deletion must free enough space`(ageing: String, status: Int, says: String) async throws {
         try await Self.withFolder { directory in
-            try await Self.write("#!/bin/sh\necho orders\n", directory, "kafka-topics.sh")
-            try await Self.write("#!/bin/sh\necho '  \(setting) sensitive=false'\n", directory, "kafka-configs.sh")
             let setup = """
                 df() { echo heading; echo '/dev/sdb 1000 900 100 90% /data'; }
                 mkdir orders-0
@@ -145,46 +86,26 @@ import Testing
         }
     }
 
-    @Test(arguments: [
-        ("tiered storage", "local.retention.ms=5\nlocal.retention.ms=60\n"), ("not yet tiered", ""),
-    ])
-    func `only the local retention of a tiered topic is lowered and restored`(
-        shown: String,
-        changes: String
-    ) async throws {
+    @Test(arguments: [true, false])
+    func `the retention is lowered and restored, and a default is the default again`(isOwn: Bool) async throws {
         let plan = try SimulationFixture.plan("broker_disk_full")
         try await Self.withFolder { directory in
-            let tool = #"""
-                #!/bin/sh
-                for last; do :; done
-                [ "$last" = --describe ] || exec echo "$last"
-                printf '  %s sensitive=false\n' local.retention.ms=60 remote.storage.enable=true retention.ms=900
-                """#
-            try await Self.write(tool, directory, "kafka-configs.sh")
+            try await Self.write("#!/bin/sh\nshift 7\necho \"$@\"\n", directory, "kafka-configs.sh")
             var output = ""
             for (_, state) in plan.states where state.step == "let_records_go" || state.step == "set_retention_back" {
                 guard case .run(let action) = state.action, case .script(let text, _) = action.command else { continue }
-                let variables = "HOME=$PWD RUN=1 TOPIC=orders KEEP=5 APPROVED='\(shown)'\n"
+                let variables = "TOPIC=orders SETTING=retention.ms KEEP=5 OLD=60 IS_OWN=\(isOwn)\n"
                 output += try await Self.run(["-c", variables + text], in: directory).output
             }
-            #expect(output == changes)
+            let changes = "--add-config retention.ms=5\n--add-config retention.ms=60\n"
+            #expect(output == changes + (isOwn ? "" : "--delete-config retention.ms\n"))
         }
     }
 
-    @Test func `a missing Kafka tool gives an unknown result`() async throws {
+    @Test func `a missing Kafka tool fails, and names the setting`() async throws {
         try await Self.withFolder { directory in
-            for (runbook, program) in [
-                ("consumer_lag", "lag-within"), ("consumer_lag", "group-state"),
-                ("under_replicated_partitions", "missed-by-all"),
-            ] {
-                let (status, _) = try await Self.run(
-                    runbook,
-                    program,
-                    ["g", "1"],
-                    in: directory
-                )
-                #expect(status == 2, "\(program)")
-            }
+            let (status, output) = try await Self.run(["-c", "run_tool kafka-topics --list 2>&1"], in: directory)
+            #expect(status == 127 && output.contains("kafka_bin"), "\(output)")
         }
     }
 
@@ -200,8 +121,8 @@ import Testing
 
     // A YAML alias copies a probe without its step's `uses`.
     @Test(arguments: [
-        "abort_hanging_transaction", "broker_disk_full", "clear_reassignment", "consumer_lag", "kraft_quorum_loss",
-        "replace_broker_disk", "restore_preferred_leaders", "under_replicated_partitions",
+        "abort_hanging_transaction", "broker_disk_full", "clear_reassignment", "kraft_quorum_loss",
+        "replace_broker_disk", "restore_preferred_leaders",
     ])
     func `every script lists what it uses`(runbook: String) throws {
         for (_, state) in try SimulationFixture.plan(runbook).states {
@@ -313,27 +234,6 @@ import Testing
 
     private static func write(_ text: String, _ directory: URL, _ name: String) async throws {
         try await writeProgram(text, to: directory.appending(path: name).path())
-    }
-}
-
-extension ProbeProgramTests.Case {
-    /// Returns a case for a probe that uses one of Kafka's tools.
-    fileprivate static func healthChecks(
-        _ runbook: String,
-        _ program: String,
-        _ prints: String,
-        _ status: Int32,
-        _ more: [String] = [],
-        says: String = ""
-    ) -> Self {
-        Self(
-            runbook: runbook,
-            program: program,
-            arguments: more,
-            prints: prints,
-            status: status,
-            says: says
-        )
     }
 }
 

@@ -53,7 +53,7 @@ import Testing
         "under_replicated_partitions": [
             Spared(property: "'which_are_missed' before 'restart_broker'", instead: success),
             // The next guard cannot be decided without the second probe, so the run escalates and restarts nothing.
-            Spared(property: "'complaints_again' before 'restart_broker'"),
+            Spared(property: "'still_so' before 'restart_broker'"),
         ],
     ]
 
@@ -66,7 +66,7 @@ import Testing
     /// The properties whose step is reached only after a fault.
     ///
     /// A broker serves and lags only if something else has started it.
-    static let needingFault = ["'may_i_restart' before 'restart_broker'", "'complaints_again' before 'restart_broker'"]
+    static let needingFault = ["'may_i_restart' before 'restart_broker'", "'still_so' before 'restart_broker'"]
 
     /// Checks that each property fails for the mutation that it guards against, except for those in `spared`.
     @Test(arguments: runbooks)

@@ -9,8 +9,7 @@ cluster:
   nodes:
     mirror1: { roles: [consumer], service: consumer, state: down }
 answers:
-  - { ssh: lag-within, exit_status: 1, stdout: "830000\n" }
-  - { ssh: group-state, exit_status: 1, stdout: "mirror  kafka2:9092 (2)  range  Empty  0" }
+  - { kafka_group: mirror, state: empty, lag: 830000 }
   - { ssh: [systemctl, is-active], exit_status: 3, stdout: inactive }
 start: { at: 30s }
 parameters: { group: mirror }

@@ -12,8 +12,8 @@ cluster:
 
 answers:
   - { kafka: { under_replicated: 31, offline: 0 } }
+  - { kafka: { under_replicated: 31, offline: 0, lagging_replicas: 31 }, on: kafka2 }
   - { kafka: { under_replicated: 0, offline: 0 }, from: 12m }
-  - { ssh: missed-by-all, stdout: "broker 2 is out of sync in 31 of 31 partitions\n2\n" }
 
 people:
   ada: { roles: [sre], answer: grant, after: 2m }

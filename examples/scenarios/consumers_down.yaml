@@ -12,9 +12,8 @@ cluster:
     billing2: { roles: [consumer], service: consumer, state: down }
 
 answers:
-  - { ssh: lag-within, exit_status: 1, stdout: "830000\n" }
-  - { ssh: lag-within, from: 20m, stdout: "1200\n" }
-  - { ssh: group-state, exit_status: 1, stdout: "billing  kafka2:9092 (2)  range  Empty  0" }
+  - { kafka_group: billing, state: empty, lag: 830000 }
+  - { kafka_group: billing, from: 20m, state: stable, lag: 1200 }
   - { service: consumer, running: false }
   - { service: consumer, from: 33s, on: billing1, running: true }
   - { service: consumer, from: 1m10s, on: billing2, running: true }

@@ -12,10 +12,8 @@ cluster:
     billing2: { roles: [consumer], service: consumer }
 
 answers:
-  - { ssh: lag-within, exit_status: 1, stdout: "830000\n" }
-  - { ssh: group-state, stdout: "billing  kafka2:9092 (2)  range  Stable  2" }
-  - { ssh: lag-shrinks, exit_status: 1, stdout: "871000\n" }
-  - { ssh: commits-move, exit_status: 1, stdout: "410998 records committed, and 410998 after 30 seconds" }
+  - { kafka_group: billing, state: stable, lag: 830000, committed: 410998 }
+  - { kafka_group: billing, from: 2m, state: stable, lag: 871000, committed: 410998 }
 
 people:
   ada: { roles: [sre], answer: never }

@@ -12,9 +12,8 @@ cluster:
 
 answers:
   - { kafka: { under_replicated: 31, offline: 0 } }
-  - ssh: missed-by-all
-    exit_status: 1
-    stdout: "broker 1 is missed by 9 of 31 partitions\nbroker 4 is missed by 22 of 31 partitions\n"
+  - { kafka: { under_replicated: 31, offline: 0, lagging_replicas: 9 }, on: kafka1 }
+  - { kafka: { under_replicated: 31, offline: 0, lagging_replicas: 22 }, on: kafka4 }
 
 people:
   ada: { roles: [sre], answer: grant, after: 2m }

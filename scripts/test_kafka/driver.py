@@ -25,8 +25,7 @@ def shorten_polling(runbooks: Path) -> None:
     for path in runbooks.glob("*.yaml"):
         text = path.read_text()
         if path.stem == "consumer_lag":
-            # The interval is also the timeout of each probe, and these waits start a JVM.
-            text = re.sub(r"\bevery: (30s|1m)\b", "every: 20s", text)
+            text = text.replace("every: 1m", "every: 2s")
         path.write_text(re.sub(r"\bevery: (5s|10s|30s)\b", "every: 2s", text))
 
 

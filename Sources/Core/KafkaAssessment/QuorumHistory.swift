@@ -40,7 +40,7 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
     package mutating func take(_ cluster: KafkaObservations, committed: QuorumPosition?) {
         let voters = cluster.servers.filter(\.isVoter)
         if cluster.hasQuorum == true, let shortfall = self.shortfall,
-            !voters.contains(where: { $0.port == .open && shortfall.unread.contains($0.name) })
+            !voters.contains(where: { $0.canVote && shortfall.unread.contains($0.name) })
         {
             self.discard(shortfall)
         }
@@ -69,7 +69,7 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
             }
             return
         }
-        let running = Set(voters.filter { $0.port == .open }.map(\.name))
+        let running = Set(voters.filter(\.canVote).map(\.name))
 
         self.discarded?.unread.removeAll(where: running.contains)
         self.discarded = self.discarded?.unread.isEmpty == false ? self.discarded : nil
@@ -98,7 +98,7 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
         in cluster: KafkaObservations
     ) -> QuorumShortfall? {
         let absent = cluster.servers.filter { voter in
-            voter.isVoter && !(cluster.hasQuorum == true && voter.port == .open)
+            voter.isVoter && !(cluster.hasQuorum == true && voter.canVote)
                 && voter.lastRecord?.epoch ?? 0 <= position.epoch
         }
         return QuorumShortfall(
@@ -118,7 +118,7 @@ package struct QuorumHistory: Hashable, Sendable, Codable {
     /// The risk that a voter's start completes a majority without the committed record, which another voter has.
     func riskOutOfTurn(of voter: KafkaObservations.Server, in cluster: KafkaObservations) -> DataRisk? {
         let voters = cluster.servers.filter(\.isVoter)
-        let electors = voters.filter { $0.name == voter.name || $0.port == .open || $0.isRunning == true }
+        let electors = voters.filter { $0.name == voter.name || $0.canVote }
         guard voter.isVoter, cluster.hasQuorum == false, self.shortfall == nil, let committed = self.committed,
             electors.count * 2 > voters.count, electors.allSatisfy({ $0.isEmpty || $0.lastRecord != nil })
         else {

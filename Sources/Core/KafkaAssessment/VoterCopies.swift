@@ -116,7 +116,7 @@ extension KafkaObservations.Server {
     }
 
     /// A combined node votes while its broker is still recovering its logs, with its port closed.
-    fileprivate var canVote: Bool { self.port == .open || self.isRunning == true }
+    var canVote: Bool { self.port == .open || self.isRunning == true }
 
     fileprivate var hasKnownEnd: Bool {
         if let copy = self.zooKeeperCopy { copy.hasKnownEnd } else { self.hasRecords }

@@ -6,7 +6,7 @@ internal import RunPlan
 internal import RunVocabulary
 internal import Synchronization
 
-/// What probes have learned from healthy servers, for a later reading of those servers when they have failed.
+/// The facts about healthy servers that probes need again after those servers have failed.
 ///
 /// Each fact has one small file, which the daemon and the commands of an installation share. The files are written only
 /// if this user owns the store's directory, because a probe must not create a store or leave another user's files in it.

@@ -36,6 +36,8 @@ extension LiveProbeRunner {
         case .kafkaStorage: await self.askKafkaStorage(call, of: node, in: inventory, timeout)
         case .kraftLog: await self.askKRaftLog(call, of: node, in: inventory, timeout)
         case .kafkaCanary: await self.askKafkaCanary(call, of: node, in: inventory, timeout)
+        case .kafkaGroup: await self.askKafkaGroup(call, of: node, in: inventory, timeout)
+        case .kafkaTopic: await self.askKafkaTopic(call, of: node, in: inventory, timeout)
         case .service: await self.askService(call, of: node, in: inventory, timeout)
         case .redis: await self.probe(call, on: node, timeout, with: RedisProbe.probe)
         case .postgres: await self.probe(call, on: node, timeout, with: PostgresProbe.probe)

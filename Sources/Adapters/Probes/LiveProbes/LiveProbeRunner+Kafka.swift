@@ -233,6 +233,7 @@ extension KafkaReport {
         facts["stalled_partitions"] = self.stalledPartitions.map { .strings($0) }
         facts["move_backlogs"] = self.moveBacklogs.map { .strings($0) }
         facts["throttled"] = self.throttled.map { .bool($0) }
+        facts["throttle_plan"] = self.throttlePlan.map { .string($0) }
         facts["hanging_transactions"] = self.hangingTransactions.map { .strings($0) }
         facts["drain_plan"] = self.drainPlan.map { .string($0) }
         facts["drain_partitions"] = self.drainPartitions.map { .int(Int64($0)) }

@@ -45,7 +45,8 @@ extension KafkaProbe {
         let wanted = replicaDoubt == nil ? Self.topicsNeedingMinimum(topics, for: questions, software) : []
         let needsMoves = !questions.isDisjoint(with: [.moves, .drain])
         let offersMoves = (asksReplication || needsMoves) && connection.offers(.listPartitionReassignments)
-        let hasZooKeeperQuorum = quorum == nil && (offersMoves || !wanted.isEmpty) ? await self.zooKeeperQuorum() : nil
+        let asksController = offersMoves || !wanted.isEmpty || questions.contains(.topicThrottles)
+        let hasZooKeeperQuorum = quorum == nil && asksController ? await self.zooKeeperQuorum() : nil
         async let settings = self.minimums(of: wanted, crossCheck, quorum, hasZooKeeperQuorum)
         async let asked =
             offersMoves ? self.moves(crossCheck, quorum, hasZooKeeperQuorum, by: crossCheck.deadline) : nil
@@ -85,6 +86,14 @@ extension KafkaProbe {
             report.moveBacklog = backlogs?.values.reduce(Int64(0)) { $0 + min($1, .max - $0) }
             report.moveBacklogs = backlogs?.sorted { $0.key < $1.key }.prefix(KafkaReport.listLimit)
                 .map { "\($0.key.text) \($0.value)" }
+        }
+        if questions.contains(.topicThrottles) {
+            let names = topics.map(\.name)
+            let plan = await self.readingSettings(crossCheck, quorum, hasZooKeeperQuorum) {
+                connection throws(KafkaProblem) in
+                try await self.throttlePlan(among: names, over: &connection)
+            }
+            report.throttlePlan = report.value(of: plan)
         }
         report.hangingTransactions = report.value(of: await hanging)
         report.electionPlan = election?.json
@@ -170,9 +179,6 @@ extension KafkaProbe {
     }
 
     /// The `min.insync.replicas` of topics.
-    ///
-    /// In ZooKeeper mode a broker reads topic settings from ZooKeeper on a request handler thread, and that thread blocks until
-    /// ZooKeeper has a quorum. A broker has eight of them by default.
     private func minimums(
         of topics: [MetadataRequest.Topic],
         _ crossCheck: MetadataCrossCheck,
@@ -182,21 +188,49 @@ extension KafkaProbe {
         guard !topics.isEmpty else {
             return .success([:])
         }
-        guard hasZooKeeperQuorum != false else {
-            let action = KafkaAPI.describeConfigs.name
-            return .failure(KafkaProblem(reason: .needsZooKeeper, peer: self.endpoint.text, action: action))
+        let names = topics.map(\.name)
+        return await self.readingSettings(crossCheck, quorum, hasZooKeeperQuorum) { connection throws(KafkaProblem) in
+            try await self.minimums(of: names, over: &connection)
         }
+    }
+
+    private func readingSettings<Reply: Sendable>(
+        _ crossCheck: MetadataCrossCheck,
+        _ quorum: QuorumState?,
+        _ hasZooKeeperQuorum: Bool?,
+        _ exchange: @escaping @Sendable (inout KafkaConnection) async throws(KafkaProblem) -> Reply
+    ) async -> Result<Reply, KafkaProblem> {
         let request = SlowRequest(
             api: .describeConfigs,
             waitsForZooKeeper: quorum == nil,
-            viewDigest: crossCheck.view.digest,
-            isQuorumUp: hasZooKeeperQuorum == true
+            viewDigest: crossCheck.view.digest
         )
-        let names = topics.map(\.name)
-        return await self.send(request, to: self.endpoint, by: crossCheck.deadline, using: crossCheck.prober) {
-            connection throws(KafkaProblem) in
-            try await self.minimums(of: names, over: &connection)
+        return await self.readSettings(
+            request,
+            hasZooKeeperQuorum,
+            by: crossCheck.deadline,
+            using: crossCheck.prober,
+            exchange
+        )
+    }
+
+    /// Sends a request for the settings of topics, unless ZooKeeper is known to have no quorum.
+    ///
+    /// In ZooKeeper mode a broker reads topic settings from ZooKeeper on a request handler thread, and that thread blocks until
+    /// ZooKeeper has a quorum. A broker has eight of them by default.
+    func readSettings<Reply: Sendable>(
+        _ request: SlowRequest,
+        _ hasZooKeeperQuorum: Bool?,
+        by deadline: ContinuousClock.Instant,
+        using prober: SocketProber,
+        _ exchange: @escaping @Sendable (inout KafkaConnection) async throws(KafkaProblem) -> Reply
+    ) async -> Result<Reply, KafkaProblem> {
+        guard hasZooKeeperQuorum != false else {
+            return .failure(KafkaProblem(reason: .needsZooKeeper, peer: self.endpoint.text, action: request.api.name))
         }
+        var request = request
+        request.isQuorumUp = hasZooKeeperQuorum == true
+        return await self.send(request, to: self.endpoint, by: deadline, using: prober, exchange)
     }
 
     private func minimums(

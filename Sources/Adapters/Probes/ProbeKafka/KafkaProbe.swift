@@ -34,6 +34,8 @@ package enum KafkaProbeSpec: String, CaseIterable, Hashable, Sendable {
     case process
     /// Whether the broker's replication is throttled.
     case throttles
+    /// A plan that removes the throttles of topics.
+    case topicThrottles = "topic_throttles"
     /// The hanging transactions on the partitions that the broker leads.
     case transactions
     /// The bytes that the reassignments still have to copy.
@@ -140,10 +142,13 @@ package struct KafkaProbe: Sendable {
         using prober: SocketProber,
         into report: inout KafkaReport
     ) async throws(KafkaProblem) {
-        let asksTopics = !questions.isDisjoint(with: [.replication, .minISR, .transactions, .moves, .drain, .election])
+        let asksTopics = !questions.isDisjoint(with: [
+            .replication, .minISR, .transactions, .moves, .drain, .election, .topicThrottles,
+        ])
         // These plans and counts need every partition.
         let shares =
-            asksTopics && self.views != nil && questions.isDisjoint(with: [.minISR, .moves, .drain, .election])
+            asksTopics && self.views != nil
+            && questions.isDisjoint(with: [.minISR, .moves, .drain, .election, .topicThrottles])
         var crossCheck = MetadataCrossCheck(
             probe: self,
             asksTopics: asksTopics && !shares,

@@ -61,6 +61,8 @@ package struct KafkaReport: Hashable, Sendable {
     package var moveBacklogs: [String]?
     /// Whether the broker has a dynamic replication throttle of its own.
     package var throttled: Bool?
+    /// The file with which `kafka-reassign-partitions --verify` removes the throttles of topics.
+    package var throttlePlan: String?
     /// See ``OpenTransaction/text``.
     package var hangingTransactions: [String]?
 

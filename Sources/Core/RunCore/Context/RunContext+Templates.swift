@@ -30,7 +30,9 @@ extension RunContext {
                     ?? value.uncertainty.map { "(unknown: \($0))" } ?? value.text
                 // What a requester has typed must not hide a part of itself from an approver.
                 let plain = shown.plainOutput
-                text += plain == shown || interpolation.expression.freeNames.contains("parameters") ? shown : plain
+                let mayHide =
+                    plain != shown && self.binding.parameters.values.contains { $0.text != $0.text.plainOutput }
+                text += mayHide ? shown : plain
             }
         }
         return text

@@ -7,7 +7,7 @@ extension ProbeDescriptor {
     package static let all: [ProbeDescriptor] = [
         .tcp, .http, .tls, .zookeeper, .kafka, .jmx, .prometheus, .kubernetes, .dns, .ssh,
         .redis, .postgres, .mirror, .failover, .takeover, .plugin, .nagios, .kafkaStorage, .kraftLog, .kafkaCanary,
-        .service,
+        .service, .kafkaGroup, .kafkaTopic,
     ]
 
     /// The kinds that the simulator and the verifier model, each of which has its own case of ``ProbeSpecification``.

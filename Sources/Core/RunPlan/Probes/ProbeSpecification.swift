@@ -84,6 +84,8 @@ package enum KafkaProbeSpec: String, Hashable, Sendable, Codable, CaseIterable {
     case process = "process"
     /// Whether the broker's replication is throttled.
     case throttles = "throttles"
+    /// A plan that removes the throttles of topics.
+    case topicThrottles = "topic_throttles"
     /// The hanging transactions on the partitions that the broker leads.
     case transactions = "transactions"
     /// The bytes that the reassignments still have to copy.

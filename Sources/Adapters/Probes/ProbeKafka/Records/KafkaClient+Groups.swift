@@ -27,11 +27,19 @@ extension KafkaClient {
         of group: String
     ) async throws(KafkaProblem) -> (coordinator: KafkaEndpoint, offsets: [TopicPartition: Int64]) {
         try await self.retrying { () throws(KafkaProblem) in
-            let found = try await self.ask(FindCoordinatorRequest(group: group), at: self.probe.endpoint)
-            try self.check(found.error, KafkaAPI.findCoordinator.name)
-            let coordinator = try self.endpoint(of: found.broker)
+            let coordinator = try await self.findCoordinator(of: group)
             return (coordinator, try await self.committedOffsets(of: group, at: coordinator))
         }
+    }
+
+    func coordinator(of group: String) async throws(KafkaProblem) -> KafkaEndpoint {
+        try await self.retrying { () throws(KafkaProblem) in try await self.findCoordinator(of: group) }
+    }
+
+    private func findCoordinator(of group: String) async throws(KafkaProblem) -> KafkaEndpoint {
+        let found = try await self.ask(FindCoordinatorRequest(group: group), at: self.probe.endpoint)
+        try self.check(found.error, KafkaAPI.findCoordinator.name)
+        return try self.endpoint(of: found.broker)
     }
 
     func committedOffsets(

@@ -2,10 +2,34 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Probes
+import RunVocabulary
 
 /// The throttles and the progress of reassignments.
 extension KafkaProbe {
     private static let throttleKeys = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"]
+
+    private static let replicaKeys = [
+        "leader.replication.throttled.replicas", "follower.replication.throttled.replicas",
+    ]
+    /// The most bytes of a plan, which is passed to a command in one variable.
+    private static let planLimit = 96 << 10
+
+    /// Names one partition of each topic with throttled replicas, whose throttles `--verify` then removes.
+    func throttlePlan(
+        among topics: [String],
+        over connection: inout KafkaConnection
+    ) async throws(KafkaProblem) -> String {
+        let settings = try await self.settings(Self.replicaKeys, of: topics, over: &connection)
+        let entries = settings.filter { $0.value.values.contains { !$0.isEmpty } }.keys.sorted().map { topic -> JSON in
+            ["topic": .string(topic), "partition": .int(0), "replicas": .array([])]
+        }
+        var size = 0
+        let fitting = entries.prefix { entry in
+            size += entry.text.utf8.count + 1
+            return size <= Self.planLimit
+        }
+        return (["version": .int(1), "partitions": .array(Array(fitting))] as JSON).text
+    }
 
     /// Whether this broker has a throttle of its own; `nil` without an id.
     ///

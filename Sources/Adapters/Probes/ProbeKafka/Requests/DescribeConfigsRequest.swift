@@ -17,11 +17,12 @@ struct DescribeConfigsRequest: KafkaRequest {
         var name: String
         var error: KafkaErrorCode
         var values: [String: String]
-        /// The keys that are set dynamically for this one broker, even if Kafka hides their values.
+        /// The keys that are set dynamically for this one topic or broker, even if Kafka hides their values.
         var ownDynamicKeys: Set<String> = []
     }
 
-    private static let dynamicBrokerSource: Int8 = 2
+    /// The sources of a topic's and of one broker's dynamic settings.
+    private static let ownSources: [Int8?] = [1, 2]
 
     var resources: [Resource]
     var keys: [String]
@@ -58,7 +59,7 @@ struct DescribeConfigsRequest: KafkaRequest {
                 let source = try Self.readSource(from: &reader, version)
                 guard self.keys.contains(key) else { continue }
                 answer.values[key] = value
-                if source == Self.dynamicBrokerSource { answer.ownDynamicKeys.insert(key) }
+                if Self.ownSources.contains(source) { answer.ownDynamicKeys.insert(key) }
             }
             try reader.skipTags()
             return answer

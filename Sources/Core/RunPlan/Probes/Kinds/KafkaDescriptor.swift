@@ -38,6 +38,7 @@ extension ProbeDescriptor {
             ProbeField("exited", .bool, "Whether the port is closed and the node's service is not running."),
             ProbeField("hung", .bool, "Whether the service runs, but the broker is silent and no longer listed."),
             ProbeField("throttled", .bool, "Whether this broker has a replication throttle of its own."),
+            ProbeField("throttle_plan", .string, "JSON for kafka-reassign-partitions.sh with the throttled topics."),
             ProbeField(
                 "hanging_transactions",
                 .list(.string),

@@ -17,6 +17,7 @@ extension KafkaProbeSpec {
         case .minISR: ["need_all_replicas"]
         case .process: ["exited", "hung"]
         case .throttles: ["throttled"]
+        case .topicThrottles: ["throttle_plan"]
         case .transactions: ["hanging_transactions"]
         case .moves: ["move_backlog", "move_backlogs"]
         case .drain: ["drain_plan", "drain_partitions", "drain_obstacles"]
@@ -56,6 +57,7 @@ extension KafkaProbeSpec {
         case .membership:
             ["dynamic_quorum": .bool(false), "quorum_role": .string("observer"), "stale_directory": .string("")]
         case .throttles: ["throttled": .bool(false)]
+        case .topicThrottles: ["throttle_plan": .string(#"{"version":1,"partitions":[]}"#)]
         case .transactions: ["hanging_transactions": .strings([])]
         case .moves: ["move_backlog": .int(0), "move_backlogs": .strings([])]
         case .drain:
