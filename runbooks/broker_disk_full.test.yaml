@@ -8,7 +8,6 @@ given:
     - { ssh: has-room, stdout: "61 % used\n" }
     - { ssh: has-room, on: kafka2, from: 1s, exit_status: 1, stdout: "100 % used\n" }
     - { ssh: what-takes-room, stdout: "402110 /var/lib/kafka/orders-3" }
-    - { kafka_topic: orders }
     - { ssh: topic-is-there }
   people:
     ada: { roles: sre, after: 10s }

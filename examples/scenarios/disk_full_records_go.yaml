@@ -14,7 +14,6 @@ answers:
   - { ssh: has-room, stdout: "61 % used\n" }
   - { ssh: has-room, on: kafka2, exit_status: 1, stdout: "100 % used\n" }
   - { ssh: what-takes-room, stdout: "402110 /var/lib/kafka/orders-3" }
-  - { kafka_topic: orders }
   - { ssh: topic-is-there }
   - { ssh: has-room, on: kafka2, from: 12m, stdout: "70 % used\n" }
 

@@ -59,6 +59,10 @@ extension SimulatedCluster {
         case (.generic(let call), _)
         where call.descriptor == .service && !process.isCut && self.answer(of: node, to: question) == nil:
             return self.serviceFacts(of: node, asking: call, process)
+        case (.generic(let call), .broker)
+        where call.descriptor == .kafkaTopic && process.phase == .up && process.isReachable
+            && self.answer(of: node, to: question) == nil:
+            return call.descriptor.samples.result(with: ["answered": .bool(true), "problem": .string("")])
         case (.generic(let call), _)
         where call.descriptor == .kafkaCanary && process.phase != .up && !self.isSilent(node, to: question):
             return self.scriptedFacts(of: node, asking: question).merging(["refuses_clients": .bool(false)]) { own, _ in

@@ -32,7 +32,7 @@ extension ProbeDescriptor {
             results: [("", false), ("", true), ("it is only compacted", false)].map {
                 [
                     "no_retention": .string($0), "tiered": .bool($1), "retention_ms": .int(604_800_000),
-                    "own_retention": .bool(false),
+                    "own_retention": .bool($1),
                 ]
             }
         )
