@@ -216,7 +216,14 @@ cases:
         commands: [{ on: kafka1, step: set_retention_back, hangs: always }]
     expect:
       path: [..., quorum_for_retention, set_retention_back, tell_retention]
-      notices: [..., { to: oncall, severity: critical, says: Restore it manually }, ...]
+      notices: [..., { to: oncall, severity: critical, says: delete its retention.ms }, ...]
+
+  - case: the report names the topic's own retention
+    timeline: [{ at: 40s, start: kafka2 }]
+    parameters: { topic: orders }
+    answers: [{ kafka_topic: orders, retention_ms: 9000, own_retention: true, tiered: false }]
+    commands: [{ step: set_retention_back, fails: always }]
+    expect: { notices: [..., { says: set retention.ms to 9000 }, ...] }
 
   - case: without a ZooKeeper quorum the retention is left to on-call
     parameters: { topic: orders }

@@ -225,7 +225,7 @@ steps:
           restarted, because a restart fails on a full disk. Free space manually.${{ also_check }} Largest directories: ${{ largest }}
       - id: which_topic
         title: Estimate the space that a lower retention frees
-        uses: [files]
+        uses: [kafka-configs, files]
         probe: &estimate
           targets: still_short
           ssh:
@@ -233,6 +233,8 @@ steps:
               - sh
               - -c
               - |
+                # No one is asked to approve a deletion that the tool cannot carry out.
+                run_tool kafka-configs --entity-type topics --entity-name "$1" --describe >/dev/null || exit 2
                 topic=$1 limit=$3 cutoff=$(($(date +%s) * 1000 + 999 - $4))
                 folders=$(host_paths "$2") || exit 2
                 # Kafka deletes a partition's segments in order, up to the first with a record that is to be kept. The time
@@ -306,7 +308,7 @@ steps:
         then:
           - id: estimate_again
             title: Estimate the space again
-            uses: [files]
+            uses: [kafka-configs, files]
             probe: *estimate
             timeout: 5m
           - title: The deletion still frees enough
@@ -510,4 +512,5 @@ finally:
               severity: critical
               message: >-
                 The ${{ is_tiered ? 'local ' : '' }}retention of topic '${{ parameters.topic }}' could not be restored and may still be ${{ parameters.keep }}.
-                Restore it manually, or Kafka will keep deleting its records.
+                Restore it manually, or Kafka will keep deleting its records:
+                ${{ topic_now.own_retention ? 'set ' + setting + ' to ' + string(topic_now.retention_ms) : 'delete its ' + setting }}.

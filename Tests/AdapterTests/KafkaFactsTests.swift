@@ -88,6 +88,16 @@ import Testing
         #expect(try await facts(of: "order")["no_retention"] == .string("it does not exist"))
     }
 
+    @Test func `a retention that a topic inherits from one broker is not its own`() async throws {
+        var scene = Self.scene
+        scene.inheritedSettings = ["retention.ms": "60"]
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
+        defer { stage.stop() }
+        let call = ProbeCall(.kafkaTopic, ["topic": "orders"])
+        let facts = try await self.probe(Self.inventory(stage), asking: .generic(call))[0].facts
+        #expect(facts["retention_ms"] == .int(60) && facts["own_retention"] == .bool(false), "\(facts)")
+    }
+
     @Test func `the plan against throttles names only the throttled topics`() async throws {
         var scene = Self.scene
         scene.topics["slow"] = [.init(leader: 1, replicas: [1, 2, 3])]

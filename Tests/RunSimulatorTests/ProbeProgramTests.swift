@@ -52,8 +52,8 @@ import Testing
     @Test(arguments: cases)
     func `a probe script returns what its runbook expects`(one: Case) async throws {
         try await Self.withFolder { directory in
-            for partition in ["orders-12", "clicks-eu-0"] {
-                try await Self.write("", directory, partition)
+            for partition in ["orders-12", "clicks-eu-0", "kafka-configs.sh"] {
+                try await Self.write("#!/bin/sh\n", directory, partition)
             }
             let (status, output) = try await Self.run(one.runbook, one.program, one.arguments, in: directory)
             #expect(status == one.status, "\(output)")
@@ -70,6 +70,7 @@ import Testing
     ])
     func `a deletion must free enough space`(ageing: String, status: Int, says: String) async throws {
         try await Self.withFolder { directory in
+            try await Self.write("#!/bin/sh\n", directory, "kafka-configs.sh")
             let setup = """
                 df() { echo heading; echo '/dev/sdb 1000 900 100 90% /data'; }
                 mkdir orders-0

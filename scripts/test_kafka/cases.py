@@ -182,6 +182,19 @@ def disk_retention(case: Case) -> None:
     expect("the retention is back", f" {retention} " in lab.admin("configs", "--describe", "--topic", "bulk"), True)
 
 
+def disk_broker_retention(case: Case) -> None:
+    """The full broker has a retention of its own. The topic must not keep that as its setting."""
+    lab, setting = case.lab, "log.retention.ms"
+    lab.admin("configs", "--alter", "--broker", "3", "--add-config", f"{setting}=172800000")
+    lab.create_topic("plain", [1, 2, 3], "segment.bytes=1048576")
+    lab.write("plain", 200, RECORD_BYTES)
+    usage = shutil.disk_usage(lab.disk(3))
+    (lab.disk(3) / OTHER_FILE).write_bytes(bytes(usage.total * 92 // 100 - usage.used))
+    case.run("broker_disk_full", "succeeded", "topic=plain", "keep=1ms")
+    expect("the topic has a retention", "retention.ms" in lab.admin("configs", "--describe", "--topic", "plain"), False)
+    lab.admin("configs", "--alter", "--broker", "3", "--delete-config", setting)
+
+
 def disk_dead_broker(case: Case) -> None:
     """The broker has exited. Retention cannot free its disk, so no record may be deleted."""
     case.lab.create_topic("kept", [1, 2, 3], "segment.bytes=1048576")

@@ -38,7 +38,7 @@ ENTRIES = [
     *_on(Setup("zookeeper", restarting=("kafka1",)), first_day),
     *_on(ZOOKEEPER, cases.restart_killed, cases.rolling, cases.cascade, cases.under_replicated),
     *_on(ZOOKEEPER, cases.probe_without_quorum, cases.disk_retention, cases.disk_dead_broker, cases.disk_reserve),
-    *_on(ZOOKEEPER, tools.leaders_without_ssh, cases.zookeeper_quorum),
+    *_on(ZOOKEEPER, cases.disk_broker_retention, tools.leaders_without_ssh, cases.zookeeper_quorum),
     *_on(replace(ZOOKEEPER, brokers=4), cases.drain),
     *_on(Setup("kraft", restarting=("kafka1",)), first_day),
     *_on(KRAFT, cases.restart_killed, cases.restart_without_leader, cases.rolling, cases.cascade),

@@ -146,17 +146,22 @@ package struct KafkaResponses: Sendable {
             answer.add(resource.kind)
             answer.add(text: resource.name)
             let own = isMe ? self.scene.serverSettings[self.id] ?? [:] : [:]
+            let inherited = resource.kind == 2 ? self.scene.inheritedSettings : [:]
             let ofTopic = resource.kind == 2 ? self.scene.topicSettings[resource.name] ?? [:] : [:]
             let values =
                 resource.kind == 2
                 ? [
                     "min.insync.replicas": "\(self.scene.minInSync[resource.name] ?? 1)",
                     "unclean.leader.election.enable": "false", "cleanup.policy": "delete", "retention.ms": "604800000",
-                ].merging(ofTopic) { $1 } : own
+                ].merging(inherited) { $1 }.merging(ofTopic) { $1 } : own
             answer.add(list: values.sorted { $0.key < $1.key }) { answer, setting in
                 answer.add(text: setting.key)
                 answer.add(text: setting.value)
-                answer.add(UInt8(0), UInt8(ofTopic[setting.key] == nil ? 5 : 1), UInt8(0))
+                answer.add(
+                    UInt8(0),
+                    UInt8(ofTopic[setting.key] != nil ? 1 : inherited[setting.key] != nil ? 2 : 5),
+                    UInt8(0)
+                )
                 if version >= 1 {
                     answer.add(list: ["a"]) { answer, name in
                         answer.add(text: name)

@@ -43,6 +43,8 @@ package struct ScriptedCluster: Hashable, Sendable {
     package var voters: [(id: Int32, behind: Int64)]?
     package var topics: [String: [Partition]] = [:]
     package var minInSync: [String: Int] = [:]
+    /// The settings that topics inherit from a broker's dynamic ones.
+    package var inheritedSettings: [String: String] = [:]
     /// The settings that topics have of their own.
     package var topicSettings: [String: [String: String]] = [:]
     /// The settings that each broker or controller reports as its own.

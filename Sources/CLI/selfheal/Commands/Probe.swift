@@ -247,6 +247,7 @@ struct ProbeCommand: AsyncParsableCommand {
             "selector": self.selector, "name": self.name, "type": self.type.rawValue, "server": self.server,
             "mbean": self.mbean, "attribute": self.attribute, "path": self.inner, "command": self.command,
         ]
+        let options = Set(values.keys)
         // The command probes nodes, so it takes no address in their place.
         let arguments = descriptor.arguments.filter { $0 != descriptor.addressArgument }
         for pair in self.arguments {
@@ -261,7 +262,7 @@ struct ProbeCommand: AsyncParsableCommand {
             throw ValidationError("'kubernetes' needs either --pod or --selector")
         }
         for argument in arguments {
-            let option = values.keys.contains(argument.name) ? "--\(argument.name)" : "--arg \(argument.name)=VALUE"
+            let option = options.contains(argument.name) ? "--\(argument.name)" : "--arg \(argument.name)=VALUE"
             // The canary chooses a port of each target.
             let isNeeded = argument.isRequired || argument.type == .port && descriptor != .kafkaCanary
             switch (argument.type, call[argument.name]) {

@@ -21,8 +21,10 @@ struct DescribeConfigsRequest: KafkaRequest {
         var ownDynamicKeys: Set<String> = []
     }
 
-    /// The sources of a topic's and of one broker's dynamic settings.
-    private static let ownSources: [Int8?] = [1, 2]
+    /// The source of a resource's own dynamic settings, by its type: topic or broker.
+    ///
+    /// A topic can inherit those of a broker.
+    private static let ownSources: [Int8: Int8] = [2: 1, 4: 2]
 
     var resources: [Resource]
     var keys: [String]
@@ -50,7 +52,7 @@ struct DescribeConfigsRequest: KafkaRequest {
         let answers = try reader.readList(ofAtLeast: 6) { reader throws(KafkaWireError) in
             let error = try reader.readErrorCode()
             try reader.skipString()  // error message
-            _ = try reader.readInt8()
+            let ownSource = Self.ownSources[try reader.readInt8()]
             let name = try reader.readString()
             var answer = Answer(name: name, error: error, values: [:])
             for _ in 0..<(try reader.readCount(ofAtLeast: 5) ?? 0) {
@@ -59,7 +61,7 @@ struct DescribeConfigsRequest: KafkaRequest {
                 let source = try Self.readSource(from: &reader, version)
                 guard self.keys.contains(key) else { continue }
                 answer.values[key] = value
-                if Self.ownSources.contains(source) { answer.ownDynamicKeys.insert(key) }
+                if let source, source == ownSource { answer.ownDynamicKeys.insert(key) }
             }
             try reader.skipTags()
             return answer

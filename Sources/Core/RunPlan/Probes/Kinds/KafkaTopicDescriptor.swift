@@ -24,7 +24,7 @@ extension ProbeDescriptor {
             ProbeField("own_retention", .bool, "Whether that is set for this topic, and is not the brokers' default."),
             .latency, .problem,
         ],
-        headlineFields: ["no_retention"],
+        headlineFields: ["no_retention", "retention_ms"],
         health: nil,
         samples: ProbeSamples(
             subject: .argument("topic"),
