@@ -16,6 +16,7 @@ import Testing
     /// Returns the record of a run whose one change takes 20 seconds; all times are in seconds.
     private static func request(
         at start: Int64,
+        delay: Int64 = 0,
         approvedAt vote: Int64,
         by person: PersonName = "mia",
         lock: String? = nil,
@@ -35,7 +36,7 @@ import Testing
         let inventory = MonitorFixture.inventory(nodes: 1)
         let binding = RunBinding(run: "run-1", plan: plan, parameters: [:], inventory: inventory, requestedBy: "sam")
         var machine = RunMachine(binding: binding)
-        var events: [RunEvent] = [.started(at: Instant(milliseconds: start * 1_000))]
+        var events: [RunEvent] = [.started(at: Instant(milliseconds: (start + delay) * 1_000))]
         var next = 0
         while next < events.count {
             let now = events[next].moment
@@ -65,7 +66,7 @@ import Testing
             next += 1
         }
         try #require(machine.outcome == .succeeded)
-        return try RequestRecord(of: .stored(events, of: binding))
+        return try RequestRecord(of: .stored(events, of: binding), requestedAt: Instant(milliseconds: start * 1_000))
     }
 
     @Test func `an older request follows a newer one only if its approver has put it there`() throws {
@@ -80,6 +81,11 @@ import Testing
         let older = try Self.request(at: 0, approvedAt: 30)
         #expect(try Self.request(at: 10, approvedAt: 600, by: "raj").staysApproved(after: older))
         #expect(try !Self.request(at: 10, approvedAt: 25).staysApproved(after: older))
+    }
+
+    @Test func `a request that begins late is still the older one`() throws {
+        let newer = try Self.request(at: 10, approvedAt: 30)
+        #expect(try !Self.request(at: 9, delay: 2, approvedAt: 60).staysApproved(after: newer))
     }
 
     @Test func `different locks need no order`() throws {

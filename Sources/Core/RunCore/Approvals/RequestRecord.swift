@@ -10,23 +10,24 @@ package struct RequestRecord: Sendable {
     private let locks: Set<String>
     /// Whether it repeats an older request, so that its start does not show when it was requested.
     private let isRestart: Bool
-    private var startedAt: Instant?
+    private let requestedAt: Instant
     private var endedAt: Instant?
     /// The time of each person's first approval.
     private var approvals: [PersonName: Instant] = [:]
     /// The time of its first reading that no `ensure` repeats after a delay.
     private var readAt: Instant?
 
-    package init(of journal: RunJournal) {
+    /// `requestedAt` is when the run was stored. Its first event comes later, so a newer request can begin first.
+    package init(of journal: RunJournal, requestedAt: Instant) {
         let binding = journal.binding
         self.locks = Set(binding.locks.map(\.name))
         self.isRestart = binding.restart != nil
-        self.startedAt = journal.entries.first?.event.moment
+        self.requestedAt = requestedAt
         let used = binding.plan.readsOutsideGuards.steps
 
         if journal.state.gap != nil {
             // The records do not show what its probes were for.
-            self.readAt = self.startedAt
+            self.readAt = requestedAt
         }
         var current: PlanState?
         for entry in journal.entries {
@@ -58,13 +59,12 @@ package struct RequestRecord: Sendable {
 
     /// Whether it was approved second, and either requested second or put there by people who had both before them.
     private func wasMeantToFollow(_ other: Self) -> Bool {
-        guard let vote = self.approvals.values.max(), let otherVote = other.approvals.values.max(), otherVote < vote,
-            let start = self.startedAt, let otherStart = other.startedAt
+        guard let vote = self.approvals.values.max(), let otherVote = other.approvals.values.max(), otherVote < vote
         else {
             return false
         }
         // A vote for an older request that comes after the newer one has ended may be for a forgotten question.
-        return otherStart < start && !self.isRestart
+        return other.requestedAt < self.requestedAt && !self.isRestart
             || other.endedAt.map { vote < $0 } ?? true
                 && self.approvals.allSatisfy { person, moment in other.approvals[person].map { $0 < moment } ?? false }
     }

@@ -97,7 +97,10 @@ extension Engine {
             guard !runs.isEmpty else {
                 return nil
             }
-            let record = RequestRecord(of: try await self.store.journal(of: request.run))
+            let record = RequestRecord(
+                of: try await self.store.journal(of: request.run),
+                requestedAt: Instant(milliseconds: own.createdAt)
+            )
             for other in runs {
                 let journal = try await self.store.journal(of: RunID(other.id))
                 let (binding, acts) = (journal.binding, journal.changes.map(\.action))
@@ -111,7 +114,7 @@ extension Engine {
                 if other.runbook != own.runbook {
                     return "run \(other.id) of '\(other.runbook)' has made changes under the same lock in the meantime"
                 } else if request.mayChange(anyOf: nodes),
-                    !record.staysApproved(after: RequestRecord(of: journal))
+                    !record.staysApproved(after: RequestRecord(of: journal, requestedAt: Instant(milliseconds: other.createdAt)))
                 {
                     return "run \(other.id) has changed \(nodes.sorted().abbreviatedList) in the meantime"
                 }
