@@ -26,8 +26,9 @@ targets:
 
 define:
   limit: "chosen.map(n, settings.ansible_names == 'host' ? n.host : n.name).distinct().join(',')"
-  recap: >-
-    regex.extractAll(steps.play.results[0].stdout, r'(?m)^\S+ +: ok=.*\d').join('\n')
+  printed: steps.play.results[0].stdout.trim().split('\n')
+  # Ansible ends with a line for each host.
+  last_lines: printed.slice(max(0, size(printed) - size(chosen)), size(printed)).join('\n')
 
 triggers:
   # The conditions of restart_service, with a longer delay so that a restart is tried first.
@@ -96,8 +97,25 @@ steps:
         set -eu
         case $PLAYBOOK in /*) ;; *) echo "set 'playbook' to an absolute path, with --param or under defaults.ansible" >&2; exit 2 ;; esac
         cd "$(dirname "$PLAYBOOK")"
-        listing=$(ansible-playbook ${INVENTORY:+"--inventory=$INVENTORY"} "--limit=$LIMIT" --list-hosts "$PLAYBOOK")
-        matched=$(printf '%s\n' "$listing" | sed -n 's/^      //p' | sort -u | paste -sd, -)
+        plugins=$(mktemp -d)
+        trap 'rm -rf "$plugins"' EXIT
+        cat >"$plugins/selfheal_hosts.py" <<'END'
+        import os
+        from ansible.plugins.callback import CallbackBase
+
+        class CallbackModule(CallbackBase):
+            CALLBACK_VERSION, CALLBACK_TYPE, CALLBACK_NAME = 2.0, "stdout", "selfheal_hosts"
+
+            def v2_playbook_on_play_start(self, play):
+                hosts = play.get_variable_manager().get_vars(play=play)["ansible_play_hosts_all"]
+                with open(os.environ["HOSTS"], "a") as file:
+                    file.writelines(host + "\n" for host in hosts)
+        END
+        : >"$plugins/hosts"
+        # With these tags skipped, no task runs and no host is contacted.
+        HOSTS=$plugins/hosts ANSIBLE_CALLBACK_PLUGINS=$plugins ANSIBLE_STDOUT_CALLBACK=selfheal_hosts ANSIBLE_CALLBACKS_ENABLED=selfheal_hosts \
+          ansible-playbook ${INVENTORY:+"--inventory=$INVENTORY"} "--limit=$LIMIT" --skip-tags=all,always "$PLAYBOOK" >/dev/null
+        matched=$(sort -u "$plugins/hosts" | paste -sd, -)
         [ "$matched" = "$(printf '%s\n' "$LIMIT" | tr , '\n' | sort -u | paste -sd, -)" ] || {
           echo "with the limit $LIMIT, the playbook would run on ${matched:-no host}; check its 'hosts' and the inventory" >&2
           exit 1
@@ -109,7 +127,7 @@ steps:
         RUN: ${{ run.id }}
         LC_ALL: C.UTF-8
         ANSIBLE_FORCE_COLOR: "0"
-        ANSIBLE_STDOUT_CALLBACK: default   # the results are read from its recap
+        ANSIBLE_STDOUT_CALLBACK: default   # it ends with each host's result
       effect: reads
     timeout: 2m
   - id: ask_about_broker
@@ -142,7 +160,7 @@ steps:
       || (broker.all(b, !b.answered) && brokers.exists(b, b.serving))))
     timeout: parameters.timeout
     if_failed:
-      - finish: { outcome: failed, message: "${{ parameters.playbook }} failed: ${{ run.reason }}\n${{ recap }}" }
+      - finish: { outcome: failed, message: "${{ parameters.playbook }} failed: ${{ run.reason }}\n${{ last_lines }}" }
     if_refused: escalate
     if_in_doubt: escalate
 
@@ -163,4 +181,4 @@ steps:
     timeout: 10m                           # after an unclean shutdown the port opens when the logs are recovered
   - finish:
       outcome: succeeded
-      message: "${{ parameters.playbook }} succeeded on ${{ parameters.nodes }}.\n${{ recap }}"
+      message: "${{ parameters.playbook }} succeeded on ${{ parameters.nodes }}.\n${{ last_lines }}"

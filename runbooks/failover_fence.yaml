@@ -93,6 +93,16 @@ steps:
           esac
           [ -n "$addresses" ] || { echo "$host has no address on this node" >&2; exit 2; }
         }
+        # Prints the broker and the address of each rule that is in place, from nft's JSON.
+        blocked() {
+          nft --json list chain inet "$table" brokers 2>/dev/null | tr '{,' '\n\n' | awk -F '"' '
+            $2 == "rule" { broker = address = field = "" }
+            $2 == "comment" { broker = $4 }
+            $2 == "field" { field = $4 }
+            $2 == "right" && field == "daddr" { address = $4 }
+            broker != "" && address != "" { print broker, address; broker = "" }'
+        }
+        block() { echo "    $(family "$2") daddr $2 tcp dport ${1##*:} $verdict comment \"$1\""; }
         rules() {
           remove
           echo "table inet $table {"
@@ -104,13 +114,11 @@ steps:
           for broker in $(echo "$brokers" | tr , ' '); do
             host=${broker%:*}; host=${host#\[}; host=${host%\]}
             resolve
-            for address in $addresses; do
-              echo "    $(family "$address") daddr $address tcp dport ${broker##*:} $verdict comment \"$broker\""
-            done
+            for address in $addresses; do block "$broker" "$address"; done
           done
           # Only 'unfence' opens a listener, so the rules for those that are not named now stay.
-          nft list chain inet "$table" brokers 2>/dev/null | sed -n 's/.*comment "\(.*\)"$/\1 &/p' | while read -r broker rule; do
-            case ,$brokers, in *,"$broker",*) ;; *) echo "    $rule" ;; esac
+          blocked | while read -r broker address; do
+            case ,$brokers, in *,"$broker",*) ;; *) block "$broker" "$address" ;; esac
           done
           echo "  }"
           # Addresses are translated at the priority -100, so a broker is matched both before and after that.
@@ -120,6 +128,7 @@ steps:
         }
         # Before Linux 5.11, a packet cannot be rejected before it is routed.
         usable_rules() { text=$(rules); echo "$text" | nft --check --file - 2>/dev/null || { verdict=drop; text=$(rules); }; }
+        [ "$action" = unfence ] || { nft --json list tables && awk 'BEGIN {}'; } >/dev/null || exit 2
         case $action in
           can-fence)
             usable_rules
@@ -136,11 +145,10 @@ steps:
             rm -f "$file"
             remove | nft --file - ;;
           is-fenced)
-            tables=$(nft list tables) || exit 2
-            echo "$tables" | grep -qxF "table inet $table" || { echo "the table $table does not exist" >&2; exit 1; }
-            text=$(nft list table inet "$table") || exit 2
+            tables=$(nft --json list tables) || exit 2
+            echo "$tables" | grep -qF "\"$table\"" || { echo "the table $table does not exist" >&2; exit 1; }
             for broker in $(echo "$brokers" | tr , ' '); do
-              case $text in *"comment \"$broker\""*) ;; *) echo "$broker is not blocked" >&2; exit 2 ;; esac
+              blocked | cut -d ' ' -f 1 | grep -qxF "$broker" || { echo "$broker is not blocked" >&2; exit 2; }
             done ;;
         esac'''
       # The arguments are the action, the datacenter, two that it ignores, and the directory.

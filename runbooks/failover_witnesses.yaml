@@ -39,18 +39,19 @@ steps:
     set:
       # Exit status: 0 if a broker accepts a connection, 1 if none does, and 2 if that is unknown.
       script: |
-        r'''LC_ALL=C; export LC_ALL; set -f
+        r'''set -f
+        resolves() { case $host in *:*) ;; *[!0-9.]*) timeout 3 getent ahosts "$host" >/dev/null 2>&1 ;; esac; }
         connect() {
           host=${2%:*} port=${2##*:}; host=${host#\[}; host=${host%\]}
           if command -v bash >/dev/null 2>&1; then
-            said=$(timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$host" "$port" 2>&1); status=$?
+            timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$host" "$port" 2>/dev/null
           else
-            said=$(timeout 3 nc -w 3 "$host" "$port" </dev/null 2>&1); status=$?
+            timeout 3 nc -w 3 "$host" "$port" </dev/null >/dev/null 2>&1
           fi
-          case "$status $said" in
-            "0 "*) echo "$1 open $2" ;;
-            124*|143*|*refused*|*"imed out"*|*"No route to host"*|*"is unreachable"*) echo "$1 closed $2" ;;
-            *) echo "$1 unknown $2: $said" | head -n 1 ;;
+          case $? in
+            0) echo "$1 open $2" ;;
+            1|124|143) if resolves; then echo "$1 closed $2"; else echo "$1 unknown $2: its name was not resolved"; fi ;;
+            *) echo "$1 unknown $2: this node needs timeout, and bash or nc" ;;
           esac
         }
         found=$(IFS=,; for one in $1; do connect broker "$one" & done; for one in $2; do connect other "$one" & done; wait)

@@ -12,25 +12,27 @@ extension LiveProbeRunner {
     /// The state of a silent node's port as another node sees it.
     private enum Snapshot: String {
         case open
-        case refused
+        case rejected
         case silent
     }
 
     /// A script that connects with the host's available tools, and prints the result as one word.
     ///
-    /// It uses bash, or else nc. A host without any route reports nothing about other nodes.
+    /// It uses bash, or else nc. Both exit with 1 for any error, so it then connects a UDP socket. That sends nothing, and
+    /// fails if the host cannot resolve the name or has no route. Such a host reports nothing about other nodes.
     private static let script = """
-        LC_ALL=C; export LC_ALL
         if command -v bash >/dev/null 2>&1; then
-            said=$(timeout "$3" bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>&1); status=$?
+            connect() { timeout "$4" bash -c 'exec 3<>"/dev/$0/$1/$2"' "$1" "$2" "$3"; }
         else
-            said=$(timeout "$3" nc -w "$3" "$1" "$2" </dev/null 2>&1); status=$?
+            connect() { case $1 in udp) set -- "$4" -u -w 1 "$2" "$3" ;; *) set -- "$4" -w "$4" "$2" "$3" ;; esac
+                limit=$1; shift; timeout "$limit" nc "$@" </dev/null >/dev/null; }
         fi
-        case "$status $said" in
-            "0 "*) echo open ;;
-            *"Connection refused"*) echo refused ;;
-            124*|143*|*"imed out"*|*"No route to host"*) echo silent ;;
-            *) echo "$said" >&2; exit 1 ;;
+        connect tcp "$@"
+        case $? in
+            0) echo open ;;
+            1) connect udp "$@" && echo rejected ;;
+            124|143) echo silent ;;
+            *) exit 1 ;;
         esac
         """
 
@@ -64,9 +66,9 @@ extension LiveProbeRunner {
         let verdict: String
         if !names(.open).isEmpty {
             verdict = "\(names(.open)) can reach it, so only the route from Selfheal is broken"
-        } else if !names(.refused).isEmpty {
+        } else if !names(.rejected).isEmpty {
             facts["serving"] = .bool(false)
-            verdict = "\(names(.refused)) can reach the host, which refuses the connection"
+            verdict = "\(names(.rejected)) cannot connect to it either"
         } else if !names(.silent).isEmpty {
             facts["serving"] = .bool(false)
             verdict = "it does not respond to \(names(.silent)) either"
