@@ -28,7 +28,7 @@ define:
   limit: "chosen.map(n, settings.ansible_names == 'host' ? n.host : n.name).distinct().join(',')"
   printed: steps.play.results[0].stdout.trim().split('\n')
   # Ansible ends with a line for each host.
-  last_lines: printed.slice(max(0, size(printed) - size(chosen)), size(printed)).join('\n')
+  last_lines: printed.slice([0, size(printed) - size(chosen)].max(), size(printed)).join('\n')
 
 triggers:
   # The conditions of restart_service, with a longer delay so that a restart is tried first.

@@ -20,7 +20,7 @@ extension LiveProbeRunner {
     ///
     /// It uses bash, or else nc. Both exit with 1 for any error, so it then connects a UDP socket. That sends nothing, and
     /// fails if the host cannot resolve the name or has no route. Such a host reports nothing about other nodes.
-    private static let script = """
+    static let vantageScript = """
         if command -v bash >/dev/null 2>&1; then
             connect() { timeout "$4" bash -c 'exec 3<>"/dev/$0/$1/$2"' "$1" "$2" "$3"; }
         else
@@ -88,7 +88,7 @@ extension LiveProbeRunner {
         _ timeout: Milliseconds
     ) async -> [(by: NodeName, snapshot: Snapshot)] {
         let seconds = max(1, (timeout.count + 999) / 1_000)
-        let words = ["sh", "-c", Self.script, "sh", node.host, "\(port)", "\(seconds)"]
+        let words = ["sh", "-c", Self.vantageScript, "sh", node.host, "\(port)", "\(seconds)"]
         return await withTaskGroup(of: (NodeName, Snapshot?).self) { group in
             for other in others.compactMap({ name in
                 inventory[name] ?? inventory.outsideVantage?.first { $0.name == name }
