@@ -147,6 +147,7 @@ steps:
             SERVERS: ${{ servers }}
           effect: changes
           repeat: safe                     # it writes the same line again
+        timeout: 1m
       - id: restart_client
         title: Restart the client
         # The selections tell the preflight check which nodes need the service.

@@ -35,6 +35,7 @@ steps:
           local: true
           command: [selfheal, failover, switch, "${{ stage[0] }}", "${{ parameters.datacenter }}", "${{ stage[2] }}"]
           effect: changes
+        timeout: 1m
       - id: move_clients
         title: Move the other clients
         call:

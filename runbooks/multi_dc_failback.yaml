@@ -136,6 +136,7 @@ steps:
       - id: take_lock
         title: Take the failover lock
         run: { local: true, command: [selfheal, failover, lock, "${{ active }}"], effect: changes }
+        timeout: 1m
 
   - title: Copy the records
     if: "!is_retry"
@@ -302,6 +303,7 @@ steps:
       - id: record
         title: Record the active cluster
         run: { local: true, command: [selfheal, failover, record, "${{ to }}"], effect: changes }
+        timeout: 1m
       - id: applications
         title: Wait for the applications to resume
         wait:
@@ -338,6 +340,7 @@ steps:
       - id: release_lock
         title: Release the lock
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
+        timeout: 1m
 
   - title: Wait until the mirror has caught up
     wait: { failover: { source: "${{ to }}", target: "${{ active }}" }, until: result.caught_up, every: 5s }
@@ -378,6 +381,7 @@ finally:
       - id: give_lock_back
         title: Release the lock
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
+        timeout: 1m
 
 assume:
   rollback: [unfence_secondary, stop_mirror, give_lock_back]

@@ -290,6 +290,7 @@ steps:
       - id: take_lock
         title: Take the failover lock
         run: { local: true, command: [selfheal, failover, lock, "${{ primary }}"], effect: changes }
+        timeout: 1m
 
   - title: Fence the primary
     if: "!is_retry"
@@ -406,9 +407,11 @@ steps:
       - id: record
         title: Record the secondary as active
         run: { local: true, command: [selfheal, failover, record, "${{ secondary }}"], effect: changes }
+        timeout: 1m
       - id: release_lock
         title: Release the lock
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
+        timeout: 1m
 
   - id: applications
     title: Wait for the applications to resume
@@ -445,6 +448,7 @@ finally:
       - id: give_lock_back
         title: Release the lock
         run: { local: true, command: [selfheal, failover, unlock], effect: changes }
+        timeout: 1m
 
 assume:
   rollback: [unfence_primary, give_lock_back]

@@ -339,6 +339,7 @@ steps:
       - id: start_trusted
         title: Start the member with the newest data first
         run: { targets: trusted, service: zookeeper, do: start }
+        timeout: 1m
         # Empty members that already run may have formed a quorum, which would overwrite the data.
         require: empty.all(n, !n.answered)
         verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
@@ -350,6 +351,7 @@ steps:
         title: Start as many members as make a majority with it
         when: size(first) > 0
         run: { targets: first, service: zookeeper, do: start }
+        timeout: 1m
         require: trusted.answered
         verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
       - id: survivor_leads

@@ -86,7 +86,7 @@ import Testing
     func `a frozen store stays frozen until it is unfrozen`(release: ReleasedStore.Release) async throws {
         let store = try await ReleasedStore("frozen", of: release)
         let runbook = "\(store.fixtures)/runbooks/alerted.yaml"
-        let refused = try await store.selfheal("run", runbook, status: 1)
+        let refused = try await store.start(["run", runbook]).cancelledWhenFrozen()
         #expect(refused.complaint.contains("maintenance of the network"))
         #expect(store.ledger == "")
         try await store.selfheal("unfreeze")

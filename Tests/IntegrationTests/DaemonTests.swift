@@ -129,8 +129,8 @@ extension IntegrationTests {
                     run: { targets: "[brokers[1]]", service: kafka, do: restart }
                     timeout: 1m
                 """
-            let run = try await Selfheal.run("run", try self.lab.runbook("cold", steps), "--config", configuration)
-            #expect(run.status == 1, "\(run)")
+            let run = try await Running(["run", try self.lab.runbook("cold", steps), "--config", configuration])
+                .cancelledWhenFrozen()
             #expect(run.complaint.contains("frozen by you: an exercise"), "\(run)")
             #expect(self.lab.ledger.count == before)
         }

@@ -69,8 +69,7 @@ extension IntegrationTests {
             let mismatch = try await Selfheal.run("run", runbook, "--param", "which=no", "--config", configuration)
             #expect(mismatch.status == 2, "\(mismatch)")
             _ = try await Selfheal.run("freeze", "--because", "a test", "--config", configuration)
-            let frozen = try await Selfheal.run("run", runbook, "--config", configuration)
-            #expect(frozen.status == 1, "\(frozen)")
+            let frozen = try await Running(["run", runbook, "--config", configuration]).cancelledWhenFrozen()
             #expect(frozen.complaint.contains("frozen by you: a test"), "\(frozen)")
             try await self.end(daemon)
         }

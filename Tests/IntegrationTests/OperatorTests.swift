@@ -126,7 +126,7 @@ extension IntegrationTests {
             let freeze = try await Selfheal.run("freeze", "--comment", "change 1234", "--config", configuration)
             #expect(freeze.status == 0, "\(freeze)")
             let frozen = try await Selfheal.run("runs", "--config", configuration)
-            #expect(frozen.complaint.contains("change 1234; commands that change anything are blocked"), "\(frozen)")
+            #expect(frozen.complaint.contains("change 1234; commands that change anything wait"), "\(frozen)")
             let unfreeze = try await Selfheal.run("unfreeze", "--config", configuration)
             #expect(unfreeze.status == 0, "\(unfreeze)")
             for person in ["dana", "lin"] {

@@ -154,8 +154,9 @@ extension IntegrationTests {
             try await first.writes("[east] heal: delayed")
             let why = try await site.project.run("why", "--cluster", "east")
             #expect(why.output.hasPrefix("[east] heal: delayed") && !why.output.contains("[west]"), "\(why)")
-            let blocked = try await site.project.run("run", "heal.yaml", "--cluster", "east")
-            #expect(blocked.status == 1 && blocked.complaint.contains("selfheal unfreeze --cluster east"), "\(blocked)")
+            let blocked = try await Running(site.project.arguments(["run", "heal.yaml", "--cluster", "east"]))
+                .cancelledWhenFrozen()
+            #expect(blocked.complaint.contains("selfheal unfreeze --cluster east"), "\(blocked)")
             #expect(try await site.project.run("unfreeze").status == 1)
             first.signal(SIGKILL)
             _ = try await first.end()
@@ -219,11 +220,8 @@ extension IntegrationTests {
             if isRenamed {
                 try await second.writes("[orient] heal: delayed")
                 #expect(try await site.runs().isEmpty && !isResolved())
-                #expect(
-                    try await site.project.run("run", "heal.yaml", "--cluster", "orient").complaint.contains(
-                        "unfreeze --cluster east"
-                    )
-                )
+                let manual = try Running(site.project.arguments(["run", "heal.yaml", "--cluster", "orient"]))
+                #expect(try await manual.cancelledWhenFrozen().complaint.contains("unfreeze --cluster east"))
                 #expect(try await site.project.run("why", "--cluster", "orient").output.contains("is silenced"))
                 let repaired = text.replacing("  east:", with: "  orient:").replacing(
                     "port: \(site.east.port(2)),",

@@ -103,30 +103,26 @@ struct SteeringTests {
         #expect(audit.contains("run.paused") && audit.contains("run.continued"), "\(audit)")
     }
 
-    @Test(arguments: [true, false])
-    func `a freeze names the run, and pauses it only if asked to`(pauses: Bool) async throws {
+    @Test(arguments: [[], ["--pause"]])
+    func `a freeze names the run, and pauses it`(flags: [String]) async throws {
         let site = try Site()
         let (run, id) = try await site.startUntilB()
         defer { run.signal(SIGKILL) }
-        let freeze = try await Selfheal.run(
-            site.project.arguments(["freeze", "--reason", "change"] + (pauses ? ["--pause"] : []))
-        )
-        #expect(freeze.output.contains(id) && freeze.output.contains(pauses ? "runs pause" : "runs fail"), "\(freeze)")
+        let freeze = try await Selfheal.run(site.project.arguments(["freeze", "--reason", "change"] + flags))
+        #expect(freeze.output.contains(id) && freeze.output.contains("runs pause"), "\(freeze)")
         try site.set("b.wait", false)
-        if pauses {
-            try await waitUntil("the notice") { site.text(of: "notices").contains("is paused") }
-            #expect(try await site.project.run("resume", id).complaint.contains("paused by a freeze"))
-            #expect(site.ledger == "a b")
-            #expect(try await site.project.run("unfreeze").output.contains(id))
-        }
-        #expect(try await run.end().status == (pauses ? 0 : 1))
-        #expect(site.ledger == (pauses ? "a b c" : "a b"))
+        try await waitUntil("the notice") { site.text(of: "notices").contains("is paused") }
+        #expect(try await site.project.run("resume", id).complaint.contains("paused by a freeze"))
+        #expect(site.ledger == "a b")
+        #expect(try await site.project.run("unfreeze").output.contains(id))
+        #expect(try await run.end().status == 0)
+        #expect(site.ledger == "a b c")
     }
 
     @Test func `a run continues if its freeze was lifted while no engine was running`() async throws {
         let site = try Site()
         let (run, _) = try await site.startUntilB()
-        _ = try await site.project.run("freeze", "--pause", "--reason", "change")
+        _ = try await site.project.run("freeze", "--reason", "change")
         try site.set("b.wait", false)
         try await run.says("paused: frozen")
         run.signal(SIGKILL)

@@ -67,8 +67,8 @@ import Testing
 
     @Test func `a job without targets runs unless a declared cluster is frozen`() async throws {
         #expect(try await self.project.run("freeze", "--cluster", "west", "--reason", "audit").status == 0)
-        let frozen = try await self.project.run("run", "job.yaml")
-        #expect(try self.marks().isEmpty && frozen.status == 1, "\(frozen)")
+        let frozen = try await Running(self.project.arguments(["run", "job.yaml"])).cancelledWhenFrozen()
+        #expect(try self.marks().isEmpty && frozen.status != 0, "\(frozen)")
         #expect(try await self.project.run("unfreeze", "--cluster", "west").status == 0)
         let run = try await self.project.run("run", "job.yaml")
         #expect(try self.marks() == ["ran-job"], "\(run)")

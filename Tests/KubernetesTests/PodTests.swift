@@ -78,7 +78,7 @@ extension OnKubernetes {
             try await namespace.server.kubectl("delete", "--namespace", namespace.name, "pdb", "kafka")
             #expect(try await project.run("doctor").output.contains("3 pods can be restarted"))
             #expect(try await project.run("freeze", "--reason", "maintenance").status == 0)
-            let frozen = try await project.run("run", "restart.yaml")
+            let frozen = try await Running(project.arguments(["run", "restart.yaml"])).cancelledWhenFrozen()
             #expect(frozen.status != 0 && "\(frozen)".contains("maintenance"), "\(frozen)")
             #expect(try await namespace.uid("kafka-0") == uid)
 

@@ -79,21 +79,23 @@ import Testing
         #expect(try run.execute(.exited(status: 2)) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"])
     }
 
-    @Test func `running iterations are stopped after the failure that ends the loop`() throws {
+    @Test func `a running change ends after the failure that ends the loop`() throws {
         var run = try Transcript(Self.text(", serial: 2"))
         try run.start()
         let other = try run.begin(on: "zk2")
-        #expect(try run.execute(.exited(status: 1), on: "zk1") == ["stop"])
-        #expect(try run.ended(other, .stopped) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"])
+        #expect(try run.execute(.exited(status: 1), on: "zk1") == [])
+        #expect(try run.ended(other, .exited(status: 0)) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"])
     }
 
-    @Test func `the failure does not hide a stopped command that is in doubt`() throws {
+    @Test func `the failure does not hide another command that is in doubt`() throws {
         var run = try Transcript(Self.text(", serial: 2"))
         try run.start()
         let other = try run.begin(on: "zk2")
-        #expect(try run.execute(.exited(status: 1), on: "zk1") == ["stop"])
-        #expect(try run.restart() == ["inquire start zookeeper on zk2", "stop"])
+        #expect(try run.execute(.exited(status: 1), on: "zk1") == [])
+        #expect(try run.restart() == ["inquire start zookeeper on zk2"])
         try run.ended(other, .inDoubt(reason: "zk2 does not answer"))
+        #expect(run.finish == nil && run.machine.doubts.map(\.target) == ["zk2"])
+        try run.cancel()
         #expect(run.left.last == "each in_doubt: zk2 (2 of 3), step 'start': zk2 does not answer")
     }
 
@@ -123,7 +125,7 @@ import Testing
         #expect(try run.execute(.exited(status: 1)) == ["tell oncall: [succeeded, failed, ] failed"])
     }
 
-    @Test func `a finish in a loop stops the other iterations, then ends the run`() throws {
+    @Test func `a finish in a loop waits for the changes of other iterations, then ends the run`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -145,7 +147,7 @@ import Testing
         run.swapProbes()
         #expect(try run.probed(serving(down: ["zk2"])) == ["act start zookeeper on zk2"])
         let other = try run.begin(on: "zk2")
-        #expect(try run.probed(serving("zk1")) == ["stop"])
+        #expect(try run.probed(serving("zk1")) == [])
         #expect(try run.ended(other, .exited(status: 0)) == ["finish not_needed: zk1"])
     }
 

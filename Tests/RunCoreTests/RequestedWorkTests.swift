@@ -9,14 +9,14 @@ import Testing
 
 /// Tests the time that a command gets, the output that it passes on, and a job beside planned work.
 @Suite struct RequestedWorkTests {
-    private static let job = "triggers: [{ cron: \"0 3 * * *\" }]\ndeadline: 1h"
+    private static let job = "triggers: [{ cron: \"0 3 * * *\" }]\ndeadline: 3h"
     private static let command = "run: { local: true, command: [dump], effect: changes }"
 
     @Test(arguments: [
-        ("", "deadline: 1h", 1), ("", Self.job, 60), ("deadline: 20m", "", 20), ("deadline: 20m", Self.job, 20),
+        ("", "deadline: 2h", 120), ("", Self.job, 180), ("deadline: 20m", "", 20), ("deadline: 20m", Self.job, 20),
         ("timeout: 5m", Self.job, 5), ("retry: { attempts: 2 }", Self.job, 1),
         ("", "triggers: [{ webhook: ci, job: true }]\ndeadline: 1h", 60),
-        ("", "triggers: [{ webhook: ci }]\ndeadline: 1h", 1),
+        ("", "triggers: [{ webhook: ci }]\ndeadline: 2h", 120),
     ])
     func `a command without a timeout gets a written deadline`(key: String, head: String, minutes: Int64) throws {
         var run = try Transcript(runbook("  - \(Self.command)\n    \(key)", head: head))
@@ -26,15 +26,22 @@ import Testing
         #expect(act.checkTime == .minutes(key.hasPrefix("timeout") ? 5 : 1))
     }
 
+    @Test(arguments: [("deadline: 3h", 1), (Self.job, 180)])
+    func `a read gets only the deadline of a job`(head: String, minutes: Int64) throws {
+        var run = try Transcript(runbook("  - \(Self.command.replacing("changes", with: "reads"))", head: head))
+        try run.start()
+        #expect(try run.begin().timeout == .minutes(minutes))
+    }
+
     @Test func `a runbook that a job calls gets its deadline, unless its last steps call it`() throws {
         let steps = "  - call: { runbook: dump }\nfinally: [{ call: { runbook: dump } }]"
         let called = ["dump.yaml": "runbook: dump\nsteps: [{ \(Self.command) }]"]
         let plan = try Transcript(runbook(steps, head: Self.job), calling: called).binding.plan
         let timeouts = plan.states.compactMap { if case .run(let run) = $0.state.action { run.timeout } else { nil } }
-        #expect(timeouts == [.minutes(60), .minutes(1)])
+        #expect(timeouts == [.minutes(180), .minutes(60)])
     }
 
-    @Test func `the undo, the cleanup and the last steps of a job keep the minute`() throws {
+    @Test func `the undo, the cleanup and the last steps of a job do not get its deadline`() throws {
         let steps = """
               - \(Self.command)
                 undo: { \(Self.command) }
@@ -45,7 +52,7 @@ import Testing
             """
         let plan = try Transcript(runbook(steps, head: Self.job)).binding.plan
         let timeouts = plan.states.compactMap { if case .run(let run) = $0.state.action { run.timeout } else { nil } }
-        #expect(timeouts == [.minutes(60)] + Array(repeating: .minutes(1), count: 5))
+        #expect(timeouts == [.minutes(180), .minutes(5)] + Array(repeating: .minutes(60), count: 4))
     }
 
     @Test(arguments: [

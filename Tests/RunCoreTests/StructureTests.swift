@@ -87,7 +87,7 @@ import Testing
     ])
     func `the innermost route applies`(failing: String, sent: [String], outcome: RunOutcome) throws {
         let steps = """
-            { title: Phase, if_failed: [{ id: repair, \(Self.command("repair")) }], steps: [
+            { title: Phase, if_failed: [{ id: repair, \(Self.command("repair")), next: continue }], steps: [
               { id: a, \(Self.command("a")), if_failed: continue }, { id: b, \(Self.command("b")) },
               { id: c, \(Self.command("c")), if_failed: fail }] },
             { id: d, \(Self.command("d")) }

@@ -21,7 +21,6 @@ import Testing
         263: "❶settle❶:",
         270: "❶never❶:",
         406: "command: [❶kafka-topics.sh, --zookeeper, \"zk1:2181\", --list❶",
-        408: "❶if_failed❶",
         409: "❶if_failed❶",
         417: "in: ❶ensemble❶",
         418: "❶cleanup❶",

@@ -19,8 +19,8 @@ import Testing
     }
 
     @Test(arguments: [release, "title: All, steps: [{ \(release) }, { \(test) }]"])
-    func `a handler says how it ends`(step: String) {
-        #expect(Self.codes("\(step), if_failed: [{ \(Self.tell) }]") == [408])
+    func `no way to end a handler is warned about`(step: String) {
+        #expect(Self.codes("\(step), if_failed: [{ \(Self.tell) }]") == [])
         #expect(Self.codes("\(step), if_failed: [{ \(Self.tell), next: continue }]") == [])
         #expect(Self.codes("\(step), if_failed: [{ \(Self.tell) }, finish: { outcome: failed }]") == [])
         #expect(Self.codes("\(step), if_failed: fail", head: "on_failure: [{ \(Self.tell) }]") == [])

@@ -294,8 +294,9 @@ import Testing
         expectProblems([440], in: act(command, "\n    timeout: ❶10s❶"))
         expectProblems(
             [440],
-            in: runbook("  - id: act\n    ❶run❶: { targets: \"[brokers[0]]\", service: kafka, do: stop }")
+            in: runbook("  - id: act\n    ❶run❶: { targets: \"[brokers[0]]\", service: kafka, do: stop }\n    retry: { attempts: 2 }")
         )
+        _ = try plan(of: act("service: kafka, do: stop"))
         _ = try plan(of: act(command, "\n    timeout: 6m"))
         // These commands only request the stop and do not wait for it.
         _ = try plan(of: act("command: [systemctl, --no-block, stop, kafka], effect: stops"))

@@ -50,7 +50,7 @@ import Testing
         let states = plan[Plan.main].states
         #expect(plan.regions.count == 1 && plan.format == Plan.formatVersion && plan.stateCount == 5)
         #expect(states.map(\.step.text) == ["ask", "a", "b", "c", "d", "escalate"])
-        #expect(states.dropFirst().dropLast().map(\.routes.succeeded) == [.state(3), .state(3), .end, .end])
+        #expect(states.dropFirst().dropLast().map(\.routes.succeeded) == [.state(3), .state(3), .end, .fail])
         #expect(states[2].phases == ["Outer", "Inner"] && states[3].routes.timedOut == .state(4))
     }
 

@@ -49,7 +49,7 @@ import Testing
         await first.close()
 
         let second = try Engine.open(configuration)
-        #expect(try await second.activeFreezes().all.map(\.pausesRuns) == [true, false])
+        #expect(try await second.activeFreezes().all.map(\.by) == [Engine.daemonName, "ada"])
         try await second.endTakeover(own)
         #expect(try await second.activeFreezes().all.map(\.by) == ["ada"])
         _ = try await second.changeFreezes(.unfreeze, by: "ada")

@@ -71,7 +71,7 @@ import Testing
     ) async throws {
         try await StoreAccess.using(self.configuration, for: purpose) { store in
             let freezes = try await FreezeStore(store: store).current().all
-            #expect(freezes.map(\.because) == ["one", "two"] && freezes.map(\.isPausing) == [true, nil])
+            #expect(freezes.map(\.because) == ["one", "two"])
             let outages = try await store.value(for: StateKeys.problems(.cluster("east")))?.problems.compactMap(
                 \.outage
             )

@@ -137,7 +137,7 @@ import Testing
 
     /// The keys of rules that no longer exist, which decoding ignores; `uncertain` is read as a doubt.
     private static let retiredKeys: Set<Substring> = [
-        "digestVersion", "ruleVersion", "knownUnits", "baselines", "changedNodes", "uncertain",
+        "digestVersion", "ruleVersion", "knownUnits", "baselines", "changedNodes", "uncertain", "isPausing",
     ]
     /// The keys of the entries of `baselines`.
     private static let retiredType: Substring = "place target facts"

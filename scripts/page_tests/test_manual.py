@@ -91,7 +91,7 @@ class Incidents(Incident):
             shop.control("web2", "start")
             self.wait_for_health("web2", is_up=True)
             self.show_command("end", "maintenance end web2")
-            self.show_command("freeze", 'freeze --pause --reason "network change"')
+            self.show_command("freeze", 'freeze --reason "network change"')
             self.show_command("unfreeze", "unfreeze")
 
     def test_retry(self) -> None:

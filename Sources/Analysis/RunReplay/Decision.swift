@@ -127,7 +127,7 @@ extension Decision {
         case .stopping(let reason):
             self.init(.stopping, nil, .note(.stopping(reason: "")), "stops the steps in progress\(Self.why(reason))")
         // A choice shows in the next step that is entered, and its text quotes the runbook.
-        case .chose, .waiting, .warning, .ignored: return nil
+        case .chose, .waiting, .warning, .slow, .ignored: return nil
         // These notes follow from the commands that are sent.
         case .tookDown, .returned, .summary, .paused, .unpaused, .reused: return nil
         }

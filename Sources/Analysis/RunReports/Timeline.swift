@@ -300,7 +300,8 @@ package struct Timeline: Sendable {
         case .waiting(let step, _, let reason):
             let verb = self.isPlain(step) ? "is waiting" : "waiting"
             return [Line(at: at, weight: .detail, text: "\(self.subject(step)) \(verb): \(reason)")]
-        case .warning(_, let text): return [Line(at: at, weight: .alarm, text: "warning: \(text)")]
+        case .warning(_, let text), .slow(_, let text, _):
+            return [Line(at: at, weight: .alarm, text: "warning: \(text)")]
         case .halted(let step, let reason):
             let why = self.unseen(reason)
             return [Line(at: at, weight: .alarm, text: "\(self.subject(step)) stops early\(why)")]

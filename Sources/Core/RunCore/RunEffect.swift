@@ -92,6 +92,8 @@ package enum RunNote: Hashable, Sendable {
     case waiting(StepKey, NodeName?, reason: String)
     /// Something that an operator should know before this step, although the run goes on.
     case warning(StepKey, String)
+    /// A change without a written timeout is still running, which operators must learn.
+    indirect case slow(StepKey, reason: String, Severity)
     case halted(StepKey, reason: String)
     case chose(StepKey, branch: String)
     indirect case voteCounted(StepKey, Vote, have: Int, needed: Int)

@@ -22,8 +22,8 @@ package enum ControlResult: Hashable, Sendable {
     case cancelling(RunID, commands: [String])
     case acknowledged(RunID, wasPaging: Bool)
     case settled(step: StepKey, happened: Bool)
-    /// `runs` describes the runs that the freeze will pause or interrupt.
-    case frozen(cluster: String?, pauses: Bool, runs: [String])
+    /// `runs` describes the runs that the freeze will pause.
+    case frozen(cluster: String?, runs: [String])
     /// `remaining` describes the freezes that still apply, and `runs` the runs that continue.
     case unfrozen(previousState: String, remaining: [String], runs: [String])
     /// The run is paused, and these commands run to their end.
@@ -49,10 +49,6 @@ package enum ControlResult: Hashable, Sendable {
     case tokens([TokenEntry])
     case revoked(id: String)
 
-    private static let pausedRuns = "These runs pause at their next change:"
-    private static let interruptedRuns =
-        "These runs fail at their next change, unless you pause them now with 'selfheal pause RUN':"
-
     private static func list(_ items: [String], under heading: String) -> String {
         items.isEmpty ? "" : "\n\(heading)" + items.map { "\n  \($0)" }.joined()
     }
@@ -73,10 +69,10 @@ package enum ControlResult: Hashable, Sendable {
         case .acknowledged(let run, false): "run \(run) has no pending pages"
         case .settled(let step, let happened):
             "'\(step)' is settled: the command \(happened ? "happened" : "did not happen")"
-        case .frozen(let cluster, let pauses, let runs):
+        case .frozen(let cluster, let runs):
             "frozen: triggers and commands that change \(cluster.map { "cluster \($0)" } ?? "anything") are blocked until "
                 + "'selfheal unfreeze\(cluster.map { " --cluster \($0)" } ?? "")'"
-                + Self.list(runs, under: pauses ? Self.pausedRuns : Self.interruptedRuns)
+                + Self.list(runs, under: "These runs pause at their next change:")
         case .unfrozen(let previousState, let remaining, let runs):
             "freeze lifted; it was \(previousState)\(remaining.map { "; still \($0)" }.joined())"
                 + Self.list(runs, under: "These runs continue:")

@@ -6,7 +6,7 @@ package enum DaemonRequest: Hashable, Sendable, Codable {
     /// Freezes the cluster with this name or key, or all clusters for `nil`.
     ///
     /// With `pauses`, a run waits at its next change instead of failing.
-    case freeze(because: String, cluster: String? = nil, pauses: Bool = false)
+    case freeze(because: String, cluster: String? = nil)
     /// Lifts the freezes of all clusters: the operator's and the daemon's.
     case unfreeze
     /// Lifts the freeze of one cluster.

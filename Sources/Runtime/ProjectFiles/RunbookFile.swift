@@ -44,6 +44,12 @@ package struct RunbookFile {
             .inSourceOrder()
     }
 
+    /// A line with the number of warnings, for the commands that run a runbook without showing them.
+    package var warningSummary: String? {
+        let (count, path) = (self.diagnostics.count { $0.severity == .warning }, self.file.path.printable)
+        return count == 0 ? nil : "\(path) has \(count.counted("warning")); for details: selfheal check \(path)"
+    }
+
     /// Every file that a diagnostic may refer to.
     package var files: [SourceFile] {
         [self.file] + self.called

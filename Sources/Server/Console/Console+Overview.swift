@@ -110,8 +110,7 @@ extension Console {
     func freeze(_ visit: Visit) async throws -> HTTPAnswer {
         let request = DaemonRequest.freeze(
             because: try visit.form.required("reason"),
-            cluster: visit.form["cluster"],
-            pauses: visit.form["pause"] != nil
+            cluster: visit.form["cluster"]
         )
         _ = try await self.control.perform(request, as: visit.principal)
         return visit.redirect(to: "")

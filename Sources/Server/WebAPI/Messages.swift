@@ -148,11 +148,10 @@ package struct SettleBody: Hashable, Sendable, Codable {
 package struct FreezeBody: Hashable, Sendable, Codable {
     package var reason: String
     package var cluster: String?
-    /// Whether runs pause at their next change instead of failing.
+    /// It has no effect, because every freeze pauses runs.
     package var pause: Bool?
 
-    package init(reason: String, cluster: String? = nil, pause: Bool? = nil) {
-        self.pause = pause
+    package init(reason: String, cluster: String? = nil) {
         self.reason = reason
         self.cluster = cluster
     }

@@ -112,7 +112,7 @@ extension WebAPI {
                 rule: .permission(.freeze)
             ) { (call, body: FreezeBody) in
                 try await self.confirm(
-                    .freeze(because: Self.required(body.reason), cluster: body.cluster, pauses: body.pause ?? false),
+                    .freeze(because: Self.required(body.reason), cluster: body.cluster),
                     call
                 )
             },

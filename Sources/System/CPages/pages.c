@@ -169,7 +169,6 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0405.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0406.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0407.md" suffix(, 0,)
-#embed "../../../docs/diagnostics/RB0408.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0409.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0410.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0411.md" suffix(, 0,)

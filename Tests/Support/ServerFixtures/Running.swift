@@ -43,6 +43,14 @@ package final class Running: Sendable {
         try await self.wait(for: text, times: times) { $0.output }
     }
 
+    /// Waits until a freeze has paused the run, cancels it as Ctrl-C does, and returns its output.
+    package func cancelledWhenFrozen() async throws -> Selfheal.Outcome {
+        defer { self.signal(SIGKILL) }
+        try await self.says("paused: frozen by")
+        self.signal(SIGINT)
+        return try await self.end()
+    }
+
     /// Waits until the process exits.
     package func end() async throws -> Selfheal.Outcome {
         try await self.process.end(within: Selfheal.timeLimit)

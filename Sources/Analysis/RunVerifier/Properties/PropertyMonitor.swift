@@ -177,8 +177,7 @@ struct PropertyMonitor: Hashable, Sendable {
             self.notify(channels: channels, rules)
             return []
         case .targetEnded, .retrying, .waiting, .warning, .halted, .chose, .voteCounted, .inDoubt, .stopping, .ignored,
-            .tookDown,
-            .returned, .summary, .paused, .unpaused, .reused:
+            .slow, .tookDown, .returned, .summary, .paused, .unpaused, .reused:
             return []
         }
     }

@@ -340,7 +340,7 @@ struct TraceReplay {
                 )
             }
         case .targetEnded, .retrying, .waiting, .halted, .cleanupStopped, .voteCounted, .inDoubt,
-            .stopping, .warning, .ignored, .tookDown, .returned, .summary, .paused, .unpaused, .reused:
+            .stopping, .warning, .slow, .ignored, .tookDown, .returned, .summary, .paused, .unpaused, .reused:
             break
         }
     }

@@ -66,7 +66,12 @@ struct Exec: AsyncParsableCommand {
     )
     var maxFailures: String?
 
-    @Option(help: ArgumentHelp("The time limit on each node. Defaults to 1m.", valueName: "duration"))
+    @Option(
+        help: ArgumentHelp(
+            "The time limit on each node. Defaults to 1m for a read, and 1h for a change.",
+            valueName: "duration"
+        )
+    )
     var timeout: String?
 
     @Flag(help: "Start even if another ad-hoc command is unfinished or in doubt, and override the present holds.")

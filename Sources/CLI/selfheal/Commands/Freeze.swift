@@ -16,7 +16,7 @@ struct FreezeCommand: AsyncParsableCommand {
         abstract: "Block all triggers and all commands that change something, until 'unfreeze'.",
         discussion: """
             The freeze applies to every run of this store, or with --cluster to one cluster, and survives restarts. \
-            A blocked step fails and follows its failure route; with --pause, its run waits for 'unfreeze' instead. \
+            A run pauses before its next change, and continues after 'unfreeze'. \
             Probes continue. Commands that are already running are not stopped; use 'selfheal \
             cancel' for that.
             """
@@ -28,7 +28,7 @@ struct FreezeCommand: AsyncParsableCommand {
     )
     var because: String
 
-    @Flag(help: "Pause runs at their next change instead of failing them.")
+    @Flag(help: "Pause runs at their next change, as every freeze does.")
     var pause = false
 
     @OptionGroup var configuration: ConfigurationOption
@@ -47,11 +47,11 @@ struct FreezeCommand: AsyncParsableCommand {
         if let client = try self.remote.client() {
             return try await client.confirm(
                 ["freeze"],
-                FreezeBody(reason: self.because, cluster: self.cluster.name, pause: self.pause ? true : nil)
+                FreezeBody(reason: self.because, cluster: self.cluster.name)
             )
         }
         try await OperatorOptions.send(
-            .freeze(because: self.because, cluster: self.cluster.name, pauses: self.pause),
+            .freeze(because: self.because, cluster: self.cluster.name),
             self.configuration,
             evenIfWrong: true
         )

@@ -74,6 +74,9 @@ struct PreparedRun {
             Terminal.printDiagnostics(loaded.diagnostics, in: loaded.files)
             throw loaded.failure
         }
+        if let summary = loaded.warningSummary {
+            Terminal.printMessage(summary)
+        }
         return (loaded, plan)
     }
 

@@ -200,8 +200,6 @@ package struct Freeze: Hashable, Sendable, Codable {
     package var since: Instant
     /// The name of the frozen cluster, or `nil` if the freeze applies to all.
     package var cluster: String?
-    /// Whether it pauses a run at its next change, which otherwise fails; `nil` means `false`.
-    package var isPausing: Bool?
     /// The homes of the clusters that had nodes when one was frozen; any other may be that one under a new name.
     package var knownClusters: [String]?
 
@@ -226,7 +224,6 @@ package struct Freeze: Hashable, Sendable, Codable {
         case because = "because"
         case since = "since"
         case cluster = "cluster"
-        case isPausing = "isPausing"
         case knownClusters = "known_clusters"
     }
 }

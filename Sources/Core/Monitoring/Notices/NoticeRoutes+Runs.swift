@@ -100,6 +100,9 @@ extension NoticeRoutes {
             if message.isQuiet == true, !report.isHarmlessWait, !run.isHarmlessChoice(report) {
                 changes.added += self.reminders(of: rows, after: self.escalation.patience, key: run.pauseKey)
             }
+        case .slow(_, let step, _, _):
+            (message.id, message.step) = ("\(id)-\(step)-slow-\(message.severity.rawValue)", step.text)
+            run.add(message, to: watching.isEmpty ? plan.failureChannels : watching, &changes)
         case .cleanupFailed(_, let step, _, let own):
             (message.id, message.step) = ("\(id)-\(step)-cleanup", step.text)
             // The report of the run's ending has the same reason.

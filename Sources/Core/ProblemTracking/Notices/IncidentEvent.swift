@@ -63,6 +63,7 @@ package enum IncidentEvent {
     case asked(RunIncident, Gate)
     case gateClosed(RunIncident, StepKey, isApproval: Bool, ending: String, isAnswered: Bool)
     case paused(RunIncident, PauseReport, for: Milliseconds)
+    case slow(RunIncident, StepKey, reason: String, Severity)
     case cleanupFailed(RunIncident, StepKey, reason: String, channels: [String])
     case failed(RunIncident, RunOutcome)
     case ended(RunIncident, RunOutcome)

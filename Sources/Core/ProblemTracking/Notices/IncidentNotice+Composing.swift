@@ -125,6 +125,8 @@ extension IncidentNotice {
             let lines = ["\(isApproval ? "Approval" : "Question") closed: \(ending)", run.request].compactMap { $0 }
             self.init(.info, lines.joined(separator: "\n"), isAnswered ? .answer : nil)
         case .paused(let run, let report, let span): self.init(pause: report, of: run, for: span)
+        case .slow(let run, _, let reason, let severity):
+            self.init(severity, Briefing("\(run.name) is slow: \(reason)", command: run.binding.run.showCommand).text)
         case .cleanupFailed(let run, _, let reason, _):
             let id = run.binding.run
             self.init(failureOf: run, Briefing("Run \(id) needs an operator: \(reason)", command: id.showCommand).text)

@@ -46,6 +46,7 @@ package struct RunIncident: Sendable {
         case .closeGate(let step): return [self.closing(of: step, among: effects, of: event)]
         case .note(.cleanupStopped(let step, let reason, let channels)):
             return [.cleanupFailed(self, step, reason: reason, channels: channels)]
+        case .note(.slow(let step, let reason, let severity)): return [.slow(self, step, reason: reason, severity)]
         case .note(.paused(let report)) where report.concernsOperators:
             return [.paused(self, report, for: event.moment.elapsed(since: report.since))]
         case .finish(let outcome, _):

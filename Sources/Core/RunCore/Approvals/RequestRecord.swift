@@ -3,7 +3,7 @@
 
 import RunActions
 import RunPlan
-import RunVocabulary
+package import RunVocabulary
 
 /// The times in a run's journal that decide whether an approval still covers a request after another run's changes.
 package struct RequestRecord: Sendable {

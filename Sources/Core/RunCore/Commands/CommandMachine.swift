@@ -97,11 +97,16 @@ struct CommandMachine: Hashable, Sendable {
     var wakeAt: Instant? {
         var earliest = self.restUntil
         for index in self.active {
-            if let moment = self.lanes[index].wakeAt {
+            if let moment = self.lanes[index].wakeAt ?? self.lanes[index].reportAt {
                 earliest = min(moment, earliest ?? moment)
             }
         }
         return earliest
+    }
+
+    /// Whether a running command was left to end when the step was stopped.
+    var hasSparedCommand: Bool {
+        self.active.contains { self.lanes[$0].isSpared && !self.lanes[$0].isOver }
     }
 
     /// The targets whose last command is in doubt.
@@ -155,7 +160,11 @@ struct CommandMachine: Hashable, Sendable {
                 for index in self.lanes.indices where self.lanes[index].outcome == nil {
                     context.log(self.lanes[index], of: step)
                 }
-                return self.completion(step, context)
+                let completion = self.completion(step, context)
+                if completion.outcome == .succeeded {
+                    context.failedHosts.add(completion.failedHosts, failedAt: step.planned.state.step)
+                }
+                return completion
             }
             guard self.batch(of: step).pause == .zero else {
                 self.restUntil = context.now + self.batch(of: step).pause
@@ -234,6 +243,15 @@ struct CommandMachine: Hashable, Sendable {
         }
         completion.unverified = self.lanes.indices.filter {
             self.lanes[$0].wasDone && self.lanes[$0].outcome != .succeeded
+        }
+        for index in self.lanes.indices where step.planned.isMutating && self.lanes[index].isFailure {
+            let (target, outcome) = (self.lanes[index].target, self.lanes[index].outcome)
+            if let target, outcome == .failed || outcome == .timedOut {
+                completion.failedHosts.append(target)
+            }
+            if self.lanes[index].wasCutOff, !self.lanes[index].wasDone, outcome != .inDoubt {
+                completion.cutOff.append(target)
+            }
         }
         return completion
     }

@@ -40,10 +40,7 @@ extension RunContext {
     /// Refuses a step that leaves its nodes stopped or fenced, if a later step may change something else meanwhile.
     func refusal(toLeaveOut nodes: [NodeName], at step: StepMachine) -> StepCompletion? {
         let (plan, own) = (self.plan, step.planned.state)
-        func has(_ effects: EffectClass...) -> Bool {
-            plan.holds(in: own) { $0.action.acting.map { effects.contains($0.effect) } ?? false }
-        }
-        guard !nodes.isEmpty, has(.stops, .fences), !has(.starts, .restarts) else {
+        guard !nodes.isEmpty, plan.leavesStopped(own) else {
             return nil
         }
         let dependent = plan.states(after: step.planned.id).first { state in
@@ -61,6 +58,14 @@ extension RunContext {
 }
 
 extension Plan {
+    /// Whether a step stops or fences its nodes, and does not start them again.
+    func leavesStopped(_ state: PlanState) -> Bool {
+        func has(_ effects: EffectClass...) -> Bool {
+            self.holds(in: state) { $0.action.effect.map(effects.contains) ?? false }
+        }
+        return has(.stops, .fences) && !has(.starts, .restarts)
+    }
+
     /// Returns the steps that follow a step in its own list and in each enclosing one.
     fileprivate func states(after id: StateID) -> [PlanState] {
         let enclosing = self.states.first { $0.state.action.regions.contains(id.region) }

@@ -15,7 +15,7 @@ extension TargetCommandMachine {
         case .acting(let act, hasBegun: true):
             self.isInquiring = true
             context.ask(for: .inquire(act.value))
-            if self.isStopping {
+            if self.isStopping, !self.isSpared {
                 context.ask(for: .stop(act.value.effect))
             }
         case .acting(_, hasBegun: false) where self.isStopping:

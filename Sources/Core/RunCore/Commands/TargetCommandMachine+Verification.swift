@@ -31,6 +31,9 @@ extension TargetCommandMachine {
         if mayBeUndone, self.outcome != .succeeded {
             fingerprint.mix(self.wasDone)
         }
+        if mayBeUndone, self.wasCutOff, self.outcome != .timedOut, self.outcome != .succeeded {
+            fingerprint.mix("cut off")
+        }
         if !self.isOver {
             fingerprint.mix(UInt64(self.attempt - self.unsent))
         }
@@ -43,7 +46,7 @@ extension TargetCommandMachine {
         case .idle: fingerprint.mix(0)
         case .checking: fingerprint.mix(1)
         case .acting(_, let hasBegun):
-            fingerprint.mix(hasBegun ? 2 : 3)
+            fingerprint.mix(self.isSpared ? 16 : hasBegun ? 2 : 3)
             fingerprint.mix(self.isInquiring)
         case .verifying(let proof, _):
             fingerprint.mix(proof.needsFailure ? 11 : 4)

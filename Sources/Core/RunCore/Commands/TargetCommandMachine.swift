@@ -86,6 +86,12 @@ struct TargetCommandMachine: Hashable, Sendable {
     var report: CopyOnWriteBox<CommandReport>?
     private(set) var lastAct: CopyOnWriteBox<Action>?
     private(set) var isStopping = false
+    /// Whether its running command may end although the lane is stopping.
+    private(set) var isSpared = false
+    /// Whether a timeout or a cancellation has stopped an attempt, which may have done a part of its work.
+    private(set) var wasCutOff = false
+    /// When the running command is reported as slow.
+    private(set) var reportAt: Instant?
     /// Whether any attempt completed successfully, even if its effect was not verified.
     var wasDone = false
     /// Whether any attempt may have reached the target.
@@ -182,7 +188,7 @@ struct TargetCommandMachine: Hashable, Sendable {
     }
 
     mutating func move(to phase: Phase, _ step: StepMachine, _ context: inout RunContext) {
-        self.phase = phase
+        (self.phase, self.reportAt) = (phase, nil)
         guard step.planned.isMutating else {
             return
         }
@@ -242,6 +248,7 @@ struct TargetCommandMachine: Hashable, Sendable {
                     context.invalidateFacts()
                 }
                 self.move(to: .acting(act, hasBegun: true), step, &context)
+                self.reportAt = self.timeOfReport(step, context)
             }
         case .ended(let effect, let report, _):
             switch self.phase {
@@ -256,6 +263,9 @@ struct TargetCommandMachine: Hashable, Sendable {
             case .betweenProofs(let proof, let until) where context.now >= until: self.prove(proof, step, &context)
             case .resting(let until) where context.now >= until: self.check(step, &context)
             case .awaitingClearance: self.check(step, &context)
+            case .acting(let act, _) where self.reportAt.map({ context.now >= $0 }) == true:
+                self.reportAt = nil
+                self.reportSlowness(of: act.value, step, &context)
             default: break
             }
         case .settled(let key, let settlement, _):
@@ -301,7 +311,11 @@ struct TargetCommandMachine: Hashable, Sendable {
     mutating func stop(_ step: StepMachine, _ context: inout RunContext) {
         self.isStopping = true
         switch self.phase {
-        case .acting(let act, hasBegun: true): context.ask(for: .stop(act.value.effect))
+        case .acting(let act, hasBegun: true):
+            self.isSpared = context.sparesChanges && act.value.effectClass.isMutating
+            if !self.isSpared {
+                context.ask(for: .stop(act.value.effect))
+            }
         case .acting(let act, hasBegun: false):
             context.withdraw(.act(act.value))
             self.finish(.cancelled, reason: "stopped before it was sent", step, &context)
@@ -430,6 +444,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         let act = held.value
         if act.effectClass.isMutating {
             context.invalidateFacts()
+            context.changeCount -= report.wasNeverSent ? 1 : 0
         }
         if !report.wasNeverSent {
             if act.effectClass.isMutating {
@@ -448,10 +463,14 @@ struct TargetCommandMachine: Hashable, Sendable {
         case .exited(let status): self.fail(.failed, reason: act.words(for: status, report), step, &context)
         case .signalled(let name): self.fail(.failed, reason: "ended by signal \(name)", step, &context)
         case .timedOut:
-            let key = act.checkTime == act.timeout ? "timeout" : "deadline"
+            self.wasCutOff = true
+            let deadlines = [step.planned.state.deadline, context.plan.deadline]
+            let key = act.checkTime != act.timeout && deadlines.contains(act.timeout) ? "deadline" : "timeout"
             let advice = "a longer '\(key)' gives it more time"
             self.fail(.timedOut, reason: "not done within \(act.timeout); it was stopped (\(advice))", step, &context)
-        case .stopped: self.finish(.cancelled, reason: "stopped", step, &context)
+        case .stopped:
+            self.wasCutOff = true
+            self.finish(.cancelled, reason: "stopped", step, &context)
         case .notSent(let reason) where report.isDeferred && !self.isStopping:
             self.unsent += 1
             if !self.mayHaveRun {

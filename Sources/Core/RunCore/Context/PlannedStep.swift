@@ -119,6 +119,8 @@ final class SharedBinding: Hashable, Sendable {
     let hasNodeOutputs: Bool
     /// The steps whose results an undo reads; empty if undos see no later steps.
     let stepsReadByUndos: Set<StepName>
+    /// The lists that have a handler after whose steps they fail.
+    let listsFailedByHandlers: Set<RegionID>
 
     init(_ binding: RunBinding) {
         self.binding = binding
@@ -135,6 +137,9 @@ final class SharedBinding: Hashable, Sendable {
         let paths = undos.flatMap(\.states).flatMap { $0.decidingExpressions.map(\.cel) + $0.commandExpressions }
             .flatMap(\.referencedPaths).map(\.path)
         self.stepsReadByUndos = Set(paths.filter { $0.count > 1 && $0[0] == "steps" }.map { StepName($0[1]) })
+        self.listsFailedByHandlers = Set(
+            self.steps.joined().filter { $0.state.routes.succeeded == .fail && $0.verb != "finish" }.map(\.id.region)
+        )
         let nodes = binding.inventory.nodes
         self.nodeNames = nodes.map(\.name)
         self.unobservedNodes = nodes.indices.map { NodeValue.value(ofNodeAt: $0, in: nodes, seen: nil) }

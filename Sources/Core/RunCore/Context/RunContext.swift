@@ -69,6 +69,13 @@ struct RunContext: Hashable, Sendable {
     var remarks = CommandRemarks()
     /// The number of commands that a guard rail has refused, by which a loop notices one in any nested step.
     var guardRailRefusals = 0
+    /// The number of changes that were sent, by which a loop notices one in any nested step.
+    var changeCount = 0
+    var failedHosts = FailedHosts()
+    /// The steps that were reported as slow, each with whether a node was out of service.
+    var slowSteps: [StateID: Bool] = [:]
+    /// Whether the steps that are being stopped let their running changes end.
+    var sparesChanges = false
     /// `nil` unless the run is paused.
     var pause: CopyOnWriteBox<PauseMachine>?
     /// Set only while the steps handle the end of a pause.
@@ -526,6 +533,7 @@ extension RunContext {
         self.mixUndoable(into: &fingerprint, view)
         self.ledger.mix(into: &fingerprint, canAct: live.canAct)
         self.mixCleanup(into: &fingerprint, view)
+        self.failedHosts.mix(into: &fingerprint)
         if view.readsReason {
             fingerprint.mix(self.failedStep)
             fingerprint.mix(self.reason)

@@ -16,6 +16,8 @@ struct Scope: Hashable, Sendable {
     var width = 1
     /// The node of a loop's iteration, if its element is one.
     var element: NodeName?
+    /// Whether the loop has selected that node although an earlier change has failed on it.
+    var isForFailedHost = false
     /// Set at the root of a called runbook, where name lookup stops.
     var frame: CopyOnWriteBox<Frame>?
 

@@ -128,6 +128,15 @@ extension RunContext {
                 escalate(at: first.step, Leftovers.limited(texts).joined(separator: "; "))
             }
         }
+        if !outcome.isEarly {
+            let out = (self.ledger.stops + self.ledger.drains).filter {
+                self.failedHosts.contains($0.node) && $0.isCertain && !$0.mayLast
+            }
+            if let first = out.first {
+                let texts = out.map { $0.text(naming: self.leftoverName(of: $0.step)) }
+                escalate(at: first.step, "after a failed change, \(Leftovers.limited(texts).joined(separator: "; "))")
+            }
+        }
         if case (let step, let reason)?? = self.consult({ $0.close(as: outcome, &$1) }) {
             self.failedStep = step.text
             escalate(at: step, reason)
@@ -153,6 +162,7 @@ extension RunContext {
         let lists: [(String, [NodeName]?)] = [
             ("left out", self.binding.leftOut), ("not verified", self.nodes(that: .unverified)),
             ("down beforehand", self.nodes(that: .downBeforehand)),
+            ("not changed further after a failure", self.failedHosts.passedOver.sorted()),
         ]
         let remark = (lists + self.remarks.lists).compactMap { label, nodes in
             nodes.flatMap { $0.isEmpty ? nil : "\(label): \($0.abbreviatedList)" }

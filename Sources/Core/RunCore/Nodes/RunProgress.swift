@@ -53,6 +53,9 @@ extension RunContext {
 
     /// Reports progress to the run's obligations.
     mutating func track(_ progress: RunProgress) {
+        if case .sending(let act, _) = progress, act.effectClass.isMutating {
+            self.changeCount += 1
+        }
         if self.consult({ $0.record(progress, &$1) }) == nil {
             self.trackWithoutProbes(progress)
         }

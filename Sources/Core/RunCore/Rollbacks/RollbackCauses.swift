@@ -21,7 +21,7 @@ struct RollbackCauses: OptionSet, Hashable, Sendable {
     func includes(_ ending: SequenceMachine.Ending) -> Bool {
         switch ending {
         case .completed: false
-        case .finished(let finish): finish.outcome.isEarly && self.contains(.escalation)
+        case .finished(let finish): finish.rollsBack || finish.outcome.isEarly && self.contains(.escalation)
         case .failed: self.contains(.failure)
         case .cancelled: self.contains(.stop)
         }

@@ -278,15 +278,15 @@ extension UndoEntry {
         self.init(key: call, region: region, scopes: [], targets: [], doubts: [], hasHappened: false, obstacle: reason)
     }
 
-    /// Returns `nil` if the step certainly took no effect.
-    init?(_ done: StepCompletion, of key: StepKey, _ region: RegionID, scopes: [Scope]) {
+    /// Returns `nil` if the step certainly took no effect; it counts as having done so on the targets in `also`.
+    init?(_ done: StepCompletion, of key: StepKey, _ region: RegionID, scopes: [Scope], also: [NodeName?] = []) {
         var targets: [NodeName] = []
         var doubts: [Doubt] = []
         var hasHappened = done.runOutcome == .succeeded
         for (index, value) in done.results.enumerated() {
             guard case .record(let result) = value else { continue }
             let target = result["target"].flatMap { NodeValue.name(in: $0) }
-            if result["succeeded"] == .bool(true) || done.unverified.contains(index) {
+            if result["succeeded"] == .bool(true) || done.unverified.contains(index) || also.contains(target) {
                 hasHappened = true
                 targets += target.map { [$0] } ?? []
             } else if result["outcome"] == .string(Outcome.inDoubt.rawValue) {

@@ -33,6 +33,7 @@ struct AskedRetries: Hashable, Sendable {
         }
         var all = done
         (all.results, all.unverified) = (self.earlier.results, self.earlier.unverified)
+        all.cutOff += self.earlier.cutOff.filter { !done.cutOff.contains($0) }
         all.wasAttempted = done.wasAttempted || self.earlier.wasAttempted
         let open = all.results.indices.filter { !all.results[$0].isSuccessfulResult }
         for (number, (index, result)) in zip(open, done.results).enumerated() {
@@ -80,6 +81,9 @@ extension StepCompletion {
         fingerprint.mix(self.outcome.rawValue)
         fingerprint.mix(self.wasAttempted)
         fingerprint.mix(self.results, live)
+        for target in self.cutOff {
+            fingerprint.mix(target?.text ?? "")
+        }
         for (index, result) in self.results.enumerated() {
             fingerprint.mix(result.isSuccessfulResult)
             fingerprint.mix(self.unverified.contains(index))

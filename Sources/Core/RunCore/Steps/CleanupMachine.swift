@@ -253,6 +253,7 @@ extension CleanupMachine {
         case .completed: fingerprint.mix(1)
         case .cancelled: fingerprint.mix(2)
         case .finished(let finish):
+            fingerprint.mix(finish.rollsBack)
             fingerprint.mix("finished \(finish.outcome.rawValue) \(view.readsReason ? finish.reason : "")")
         case .failed(let key, let outcome, let reason):
             fingerprint.mix("failed \(outcome.rawValue) \(view.readsReason ? "\(key) \(reason)" : "")")

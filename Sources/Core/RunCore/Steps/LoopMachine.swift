@@ -7,22 +7,27 @@ import RunVocabulary
 
 /// Runs the body of a `for_each` once for each element, at most `serial` at a time.
 ///
-/// After `stop_after_failures` failed iterations, no new one starts and the running ones are stopped. A `finish` in the
-/// body also stops them, and ends the run once they have ended. The first `finish` wins, but an in-doubt outcome
-/// overrides it.
+/// After `stop_after_failures` failed iterations or a `finish` in the body, no new iteration starts. A running one goes
+/// on if it has changed something, and is stopped otherwise. The first failure or early `finish` decides the ending, but
+/// an in-doubt outcome overrides it.
 ///
 /// With `keep_going`, only an iteration that is in doubt or that a guard rail has failed halts the loop.
 struct LoopMachine: Hashable, Sendable {
     private struct Iteration: Hashable, Sendable {
         let index: Int
         var sequence: SequenceMachine
+        /// The number of changes that it has sent.
+        var changes: Int
         var hasMetGuardRail = false
+        var isCancelled = false
     }
 
     private let elements: [CELValue]
     /// The elements with the configuration's references sealed, or `nil` if they have no references.
     private let sealedElements: [CELValue]?
     private let serial: TargetCount
+    /// The elements that get no iteration, because an earlier change has failed on them.
+    private var passedOver: [NodeName] = []
     private var next = 0
     private var running: [Iteration] = []
     private var outcomes: [Int: Outcome] = [:]
@@ -32,8 +37,6 @@ struct LoopMachine: Hashable, Sendable {
     private var hasGraveFailure = false
     private var restUntil: Instant?
     private var isStopping = false
-    /// Whether the running iterations were asked to stop.
-    private var hasRequestedStop = false
     private var finish: Finish? {
         didSet { self.isStopping = self.isStopping || self.finish != nil }
     }
@@ -60,6 +63,13 @@ struct LoopMachine: Hashable, Sendable {
             let failure = context.failure(ofLeavingOutAll: leftOut.compactMap(NodeValue.nodeName(of:)))
         {
             return failure
+        }
+        if case .forEach(let action) = step.planned.state.action {
+            let nodes = self.elements.compactMap(NodeValue.nodeName(of:))
+            self.passedOver = context.failedHosts(among: nodes, from: action.elements, at: step)
+        }
+        if let refusal = context.passOver(self.passedOver, at: step) {
+            return refusal
         }
         context.work?.value.name(iterationsOf: step.key, self.elements)
         context.foreseeChanges(from: step, over: self.elements)
@@ -98,7 +108,6 @@ struct LoopMachine: Hashable, Sendable {
 
     mutating func stop(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
         self.isStopping = true
-        self.hasRequestedStop = true
         self.eachRunning(step, &context) { sequence, context in
             sequence.cancel(&context)
         }
@@ -123,13 +132,19 @@ struct LoopMachine: Hashable, Sendable {
     private mutating func eachRunning(
         _ step: StepMachine,
         _ context: inout RunContext,
+        where isMeant: (inout Iteration) -> Bool = { _ in true },
         _ body: (inout SequenceMachine, inout RunContext) -> SequenceMachine.Ending?
     ) {
         var position = 0
         while position < self.running.count {
+            guard isMeant(&self.running[position]) else {
+                position += 1
+                continue
+            }
             context.rollbackCauses.decide(by: step.isStopping ? nil : self.finish)
-            let refusals = context.guardRailRefusals
+            let (refusals, changes) = (context.guardRailRefusals, context.changeCount)
             let ending = body(&self.running[position].sequence, &context)
+            self.running[position].changes += context.changeCount - changes
             if context.guardRailRefusals != refusals {
                 self.running[position].hasMetGuardRail = true
             }
@@ -158,15 +173,18 @@ struct LoopMachine: Hashable, Sendable {
             context.finish(Block(iteration: index, of: step, element: self.elements[index]))
         case .cancelled: self.outcomes[index] = .cancelled
         case .finished(let finish):
-            self.outcomes[index] = .succeeded
-            self.finish = self.finish ?? finish
+            let hasFailed = self.hasFailedTooOften(action)
+            self.outcomes[index] = hasFailed && finish.outcome.isEarly ? .failed : .succeeded
+            if !hasFailed, self.finish.map({ !$0.outcome.isEarly && finish.outcome.isEarly }) ?? true {
+                self.finish = finish
+            }
         case .failed(let key, let outcome, let reason):
             self.outcomes[index] = outcome
             self.failures += 1
             context.track(.iterationFailed(prefix: "\(step.key)[\(index)]/"))
             self.hasGraveFailure = self.hasGraveFailure || hasMetGuardRail || outcome == .inDoubt
             // A later failure may only follow from the first.
-            if !self.hasRequestedStop && self.shownFailure == nil || outcome == .inDoubt {
+            if !step.isStopping && self.shownFailure == nil || outcome == .inDoubt {
                 self.shownFailure = context.reason(ofIteration: index, of: step.key, failedAt: key, because: reason)
             }
             if !self.isStopping, self.hasFailedTooOften(action), self.next < self.elements.count {
@@ -187,7 +205,8 @@ struct LoopMachine: Hashable, Sendable {
         let width = max(1, self.serial.resolved(of: self.elements.count))
         while self.running.count < width, self.mayBegin(action) {
             let index = self.next
-            guard !context.isLeftOut(self.elements[index]) else {
+            let node = NodeValue.nodeName(of: self.elements[index])
+            guard !context.isLeftOut(self.elements[index]), node.map(self.passedOver.contains) != true else {
                 self.next += 1
                 self.outcomes[index] = .skipped
                 continue
@@ -212,12 +231,15 @@ struct LoopMachine: Hashable, Sendable {
                 prefix: "\(step.key)[\(index)]/",
                 variables: variables,
                 width: self.elements.count,
-                element: NodeValue.nodeName(of: self.elements[index])
+                element: node,
+                isForFailedHost: node.map(context.failedHosts.contains) ?? false
             )
+            sequence.tolerantLoop = action.stopAfterFailures > 1 ? step.planned.state.step : nil
+            let changes = context.changeCount
             if let ending = sequence.enter(&context) {
                 self.end(index, ending, step, &context)
             } else {
-                self.running.append(Iteration(index: index, sequence: sequence))
+                self.running.append(Iteration(index: index, sequence: sequence, changes: context.changeCount - changes))
             }
         }
         self.stopOthers(action, step, &context)
@@ -225,13 +247,15 @@ struct LoopMachine: Hashable, Sendable {
         return isOver ? self.completion(step, &context) : nil
     }
 
-    /// Stops the running iterations once one of them has ended the loop.
+    /// Stops the iterations that have changed nothing, once one of the others has ended the loop.
     private mutating func stopOthers(_ action: ForEachAction, _ step: StepMachine, _ context: inout RunContext) {
-        guard !self.hasRequestedStop, self.finish != nil || self.hasFailedTooOften(action) else {
+        guard !step.isStopping, self.finish != nil || self.hasFailedTooOften(action) else {
             return
         }
-        self.hasRequestedStop = true
-        self.eachRunning(step, &context) { sequence, context in
+        self.eachRunning(step, &context) { iteration in
+            defer { iteration.isCancelled = iteration.isCancelled || iteration.changes == 0 }
+            return !iteration.isCancelled && iteration.changes == 0
+        } _: { sequence, context in
             sequence.cancel(&context)
         }
     }
@@ -274,9 +298,11 @@ struct LoopMachine: Hashable, Sendable {
         if self.isStopping, self.finish == nil {
             completion = StepCompletion(.cancelled, reason: self.shownFailure ?? "stopped")
         }
+        let hasFailed =
+            if case .forEach(let action) = step.planned.state.action { self.hasFailedTooOften(action) } else { false }
         if self.outcomes.values.contains(.inDoubt) {
             completion.outcome = .inDoubt
-        } else if let finish = self.finish {
+        } else if let finish = self.finish, finish.outcome.isEarly || !hasFailed {
             completion.finish = finish
             completion.reason = finish.reason
         }
@@ -321,13 +347,17 @@ extension LoopMachine {
             }
         }
         fingerprint.mix(self.outcomes.values.contains(.inDoubt))
-        fingerprint.mix(self.hasRequestedStop)
         fingerprint.mix(UInt64(self.serial.resolved(of: self.elements.count)))
         fingerprint.mix(self.restUntil != nil)
         fingerprint.mix(self.isStopping)
         fingerprint.mix(self.finish?.outcome.rawValue ?? "")
+        if self.finish?.rollsBack == true {
+            fingerprint.mix("rolls back")
+        }
+        let hasSiblings = self.serial.resolved(of: self.elements.count) > 1
         for position in self.running.indices {
             fingerprint.mix(UInt64(self.running[position].index))
+            fingerprint.mix(UInt64(hasSiblings ? min(max(self.running[position].changes, 0), 2) : 0))
             self.running[position].sequence.mix(into: &fingerprint, view, context, isOutermost: false)
         }
     }

@@ -14,7 +14,7 @@ import RunVocabulary
 /// ```
 ///
 /// A failed branch does not stop the others, because half a branch may be worse than none. They are stopped when enough
-/// branches have succeeded, or when one finishes the run.
+/// branches have succeeded, or when one finishes the run. If that is a failure, their running changes end first.
 struct ParallelMachine: Hashable, Sendable {
     private struct Running: Hashable, Sendable {
         let index: Int
@@ -135,6 +135,9 @@ struct ParallelMachine: Hashable, Sendable {
     private mutating func reportProgress(_ action: ParallelAction, _ context: inout RunContext) -> StepCompletion? {
         if !self.isDecided, !self.isStopping, self.isEnough(action) {
             self.isDecided = true
+            let around = context.sparesChanges
+            defer { context.sparesChanges = around }
+            context.sparesChanges = self.finish?.outcome.isEarly == true
             self.moveAll(.cancel, action, &context)
         }
         return self.running.isEmpty ? self.completion(action) : nil
@@ -179,6 +182,9 @@ extension ParallelMachine {
             }
         }
         fingerprint.mix(self.finish?.outcome.rawValue ?? "")
+        if self.finish?.rollsBack == true {
+            fingerprint.mix("rolls back")
+        }
         fingerprint.mix(self.isStopping)
         fingerprint.mix(self.isDecided)
     }

@@ -291,8 +291,8 @@ struct RunbookMachine: Hashable, Sendable {
         case .completed where isUndoRequested, .finished where isUndoRequested:
             self.verdict = .cancelled
             return self.endCancelled(&context)
-        case .finished(let finish) where self.hasBegunRollback && !self.isCancelled:
-            self.verdict = finish.outcome == .escalated ? .escalated : .failed
+        case .finished(let finish) where !self.isCancelled && self.rollsBack(after: finish, context):
+            self.verdict = finish.outcome == .escalated && !finish.rollsBack ? .escalated : .failed
             context.reason = finish.outcome.isEarly && !finish.reason.isEmpty ? finish.reason : context.reason
             return self.enterUndoing(&context)
         case .completed:
@@ -319,6 +319,11 @@ struct RunbookMachine: Hashable, Sendable {
             self.verdict = .failed
             return self.enterUndoing(&context)
         }
+    }
+
+    /// A false `ensure` that finds nothing to undo is a precondition, after which `on_failure` must not run.
+    private func rollsBack(after finish: Finish, _ context: RunContext) -> Bool {
+        self.hasBegunRollback || finish.rollsBack && context.undoable.contains { $0.key.isIn(self.prefix) }
     }
 
     private mutating func endCancelled(_ context: inout RunContext) -> Ending? {

@@ -38,6 +38,10 @@ struct SequenceMachine: Hashable, Sendable {
     private var retries: CopyOnWriteBox<AskedRetries>?
     /// Set once a step with a cleanup has taken effect.
     private var cleanup: CopyOnWriteBox<CleanupMachine>?
+    /// The failure that a route is handling, if the list has a handler that ends by failing it.
+    private var handled: CopyOnWriteBox<Ending>?
+    /// The loop that goes on after a failure of this list, because of its `stop_after_failures`.
+    var tolerantLoop: StepName?
 
     init(
         region: RegionID,
@@ -45,13 +49,14 @@ struct SequenceMachine: Hashable, Sendable {
         name: String? = nil,
         variables: NamedValues = [:],
         width: Int = 1,
-        element: NodeName? = nil
+        element: NodeName? = nil,
+        isForFailedHost: Bool = false
     ) {
         self.region = region
         self.prefix = prefix
         self.name = name
         self.scope = Scope(variables: variables, width: width)
-        self.scope.element = element
+        (self.scope.element, self.scope.isForFailedHost) = (element, isForFailedHost)
     }
 
     /// Its step results, for the scopes of later regions.
@@ -155,6 +160,7 @@ struct SequenceMachine: Hashable, Sendable {
 
     private mutating func follow(_ completion: StepCompletion?, _ context: inout RunContext) -> Ending? {
         var completion = completion
+        var isAfterFalseGuard = false
         while var done = completion {
             guard let step = self.step else {
                 return nil
@@ -176,8 +182,12 @@ struct SequenceMachine: Hashable, Sendable {
             if context.isDryRun, done.outcome != .cancelled, !self.isCancelling {
                 done = context.followSides(after: done, of: step)
             }
-            if let finish = done.finish {
+            if var finish = done.finish {
+                finish.rollsBack = finish.rollsBack || isAfterFalseGuard
                 return .finished(finish)
+            }
+            if done.outcome == .failed, case .choose(let action) = planned.state.action {
+                isAfterFalseGuard = action.rollsBack == true
             }
             if done.outcome == .cancelled || self.isCancelling {
                 let isInDoubt = done.outcome == .inDoubt
@@ -187,6 +197,12 @@ struct SequenceMachine: Hashable, Sendable {
             if done.outcome != .succeeded, done.outcome != .skipped, !self.isHarmless(destination, after: planned) {
                 context.failedStep = step.key.text
                 context.reason = planned.state.reason(ofFailure: done)
+                self.keep(done, of: step, leadingTo: destination, &context)
+            } else if destination == .fail, let failure = self.handled?.value {
+                if case .failed(let key, _, let reason) = failure {
+                    (context.failedStep, context.reason) = (key.text, reason)
+                }
+                return failure
             }
             switch self.enterState(destination, from: (step.key, done), &context) {
             case .left(let next): completion = next
@@ -194,6 +210,25 @@ struct SequenceMachine: Hashable, Sendable {
             }
         }
         return nil
+    }
+
+    /// Keeps a failure for the end of its handler, or its nodes for the loop that tolerates it.
+    private mutating func keep(
+        _ done: StepCompletion,
+        of step: StepMachine,
+        leadingTo destination: Destination,
+        _ context: inout RunContext
+    ) {
+        guard destination == .fail else {
+            if context.pinned.listsFailedByHandlers.contains(self.region) {
+                self.handled = CopyOnWriteBox(.failed(step.key, done.outcome, reason: context.reason))
+            }
+            return
+        }
+        if let loop = self.tolerantLoop, step.planned.containsChange, [.failed, .timedOut].contains(done.outcome) {
+            let element = context.scopes.last?.element.map { [$0] } ?? []
+            context.failedHosts.add(done.failedHosts.isEmpty ? element : done.failedHosts, failedAt: loop)
+        }
     }
 
     /// Completes a result with those of earlier attempts, and returns whether an operator is now asked about it.
@@ -204,7 +239,7 @@ struct SequenceMachine: Hashable, Sendable {
     ) -> Bool {
         if let failure = step.failure?.value {
             // The question has ended. If it was cancelled, the commands have still happened.
-            (done.results, done.unverified) = (failure.results, failure.unverified)
+            (done.results, done.unverified, done.cutOff) = (failure.results, failure.unverified, failure.cutOff)
             return false
         }
         done = self.retries?.value.combined(with: done, of: step.planned) ?? done
@@ -249,9 +284,15 @@ struct SequenceMachine: Hashable, Sendable {
             }
             context.addUndo(entry, of: step, as: key, region)
         }
-        if let region = step.state.cleanup,
-            let entry = UndoEntry(done, of: key, region, scopes: Array(context.scopes.suffix(1)))
-        {
+        guard let region = step.state.cleanup else {
+            return
+        }
+        let isIrreversible = [.wipes, .promotes, .movesData, .fences].contains(step.state.action.effect)
+        if isIrreversible, !done.cutOff.isEmpty {
+            context.withholdCleanup(of: key, cutOffOn: done.cutOff.compactMap { $0 })
+        }
+        let scopes = Array(context.scopes.suffix(1))
+        if let entry = UndoEntry(done, of: key, region, scopes: scopes, also: isIrreversible ? [] : done.cutOff) {
             let role = context.plan[self.region].role
             var cleanup =
                 self.cleanup?.value ?? CleanupMachine(of: self.prefix, failsList: role == .loop || role == .branch)
@@ -393,6 +434,10 @@ struct StepCompletion: Hashable, Sendable {
     var results: [CELValue] = []
     /// The indices of the results whose commands completed but whose effect was not verified.
     var unverified: [Int] = []
+    /// The targets of a change that a timeout or a cancellation has stopped.
+    var cutOff: [NodeName?] = []
+    /// The targets on which a change has failed or timed out.
+    var failedHosts: [NodeName] = []
     var items: [CELValue] = []
     var branches: [BranchRecord] = []
     var values: NamedValues = [:]
@@ -437,6 +482,9 @@ extension SequenceMachine {
         self.scope.mix(into: &fingerprint, live: live)
         self.step?.mix(into: &fingerprint, view, live, context) ?? fingerprint.mix(0)
         self.retries?.value.mix(into: &fingerprint, live)
+        if case .failed(let key, let outcome, let reason)? = self.handled?.value {
+            fingerprint.mix("\(outcome.rawValue) \(view.readsReason ? "\(key) \(reason)" : "")")
+        }
         self.cleanup?.value.mix(into: &fingerprint, view, live, context)
     }
 

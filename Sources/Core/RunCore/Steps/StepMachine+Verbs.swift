@@ -99,9 +99,13 @@ extension StepMachine {
         switch self.retriedTargets.map(Targeting.nodes) ?? Targeting.resolve(action.targets, context) {
         case .refused(let reason): return StepCompletion(.refused, reason: reason)
         case .nodes(let targets):
-            let (nodes, early) = context.remaining(of: targets, at: self)
+            let (included, early) = context.remaining(of: targets, at: self)
             if let early {
                 return early
+            }
+            let (nodes, passed) = context.remaining(of: included, from: action.targets, changedBy: self)
+            if let passed {
+                return passed
             }
             if let reason = context.refusal(of: nodes, at: self.state) {
                 guard context.mayAskAgain(insteadOfRefusing: self) else {
@@ -135,6 +139,9 @@ extension StepMachine {
 
     /// Starts a request, which the engine itself sends like a command.
     mutating func beginRequest(_ context: inout RunContext) -> StepCompletion? {
+        if let passed = context.remaining(of: [], from: nil, changedBy: self).completion {
+            return passed
+        }
         context.foreseeChanges(from: self)
         let limit = self.planned.state.maxOutput.map { _ in context.outputShare(of: 1, in: self.planned.state) }
         var command = CommandMachine(targets: [nil], outputLimit: limit ?? CommandReport.outputLimit)

@@ -179,6 +179,8 @@ struct StepMachine: Hashable, Sendable {
             self.stopping = outcome == .cancelled ? stop : self.stopping
             switch self.phase {
             case .looping, .branching, .calling: return context.isCancelling ? self.moveNested(.stop, &context) : nil
+            case .commanding(let command) where context.isCancelling && command.hasSparedCommand:
+                return self.moveNested(.stop, &context)
             case .paused, .guarding, .preparing, .probing, .watching, .commanding, .asking, .notifying, .pausing, .over:
                 return nil
             }

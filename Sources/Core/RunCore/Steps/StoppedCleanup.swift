@@ -69,6 +69,14 @@ struct StoppedCleanup {
 }
 
 extension RunContext {
+    /// Lists the cleanup of an irreversible change that was stopped halfway, because running it could do harm.
+    mutating func withholdCleanup(of key: StepKey, cutOffOn nodes: [NodeName]) {
+        let place = nodes.isEmpty ? "" : " on \(nodes.abbreviatedList)"
+        self.undoneCleanup.append(key)
+        self.cleanupProblems[key] =
+            "the cleanup of \(self.name(of: key)) was not run\(place), because the step was interrupted and cannot be taken back"
+    }
+
     /// Adds the failed cleanups of a runbook's steps to its reason, and returns whether there are any.
     ///
     /// The outermost runbook also notifies operators.

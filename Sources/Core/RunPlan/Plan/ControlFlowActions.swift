@@ -40,6 +40,8 @@ package struct ChooseAction: Hashable, Sendable, Codable {
     package var otherwise: Destination
     /// The destination for an unknown condition, which defaults to `otherwise`.
     package var ifUnknown: Destination?
+    /// `true` if the ending after a false `ensure` undoes the earlier steps; otherwise `nil`.
+    package var rollsBack: Bool?
 
     package init(branches: [Branch], otherwise: Destination, ifUnknown: Destination?) {
         self.branches = branches
@@ -52,6 +54,7 @@ package struct ChooseAction: Hashable, Sendable, Codable {
         case branches = "branches"
         case otherwise = "otherwise"
         case ifUnknown = "ifUnknown"
+        case rollsBack = "rollsBack"
     }
 }
 

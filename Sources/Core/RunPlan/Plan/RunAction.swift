@@ -20,8 +20,10 @@ package struct RunAction: Hashable, Sendable, Codable {
     package var repeating: RepeatPolicy
     /// Per target and attempt.
     package var timeout: Milliseconds
-    /// Set if ``timeout`` is only a deadline: the time for `verify`, and for the target's return to service.
+    /// Set if ``timeout`` is a default above the minute: the time for `verify`, and for the target's return to service.
     package var checkTime: Milliseconds?
+    /// The time after which a command that is still running is reported.
+    package var reportAfter: Milliseconds?
     package var batch: Batch
     package var verify: Verify?
     package var become: BecomeChoice?
@@ -67,6 +69,7 @@ package struct RunAction: Hashable, Sendable, Codable {
         case repeating = "repeating"
         case timeout = "timeout"
         case checkTime = "checkTime"
+        case reportAfter = "reportAfter"
         case batch = "batch"
         case verify = "verify"
         case become = "become"

@@ -105,6 +105,7 @@ extension RunbookCompiler {
         inner.callers = self.callers + [path]
         inner.hooks = hooks
         (inner.isInEnding, inner.callersJobDeadline) = (self.isInEnding, self.jobDeadline)
+        inner.outerDeadline = self.outerDeadline
         inner.callersReportTo = self.callersReportTo.union(self.syntax.reportTo.map(\.value))
         inner.regions = self.regions
         inner.reportedFiles = self.reportedFiles

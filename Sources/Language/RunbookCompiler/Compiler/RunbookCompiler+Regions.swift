@@ -111,9 +111,14 @@ extension RunbookCompiler {
     }
 
     mutating func state(_ step: StepSyntax, _ scope: inout RegionScope) -> PlanState {
-        let wasInEnding = self.isInEnding
-        self.isInEnding = wasInEnding || scope.role == .undo || scope.role == .cleanup
-        defer { self.isInEnding = wasInEnding }
+        let around = (self.isInEnding, self.outerDeadline)
+        defer { (self.isInEnding, self.outerDeadline) = around }
+        if scope.role == .undo || scope.role == .cleanup {
+            (self.isInEnding, self.outerDeadline) = (true, nil)
+        }
+        if let deadline = step.deadline?.value {
+            self.outerDeadline = min(deadline, self.outerDeadline ?? deadline)
+        }
         self.names?.record(step, scope.types)
         let when = step.when.flatMap { self.expression($0, expecting: .bool, in: scope.types) }
         let action = self.action(step, &scope)
@@ -205,7 +210,7 @@ extension RunbookCompiler {
     private static func markTimeoutRoute(of step: StepSyntax, in state: inout PlanState) {
         guard case .wait(var action) = state.action, state.routes.timedOut == state.routes.succeeded,
             state.routes.timedOut == state.routes.failed,
-            step.routes.contains(where: { $0.outcome == .timedOut && $0.continuing == .stated })
+            step.routes.contains(where: { $0.outcome == .timedOut && $0.continues })
         else {
             return
         }

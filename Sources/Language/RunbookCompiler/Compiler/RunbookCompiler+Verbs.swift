@@ -203,9 +203,6 @@ extension RunbookCompiler {
             batch: self.batch(syntax.batch, in: scope.types),
             verify: verify
         )
-        if let deadline = self.deadline(forCommandOf: step, syntax) {
-            (action.timeout, action.checkTime) = (deadline, action.timeout)
-        }
         if case .command = command, !environment.isEmpty {
             action.environment = environment
         }
@@ -223,26 +220,8 @@ extension RunbookCompiler {
         action.expected = syntax.expected.isEmpty ? nil : syntax.expected
         action.directory = syntax.directory.flatMap { self.template($0, in: types) }
         action.input = syntax.input.flatMap { self.sentTemplate($0, in: types) }
+        self.setDefaultTimeout(of: &action, step, syntax)
         return .run(action)
-    }
-
-    /// Returns the deadline that limits a command or a script instead of the default timeout.
-    ///
-    /// The deadline itself stops the command, so it gets only the time that remains.
-    private func deadline(forCommandOf step: StepSyntax, _ syntax: RunSyntax) -> Milliseconds? {
-        guard step.timeout == nil, step.computedTimeout == nil, step.retry == nil, !self.isInEnding else {
-            return nil
-        }
-        return switch syntax.command {
-        case nil, .service: nil
-        case .command, .script: step.deadline?.value ?? self.jobDeadline
-        }
-    }
-
-    /// The deadline of the runbook if it is a job, or else of the job that calls it.
-    var jobDeadline: Milliseconds? {
-        let isJob = self.syntax.alerts.contains { $0.kind == .cron || $0.isJob }
-        return (isJob ? self.syntax.deadline?.value : nil) ?? self.callersJobDeadline
     }
 
     private mutating func command(
@@ -357,6 +336,7 @@ extension RunbookCompiler {
             ifUnknown: syntax.ifUnknown.map { self.destination($0, scope) } ?? assumed
         )
         action.form = syntax.form
+        action.rollsBack = syntax.failsIfFalse && self.syntax.onFailure?.undoes == true ? true : nil
         return .choose(action)
     }
 

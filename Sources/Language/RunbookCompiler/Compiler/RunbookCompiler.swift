@@ -31,6 +31,8 @@ package struct RunbookCompiler {
     var configuredRoles = ConfiguredRoles()
     /// Whether it is compiling an undo, a cleanup, `on_failure` or `finally`, or a runbook that one of them calls.
     var isInEnding = false
+    /// The shortest deadline of the steps and runbooks around the step being compiled, as far as they apply to it.
+    var outerDeadline: Milliseconds?
     /// The deadline of the job that calls this runbook.
     var callersJobDeadline: Milliseconds?
     /// The time zones that expressions name, with those of the called runbooks.
@@ -165,9 +167,10 @@ package struct RunbookCompiler {
         plan.settings = self.settings()
         plan.selections = syntax.selections.map { self.selection($0) } + plan.parameters.compactMap(\.selection)
         plan.autonomy = self.autonomy() ?? plan.autonomy
+        self.outerDeadline = [self.outerDeadline, plan.deadline].compactMap { $0 }.min()
         let main = self.region(role, syntax.steps, .main)
         plan.locks = syntax.locks.compactMap { self.lock($0, ofCalled: role == .called ? main : nil) }
-        self.isInEnding = true
+        (self.isInEnding, self.outerDeadline) = (true, nil)
         if let steps = syntax.onFailure?.steps {
             plan.onFailure = self.region(.onFailure, steps, .onFailure)
         }

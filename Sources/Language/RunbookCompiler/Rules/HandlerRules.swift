@@ -22,7 +22,7 @@ struct HandlerRules {
         var reported: Set<SourceSpan> = []
         return regions.flatMap { region in
             let routed = region.junctions.filter { !region.steps[$0].routes.isEmpty }
-            return routed.flatMap { self.unstatedEndings(of: region.steps[$0]) + self.untriedTargets(region, $0) }
+            return routed.flatMap { self.untriedTargets(region, $0) }
                 + self.successFallsIntoHandler(region, routed)
         }.filter { reported.insert($0.span).inserted }
     }
@@ -33,30 +33,12 @@ struct HandlerRules {
             ? otherwise : "write '\(route.keyName): fail' and move the handler to the steps of 'on_failure'"
     }
 
-    /// Warns about a list of steps after which a failure counts as a success.
-    private func unstatedEndings(of step: StepSyntax) -> [Diagnostic] {
-        // These lists are expected to do as much as they can.
-        let closing = (self.rules.syntax.onFailure?.steps ?? []) + (self.rules.syntax.finally ?? [])
-        guard !closing.contains(where: { $0.span.contains(step.span) }) else {
-            return []
-        }
-        return step.routes.filter { $0.continuing == .unstated }.map { route in
-            let stop = self.adviceToFail(route, otherwise: "end the list with '- finish: { outcome: failed }'")
-            return .advice(
-                Code(408),
-                "after these steps, the run continues as if '\(step.name.value)' had succeeded",
-                at: route.key,
-                help: "to stop, \(stop); to go on, add 'next: continue' to the last step"
-            )
-        }
-    }
-
     /// Warns about `continue` on a step that stops at its first failed node.
     private func untriedTargets(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
         let (step, state) = (region.steps[index], region.states[index])
         guard
             let route = step.routes.first(where: {
-                $0.continuing == .stated && [.failed, .timedOut].contains($0.outcome)
+                $0.continues && [.failed, .timedOut].contains($0.outcome)
             })
         else {
             return []

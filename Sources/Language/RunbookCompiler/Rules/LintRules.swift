@@ -113,7 +113,7 @@ struct LintRules {
                 found += ShellRules.slips(in: act, isRead: self.stepUse.isRead(act.step.name.value))
                 found += order.check(act)
                 found += evidence.check(act)
-                found += TimeRules.check(act)
+                found += TimeRules.check(act, in: region)
                 found += FileRules.check(act)
                 found += ReadingRules.check(act)
                 found += CommonMistakeRules.check(act, in: region)

@@ -13,13 +13,12 @@ private typealias Code = Diagnostic.Code
 enum TimeRules {
     /// The time that a broker may need to flush its logs and transfer leadership.
     private static let gracefulStopTime = Milliseconds.minutes(5)
-    /// The timeout of a command that sets none.
-    private static let usual = Milliseconds.minutes(1)
     /// The maximum reasonable number of restarts of one node.
     private static let maxRestarts = 3
 
-    static func check(_ act: RuleRegion.Action) -> [Diagnostic] {
-        (act.effect == .stops || act.effect == .restarts ? self.hastyStop(act) + self.stubbornRestart(act) : [])
+    static func check(_ act: RuleRegion.Action, in region: RuleRegion) -> [Diagnostic] {
+        (act.effect == .stops || act.effect == .restarts
+            ? self.hastyStop(act, in: region) + self.stubbornRestart(act) : [])
             + self.pauseBeyondBudget(act.step)
     }
 
@@ -38,14 +37,13 @@ enum TimeRules {
             + rules.syntax.alerts.flatMap { self.beyondBrake($0, rules.configuredRoles.brake) }
     }
 
-    private static func hastyStop(_ act: RuleRegion.Action) -> [Diagnostic] {
+    private static func hastyStop(_ act: RuleRegion.Action, in region: RuleRegion) -> [Diagnostic] {
         guard let effect = act.effect(onService: "kafka"), effect == .stops || effect == .restarts,
-            act.step.computedTimeout == nil
+            act.step.computedTimeout == nil, let timeout = region.states[act.index].action.acting?.timeout
         else {
             return []
         }
         let given = act.step.timeout
-        let timeout = given?.value ?? self.usual
         guard timeout < self.gracefulStopTime else {
             return []
         }

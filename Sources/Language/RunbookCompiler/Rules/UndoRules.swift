@@ -124,7 +124,7 @@ struct UndoRules {
             let mayBeUnknown = action.branches.contains {
                 !$0.when.cel.freeNames.allSatisfy(["parameters", "settings"].contains)
             }
-            if action.form == .ensure, escalates(action.otherwise) {
+            if action.form == .ensure, action.rollsBack != true, escalates(action.otherwise) {
                 report("a false 'ensure'", at: step.verbSpan, fix: "write 'else: fail' and 'if_unknown: fail'")
             }
             if mayBeUnknown, escalates(action.ifUnknown), let span = syntax.ifUnknown?.span {

@@ -10,6 +10,8 @@ final class RunbookMemory {
     let names: StepNames
     /// The number of branches, groups and routes around the step that is being parsed.
     var depth = 0
+    /// Whether that step is in `on_failure` or `finally`, which do as much as they can.
+    var isInEnding = false
 
     init(of root: YAMLNode) {
         self.names = StepNames(in: root)

@@ -103,6 +103,7 @@ package struct RunbookParser {
             needed: "at least one channel",
             help: "name a channel, or remove 'report_to'"
         )
+        self.sink.runbook?.isInEnding = true
         syntax.onFailure = reader.take("on_failure").flatMap(self.onFailure)
         syntax.finally = reader.take("finally").map { self.steps($0, of: "'finally'", under: "finally") }
         syntax.outputs = self.runbookOutputs(&reader)

@@ -5,7 +5,7 @@ import RunbookSource
 
 /// Reads how the steps of a failure route end.
 extension [Block] {
-    /// Removes `next: continue` from the last step, since it only states the default, and returns whether it was there.
+    /// Removes `next: continue` from the last step, since it names no step, and returns whether it was there.
     mutating func removeFinalContinue() -> Bool {
         switch self.last {
         case .step(var step)?:

@@ -22,6 +22,8 @@ indirect enum Block: Sendable {
         var ifUnknown: Route?
         /// The `else` of an `ensure`, if it is a word such as `fail`.
         var ifFalse: Route?
+        /// See ``ChooseSyntax/failsIfFalse``.
+        var failsIfFalse = false
     }
 
     /// The value of a key such as `if_failed`.
@@ -36,7 +38,9 @@ indirect enum Block: Sendable {
 
         let key: SourceSpan
         let kind: Kind
-        var continuing: RouteSyntax.Continuing?
+        var continues = false
+        /// Whether the list fails after its steps, because they do not say how they end.
+        var failsAfterwards = false
 
         var steps: [Block] {
             if case .steps(let blocks) = self.kind { blocks } else { [] }

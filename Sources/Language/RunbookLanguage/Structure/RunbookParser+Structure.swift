@@ -73,6 +73,9 @@ extension RunbookParser {
         } else if let pair = reader.pair("else") {
             step.otherwise = self.escalation(pair, of: owner, reader)
         }
+        step.failsIfFalse =
+            isGuard && step.ifFalse == nil && self.sink.runbook?.isInEnding != true
+            && reader.pair("else").map { $0.value.scalar != nil } ?? true
         step.ifUnknown = reader.pair("if_unknown").flatMap {
             self.route($0, of: owner, reader, cannotContinue: isGuard ? "the guard would pass without evidence" : nil)
         }
@@ -99,7 +102,8 @@ extension RunbookParser {
             return Block.Route(
                 key: key.span,
                 kind: .steps(steps),
-                continuing: isStated ? .stated : steps.statesEnding ? nil : .unstated
+                continues: isStated,
+                failsAfterwards: !isStated && !steps.statesEnding && self.sink.runbook?.isInEnding != true
             )
         case .mapping: return Block.Route(key: key.span, kind: .steps(self.escalation(pair, of: owner, reader)))
         case .scalar: break
@@ -115,7 +119,7 @@ extension RunbookParser {
             self.sink.report(.cannotContinue(key.text, because: reason, at: text.span))
             return nil
         }
-        return Block.Route(key: key.span, kind: kind, continuing: text.value == "continue" ? .stated : nil)
+        return Block.Route(key: key.span, kind: kind, continues: text.value == "continue")
     }
 
     private static var routeWords: [String: Block.Route.Kind] {

@@ -71,7 +71,7 @@ struct StepLayout {
                 key: route.key,
                 step: self.destination(of: route, continuingAt: afterFailure),
                 isInherited: true,
-                continuing: route.continuing
+                continues: route.continues
             )
         }
         if let route = defaults.ifUnknown {
@@ -104,7 +104,7 @@ struct StepLayout {
                 outcome: outcome,
                 key: route.key,
                 step: self.destination(of: route, continuingAt: next),
-                continuing: route.continuing
+                continues: route.continues
             )
         }
         if let inherited = around.ifFailed, written.inheritsFailureRoute {
@@ -118,6 +118,7 @@ struct StepLayout {
             choice.ifUnknown =
                 written.ifUnknown.map { self.destination(of: $0, continuingAt: $0.steps.isEmpty ? following : nil) }
                 ?? around.ifUnknown ?? self.escalate(at: verb.span)
+            choice.failsIfFalse = written.failsIfFalse
             choice.inheritsIfUnknown = written.ifUnknown == nil && around.ifUnknown != nil
             step.verb = Spanned(.choose(choice), at: verb.span)
         }
@@ -135,8 +136,9 @@ struct StepLayout {
         guard let route, let last = route.steps.last else {
             return
         }
-        let unreached = Name(ListExit.fail, at: route.key)
-        self.add(route.steps, before: next ?? (last.alwaysLeaves ? unreached : self.escalate(at: route.key)), around)
+        let fail = Name(ListExit.fail, at: route.key)
+        let after = next.map { route.failsAfterwards ? fail : $0 }
+        self.add(route.steps, before: after ?? (last.alwaysLeaves ? fail : self.escalate(at: route.key)), around)
     }
 
     private mutating func destination(of route: Block.Route, continuingAt next: Name?) -> Name {

@@ -324,20 +324,13 @@ package final class StepSyntax: Sendable {
 }
 
 package struct RouteSyntax: Sendable {
-    /// The way in which a route leads on as after a success.
-    package enum Continuing: Sendable {
-        /// It is `continue`, or its steps end with `next: continue`.
-        case stated
-        /// Its steps do not say how they end.
-        case unstated
-    }
-
     package var outcome: Outcome
     package var key: SourceSpan
     package var step: Spanned<String>
     /// Whether it is the default of a group or of the runbook.
     package var isInherited = false
-    package var continuing: Continuing?
+    /// Whether it is `continue`, or its steps end with `next: continue`.
+    package var continues = false
 
     /// Whether the author named the step; any other destination has the position of the key.
     package var isJump: Bool { self.step.span != self.key }

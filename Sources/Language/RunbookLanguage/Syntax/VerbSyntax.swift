@@ -171,6 +171,8 @@ package struct ChooseSyntax: Sendable {
     package var branches: [Branch]
     /// Whether `ifUnknown` is the default of a group or of the runbook.
     package var inheritsIfUnknown = false
+    /// Whether it is an `ensure` outside `on_failure` and `finally`, whose `else` is at most a message.
+    package var failsIfFalse = false
     package var otherwise: Spanned<String>?
     package var ifUnknown: Spanned<String>?
     package var span: SourceSpan

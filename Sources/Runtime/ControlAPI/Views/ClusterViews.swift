@@ -45,11 +45,10 @@ package struct FreezeStatus: Hashable, Sendable, Codable {
     package var by: String
     package var reason: String
     package var since: Int64
-    /// Whether runs wait for its end instead of failing.
-    package var pauses: Bool?
+    /// Always `true`: runs wait for its end.
+    package var pauses: Bool? = true
 
-    package init(cluster: String? = nil, by: String, reason: String, since: Int64, pauses: Bool = false) {
-        self.pauses = pauses
+    package init(cluster: String? = nil, by: String, reason: String, since: Int64) {
         self.cluster = cluster
         self.by = by
         self.reason = reason

@@ -131,7 +131,7 @@ extension Principal {
     ) throws(ControlFailure) {
         try self.requireOperator()
         switch request {
-        case .freeze(_, let name?, _), .unfreezeCluster(let name):
+        case .freeze(_, let name?), .unfreezeCluster(let name):
             try self.require(.freeze, on: (try? configuration.cluster(named: name))?.inventory.clusterName ?? name)
         case .freeze, .unfreeze: try self.require(.freeze, on: Permission.everything)
         case .why, .status, .closeProblem, .maintenance, .debug: break

@@ -46,8 +46,7 @@ extension ControlService: RemoteControl {
                 cluster: $0.cluster,
                 by: $0.by.text,
                 reason: $0.because,
-                since: $0.since.milliseconds,
-                pauses: $0.pausesRuns
+                since: $0.since.milliseconds
             )
         }
     }

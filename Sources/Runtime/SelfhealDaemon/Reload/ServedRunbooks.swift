@@ -243,6 +243,7 @@ struct ServedRunbooks {
             try self.requireNoErrors(file.diagnostics, in: file.files, of: path)
             throw self.rejection(of: path, "it is not a runbook")
         }
+        file.warningSummary.map(self.report)
         let problems = WatchRules.valueProblems(of: written, at: path, self.configuration)
         let sources = Set(problems.map(\.span.path)).map {
             SourceFile(path: $0, text: TextFile.text(of: $0))

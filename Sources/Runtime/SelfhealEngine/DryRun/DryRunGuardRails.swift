@@ -125,7 +125,7 @@ struct DryRunGuardRails {
         let observations = self.hasStarted ? nil : await self.probes.run(checks)
         var evidence = Admission.Evidence(now: self.now, limits: self.settings.touch, observations: observations)
         let homes = self.clusters.homes(changedBy: act, in: self.admission.inventory)
-        evidence.freeze = self.freezes.blocking(homes)?.refusal
+        evidence.freeze = self.freezes.freeze(of: homes)?.refusal
 
         let refusal = self.admission.admit(&ticket, given: evidence, records: &self.records)
         if refusal?.isQuestion == true {

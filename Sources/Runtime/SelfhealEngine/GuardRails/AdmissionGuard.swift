@@ -107,7 +107,7 @@ final class AdmissionGuard: ActionStage {
         }
         // A freeze or a hold may also have begun while the connection was opened.
         let blocking = if freeze == nil { try? await self.freeze(act) } else { freeze }
-        if let blocking, blocking.pausesRuns {
+        if let blocking {
             return CommandReport(deferredBy: .freeze, reason: blocking.text)
         }
         return objection ?? self.update { $0.deferral(of: act, at: self.clock.now, records: &$1) } ?? report

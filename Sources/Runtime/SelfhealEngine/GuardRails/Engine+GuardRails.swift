@@ -45,7 +45,9 @@ extension Engine {
             records: self.holds.records,
             probes: probes,
             limits: { self.configuration.watch.touch },
-            freeze: { try await self.freezes.current().blocking(clusters.homes(changedBy: $0, in: binding.inventory)) },
+            freeze: {
+                try await self.freezes.current().freeze(of: clusters.homes(changedBy: $0, in: binding.inventory))
+            },
             connectivityProblem: { [monitor = self.monitor(clusters.scope)] in await monitor?.connectivityProblem() },
             // If the journal cannot be read, the run waits.
             awaitsResume: { isRestored ? (try? await self.store.awaitsResume(binding.run)) ?? true : false },

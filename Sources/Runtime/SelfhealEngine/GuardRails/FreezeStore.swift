@@ -103,7 +103,7 @@ package final class FreezeStore: Sendable {
         in configuration: SelfhealConfiguration
     ) async throws -> ControlResult {
         switch request {
-        case .freeze(let because, let name, let pauses):
+        case .freeze(let because, let name):
             let cluster = try name.map { try configuration.cluster(named: $0).inventory }
             if let current = cluster.map({ old.single[$0.home ?? ""] }) ?? old.all.first(where: { !$0.isOfDaemon }) {
                 throw ControlFailure(.conflict, "already \(current.refusal)")
@@ -115,7 +115,6 @@ package final class FreezeStore: Sendable {
                 since: SystemWallClock().now,
                 cluster: cluster?.clusterName
             )
-            freeze.isPausing = pauses ? true : nil
             if let cluster {
                 freeze.knownClusters = configuration.clusters.filter { !$0.nodes.isEmpty }.map { $0.home ?? "" }
                 try await self.keep(freeze, under: cluster.home ?? "", by: person)
@@ -123,7 +122,7 @@ package final class FreezeStore: Sendable {
                 try await self.keep(old.all + [freeze], by: person)
             }
             let runs = await self.store.describeRuns(meeting: cluster.map { [$0.home] })
-            return .frozen(cluster: cluster?.clusterName, pauses: pauses, runs: runs)
+            return .frozen(cluster: cluster?.clusterName, runs: runs)
         case .unfreeze:
             guard !old.all.isEmpty else {
                 throw Self.noFreeze("all clusters", beside: old)
@@ -215,7 +214,7 @@ package final class FreezeStore: Sendable {
             new == nil ? .freezeLifted : .freezeSet,
             at: SystemWallClock().now,
             by: person.text,
-            ["cluster": freeze?.cluster, "reason": freeze?.because, "pauses": freeze?.isPausing.map { "\($0)" }]
+            ["cluster": freeze?.cluster, "reason": freeze?.because]
         )
         return try self.audit?.rows([event]) ?? []
     }

@@ -15,17 +15,7 @@ package struct Freezes: Hashable, Sendable {
 
     /// Returns a freeze that applies to one of the clusters with these homes.
     package func freeze(of homes: [String?]) -> Freeze? {
-        self.freezes(of: homes).first
-    }
-
-    /// Returns the freeze that decides about a command to these clusters: one that fails it comes before one that pauses it.
-    func blocking(_ homes: [String?]) -> Freeze? {
-        let freezes = self.freezes(of: homes)
-        return freezes.first { !$0.pausesRuns } ?? freezes.first
-    }
-
-    private func freezes(of homes: [String?]) -> [Freeze] {
-        self.all + homes.flatMap { self.keys(binding: $0 ?? "") }.compactMap { self.single[$0] }
+        self.all.first ?? homes.flatMap { self.keys(binding: $0 ?? "") }.compactMap { self.single[$0] }.first
     }
 
     private func keys(binding key: String) -> [String] {
@@ -48,10 +38,5 @@ package struct Freezes: Hashable, Sendable {
 extension Freeze {
     var isOfDaemon: Bool {
         self.by == Engine.daemonName
-    }
-
-    /// Whether a run waits for its end, which it does under every freeze of the daemon's own.
-    package var pausesRuns: Bool {
-        self.isPausing == true || self.isOfDaemon
     }
 }

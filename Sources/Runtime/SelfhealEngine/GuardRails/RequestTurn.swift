@@ -114,7 +114,9 @@ extension Engine {
                 if other.runbook != own.runbook {
                     return "run \(other.id) of '\(other.runbook)' has made changes under the same lock in the meantime"
                 } else if request.mayChange(anyOf: nodes),
-                    !record.staysApproved(after: RequestRecord(of: journal, requestedAt: Instant(milliseconds: other.createdAt)))
+                    !record.staysApproved(
+                        after: RequestRecord(of: journal, requestedAt: Instant(milliseconds: other.createdAt))
+                    )
                 {
                     return "run \(other.id) has changed \(nodes.sorted().abbreviatedList) in the meantime"
                 }

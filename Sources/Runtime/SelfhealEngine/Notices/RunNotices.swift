@@ -55,7 +55,7 @@ final class RunNotices: Sendable {
 extension RunEffect {
     fileprivate var mayNotify: Bool {
         switch self {
-        case .notify, .openGate, .closeGate, .finish, .note(.cleanupStopped), .note(.paused): true
+        case .notify, .openGate, .closeGate, .finish, .note(.cleanupStopped), .note(.paused), .note(.slow): true
         case .observe, .probe, .act, .inquire, .stop, .note: false
         }
     }

@@ -89,7 +89,7 @@ extension Engine {
             guard act.effectClass.isMutating else {
                 return nil
             }
-            let freeze = self.freezes.known.blocking(clusters.homes(changedBy: act, in: binding.inventory))
+            let freeze = self.freezes.known.freeze(of: clusters.homes(changedBy: act, in: binding.inventory))
             return admission.lastObstacle(
                 to: act,
                 freeze: freeze,

@@ -126,6 +126,6 @@ extension Freeze {
     package func notice(after description: String) -> String {
         let what = self.cluster == nil ? "anything" : "this cluster"
         return
-            "\(description); commands that change \(what) \(self.pausesRuns ? "wait" : "are blocked") until '\(self.remedy)'"
+            "\(description); commands that change \(what) wait until '\(self.remedy)'"
     }
 }

@@ -10,7 +10,7 @@ import WatchSettings
 extension Rules {
     struct Frozen: Rule {
         let name = "freeze"
-        let text = "During a freeze, a trigger waits, and a command is refused or pauses its run."
+        let text = "During a freeze, a trigger waits, and a run pauses before its next change."
 
         func answer(to start: TriggeredStart) -> Answer {
             guard let freeze = start.freeze else { return .pass }

@@ -27,6 +27,8 @@ extension RunNote {
         case .waiting(let step, let target, let reason):
             JSON(fields: ["do": "wait", "step": step, "target": target, "reason": reason])
         case .warning(let step, let text): JSON(fields: ["do": "warn", "step": step, "reason": text])
+        case .slow(let step, let reason, let severity):
+            JSON(fields: ["do": "report_slow", "step": step, "reason": reason, "severity": severity.rawValue])
         case .halted(let step, let reason): JSON(fields: ["do": "halt", "step": step, "reason": reason])
         case .chose(let step, let branch): JSON(fields: ["do": "choose", "step": step, "branch": branch])
         case .voteCounted(let step, let vote, let have, let needed):
@@ -72,6 +74,7 @@ extension RunNote {
             self = .retrying(try step, target, attempt: attempt, at: try reader.value("at"), reason: try reason)
         case "wait": self = .waiting(try step, target, reason: try reason)
         case "warn": self = .warning(try step, try reason)
+        case "report_slow": self = .slow(try step, reason: try reason, try reader.word("severity"))
         case "halt": self = .halted(try step, reason: try reason)
         case "choose": self = .chose(try step, branch: try reader.text("branch"))
         case "count_vote":
