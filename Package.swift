@@ -108,13 +108,14 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-system", exact: "1.8.1"),
     ],
     targets: [
-        // Base: primitives, diagnostics, YAML, CEL and cron. Pure.
+        // Base: primitives, diagnostics, YAML, CEL, cron and shell syntax. Pure.
         module("Base/RunVocabulary"),
         module("Base/RunbookSource"),
         module("Base/KeyTables", ["RunVocabulary"]),
         wrapper("Base/RunbookYAML", ["CLibYAML", "KeyTables", "RunbookSource"]),
         module("Base/CELExpressions", ["RunVocabulary"]),
         module("Base/CronCalendar", ["RunVocabulary"]),
+        module("Base/ShellSyntax"),
 
         // Language: the runbook compiler, the configuration and the language server. Pure.
         module(
@@ -123,7 +124,10 @@ let package = Package(
         ),
         module(
             "Language/RunbookCompiler",
-            ["CELExpressions", "RunPlan", "RunVocabulary", "RunbookLanguage", "RunbookSource", "RunbookYAML"]
+            [
+                "CELExpressions", "RunPlan", "RunVocabulary", "RunbookLanguage", "RunbookSource", "RunbookYAML",
+                "ShellSyntax",
+            ]
         ),
         module(
             "Language/SelfhealConfiguration",
@@ -299,8 +303,8 @@ let package = Package(
                 "MonitorProbes", "Monitoring", "Notifications", "Outbox", "PostgresStorage", "Probes",
                 "ProblemTracking", "RootCauses", "RunActions", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
                 "RunReports", "RunStorage", "RunTracing", "RunVocabulary", "RunbookCompiler", "RunbookSource",
-                "SQLiteStorage", "SSHClient", "SecretMasking", "SecretSources", "SelfhealConfiguration", "SystemIO",
-                "WatchSettings",
+                "SQLiteStorage", "SSHClient", "SecretMasking", "SecretSources", "SelfhealConfiguration", "ShellSyntax",
+                "SystemIO", "WatchSettings",
             ]
         ),
         module(
@@ -529,6 +533,7 @@ let package = Package(
             ],
             exclude: ["Fixtures"]
         ),
+        tests("ShellSyntaxTests", ["ShellSyntax"]),
         tests("ControlSocketTests", ["ControlSocket"]),
         tests("CronCalendarTests", ["CronCalendar", "RunVocabulary"]),
         tests("CurlTransferTests", ["CurlTransfer", "RunVocabulary", "ServerFixtures"]),

@@ -140,7 +140,7 @@ steps:
             set -eu
             file=$(readlink -f "$FILE")
             cp -p "$file" "$file.new"
-            { sed '/^[[:space:]]*bootstrap\.servers[[:space:]=:]/d' "$file" | awk 1; echo "bootstrap.servers=$SERVERS"; } >"$file.new"
+            { awk '!/^[ \t]*bootstrap\.servers[ \t\r=:]/' <"$file"; echo "bootstrap.servers=$SERVERS"; } >"$file.new"
             mv "$file.new" "$file"
           env:
             FILE: ${{ target.labels.?client_file.orValue(settings.client_file) }}

@@ -96,6 +96,10 @@ import Testing
         for name in self.outdatedTests {
             try FileManager.default.removeItem(atPath: "\(directory)/\(name)")
         }
+        // This script empties a client's file if it cannot read it, so a copy needs the upgrade step for RB0472.
+        let path = "\(directory)/failover_clients.yaml"
+        let corrected = try String(contentsOfFile: path, encoding: .utf8).replacing(" | awk 1;", with: ";")
+        try corrected.write(toFile: path, atomically: true, encoding: .utf8)
         let outcome = try await Selfheal.run(command, directory)
         #expect(outcome.status == 0, "\(outcome.output.suffix(3_000))\(outcome.complaint.suffix(3_000))")
     }

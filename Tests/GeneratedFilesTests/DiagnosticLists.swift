@@ -57,7 +57,7 @@ struct DiagnosticLists {
         \(self.rows(ofErrors: true))
             ]
 
-            /// The codes that are warnings, always or in some places.
+            /// The codes that are warnings, always or in some places, or errors that a comment can waive.
             static let warnings: [UInt16] = [
         \(self.rows(ofErrors: false))
             ]

@@ -128,6 +128,7 @@ import Testing
             steps:
               - { id: read, run: { targets: web, command: [cat, DIR/list], effect: reads } }
               - id: use
+                # selfheal: allow RB0480 because the text of a list is tested
                 run: { local: true, script: "cat >DIR/received", stdin: "${{ steps.read.results.map(r, r.stdout) }}", effect: changes }
             """
         )

@@ -78,7 +78,9 @@ import Testing
         var run = try self.run("run: { local: true, script: 'echo $A', env: { A: \"${{ run.id }}\" }, effect: reads }")
         try run.start()
         #expect(run.acts.first?.target == nil)
-        #expect(run.acts.first?.command == .script(text: "echo $A", environment: [.init(name: "A", value: "r1")]))
+        #expect(
+            run.acts.first?.command == .script(text: "set -eu; echo $A", environment: [.init(name: "A", value: "r1")])
+        )
         #expect(try run.execute() == ["finish succeeded"])
     }
 

@@ -14,7 +14,6 @@ import Testing
             407,
             "'systemctl start zookeeper' is treated as the name of a single program",
             help: "write each argument separately: [systemctl, start, zookeeper]",
-            severity: .warning,
             in: runbook(
                 "  - id: act\n    run: { targets: ensemble, command: [❶systemctl start zookeeper❶], effect: starts }"
             )
@@ -23,7 +22,6 @@ import Testing
             407,
             "'ps' receives '|' as an argument, because no shell interprets the command",
             help: "replace 'command', as in: script: 'date > /tmp/started'",
-            severity: .warning,
             in: runbook("  - id: look\n    probe: { targets: ensemble, ssh: { command: [ps, aux, ❶\"|\"❶, wc] } }")
         )
     }
@@ -33,7 +31,6 @@ import Testing
             407,
             "'rm' receives '/tmp/*.gz' literally, because no shell expands wildcards here",
             help: "use 'script:', or list the files",
-            severity: .warning,
             in: runbook(
                 "  - id: act\n    run: { targets: ensemble, command: [rm, -f, ❶\"/tmp/*.gz\"❶], effect: changes }"
             )
@@ -43,7 +40,7 @@ import Testing
     @Test(arguments: [
         "[find, /tmp, -name, \"*.gz\"]",
         "[test, a, \">\", b]", "[cut, -d, \"|\", -f, \"1\"]", "[sh, -c, \"ps aux | wc\"]", "[\"${{ run.id }} x\"]",
-        "[find, ., -exec, ls, \"{}\", \";\"]",
+        "[head, -n, \"${{ 2 * 3 }}\"]", "[find, ., -exec, ls, \"{}\", \";\"]",
     ])
     func `arguments that the program interprets are not reported`(command: String) throws {
         _ = try plan(of: runbook("  - id: act\n    run: { targets: ensemble, command: \(command), effect: reads }"))

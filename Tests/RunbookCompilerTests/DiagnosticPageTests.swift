@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import RunbookCompiler
 import RunbookSource
 import TestSupport
 import Testing
@@ -86,7 +87,11 @@ import Testing
         let wrong = compile(source).diagnostics
         #expect(mark == nil || wrong.first?.span == source["❶"])
         #expect(wrong.map(\.code) == [code])
-        #expect(wrong.allSatisfy { page.contains("*Severity: \($0.severity.rawValue)*") })
+        for diagnostic in wrong {
+            let severity =
+                diagnostic.isWaivableError ? "error, unless a comment allows it" : diagnostic.severity.rawValue
+            #expect(page.contains("*Severity: \(severity)*"))
+        }
         let right = compile(Self.completed(examples[1]))
         #expect(right.diagnostics == [])
         #expect(right.plan != nil)

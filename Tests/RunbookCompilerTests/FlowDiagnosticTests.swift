@@ -420,7 +420,7 @@ import Testing
             "step 'wipe' can lose data and can be reached without an approval",
             help: "put an 'approve' step before it",
             severity: .warning,
-            in: runbook("  - id: ❶wipe❶\n    run: { targets: ensemble, command: [wipe], effect: \(effect) }")
+            in: runbook("  - id: ❶wipe❶\n    run: { targets: brokers, command: [wipe], effect: \(effect) }")
         )
     }
 
@@ -446,7 +446,7 @@ import Testing
     @Test func `actions in loops, on_failure and finally are checked too`() {
         let loop = """
               - id: each
-                for_each: { as: node, in: ensemble }
+                for_each: { as: node, in: brokers }
                 steps:
                   - id: ❶wipe❶
                     run: { targets: "[node]", command: [wipe], effect: wipes }

@@ -69,7 +69,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("run: { local: true, command: [date], effect: reads, env: { PATH: 'VALUE:/opt/bin' } }", "$PATH", "/bin"),
+        ("run: { local: true, command: [date], effect: reads, env: { PATH: 'VALUE:/opt/bin' } }", "$HOME/bin", "$PATH"),
         ("run: { local: true, command: [date], effect: reads, env: { A: 'VALUE' } }", "$(date)", "{ print $NF }"),
         ("run: { local: true, command: [date], effect: reads, directory: /srv/VALUE }", "$APP", "app"),
         ("run: { local: true, command: [mount, -o, VALUE, /], effect: changes }", "remount,rw", "'remount,rw'"),

@@ -228,7 +228,7 @@ import Testing
                     when: size(ensemble) > 3
                     run: { targets: ensemble, script: tar -cf b d && tar -tf b, effect: changes }
                   - id: ❶clear❶
-                    run: { targets: ensemble, command: [wipe], effect: wipes }
+                    run: { targets: "[ensemble[0]]", command: [wipe], effect: wipes }
                 """
             )
         )

@@ -18,13 +18,12 @@ import Testing
         "run: { local: true, effect: changes, \(keys) }"
     }
 
-    @Test func `the warning shows each way to pass a list`() {
+    @Test func `the error shows each way to pass a list`() {
         expectProblem(
             480,
             "this list is inserted as the single text '[a, b]', which is meant for people",
             help: "write ${{ ...parameters.files }} for separate arguments, or ${{ parameters.files.join(',') }} for "
                 + "one text, or ${{ toJSON(parameters.files) }} for JSON",
-            severity: .warning,
             in: Self.text(Self.running("command: [purge, '❶${{ LIST }}❶']"))
         )
     }

@@ -34,7 +34,7 @@ import Testing
     private static let edits: [(String, String, String, UInt16)] = [
         ("disk_cleanup", "-delete], effect: changes", "-delete], effect: reads", 402),
         ("web_rollout", "state drain\" |", "state drain |", 485),
-        ("pg_locks", "effect: changes", "effect: reads", 486),
+        ("pg_locks", "effect: changes", "effect: reads", 402),
         ("cert_rotate", "become: root, command: [install", "command: [install", 489),
         ("pg_locks", "become: postgres, effect: changes", "effect: changes", 489),
         ("web_rollout", "$SERVER state drain", "$SEVRER state drain", 490),

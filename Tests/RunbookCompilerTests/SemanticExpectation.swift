@@ -91,6 +91,10 @@ func expectProblem(
     let text = found.map { source.render($0) }.joined(separator: "\n")
     expected.typo = expectTypo(of: found.first, in: source, at: location)
     expected.cause = found.first?.cause
+    if expected.isWaivableError {
+        let hint = "if this is meant, write '# selfheal: allow \(expected.code) because …' above it"
+        expected.notes.append(Diagnostic.Note(message: hint))
+    }
     #expect(found == [expected], "\(text)", sourceLocation: location)
     #expect((plan == nil) == (severity == .error), sourceLocation: location)
 }

@@ -11,6 +11,11 @@ import Testing
         "run: { targets: web, script: '\(text)', env: { \(variables) }, effect: changes }"
     }
 
+    /// A script that goes on with an unset variable.
+    private static func lax(_ text: String, _ variables: String = "REGION: eu") -> String {
+        self.script("set +u; " + text, variables)
+    }
+
     private static func put(_ body: String) -> String {
         "request: { method: PUT, url: 'http://a/', headers: { Content-Type: application/json }, body: '\(body)', effect: changes }"
     }
@@ -42,11 +47,11 @@ import Testing
         (472, [script("set -eo pipefail; pg_dump a | gzip >b")], false),
         (472, [script("pg_dump a >b || exit")], false), (466, [loop("web")], true), (466, [loop("web[0]")], true),
         (466, [loop("n")], false),
-        (490, [script("a $REGOIN")], true), (490, [script("a ${REGION}"), script("a $REGION", "B: b")], true),
-        (490, [script("a ${REGOIN:-x}")], false), (490, [script("a $REGION $REGIONS")], false),
-        (490, [script("read REGOIN; a $REGOIN")], false), (490, [script(". /etc/a; a $REGOIN")], false),
-        (490, [script("awk ''{print $REGOIN}''")], false),
-        (490, [script("a $HOME", "HOME: /"), script("a $HOME")], false),
+        (490, [lax("a $REGOIN")], true), (490, [lax("a ${REGION}"), lax("a $REGION", "B: b")], true),
+        (490, [lax("a ${REGOIN:-x}")], false), (490, [lax("a $REGION $REGIONS")], false),
+        (490, [lax("read REGOIN; a $REGOIN")], false), (490, [lax(". /etc/a; a $REGOIN")], false),
+        (490, [lax("awk ''{print $REGOIN}''")], false),
+        (490, [lax("a $HOME", "HOME: /"), lax("a $HOME")], false),
         (491, [put(#"{"a": ${{ run.id }} "b": 1}"#)], true),
         (491, [put(#"{"a": "${{ run.id }}", "b": ${{ 1 }}}"#)], false),
         (491, [put(#"{"a": 1 ${{ run.id }}}"#)], false), (491, [put("${{ run.id }}")], false),
@@ -76,7 +81,8 @@ import Testing
         (472, "set -eo pipefail; nginx -t | tail -1", false), (472, "nginx -t 2>&1 | grep -q ok", false),
         (472, "nginx -v | tail -1", false), (472, "nginx -t || tail /log", false),
         (496, "pkill -u ann", true), (496, "set -e; killall -u ann; sync", true), (496, "pkill -u ann || true", false),
-        (496, "pkill -u ann; sync", false), (496, "if pkill -u ann; then sync; fi", false), (496, "pkill app", false),
+        (496, "pkill -u ann; sync", true), (496, "set +e; pkill -u ann; sync", false),
+        (496, "if pkill -u ann; then sync; fi", false), (496, "pkill app", false),
         (403, "pkill -KILL -u ann", false), (403, "pkill -KILL -u root", true),
     ]
 
@@ -101,10 +107,10 @@ import Testing
     private static let removal = command("rm, -rf, /tmp/work")
 
     private static let lookalikes: [(UInt16, [String], Bool)] = [
-        (490, [script("a $REGION"), script(#"if [ -n "$REGION" ]; then a "$REGION"; fi"#, "B: b")], false),
-        (490, [script("a $REGION"), script(#"set -eu; if [ -n "$REGION" ]; then a; fi"#, "B: b")], true),
-        (490, [script("a $REGION"), script(#"a -n "$REGION""#, "B: b")], true),
-        (490, [script(#"if [ -n "$REGOIN" ]; then a; fi"#)], true),
+        (490, [lax("a $REGION"), lax(#"if [ -n "$REGION" ]; then a "$REGION"; fi"#, "B: b")], false),
+        (490, [script("a $REGOIN")], false), (490, [script("echo $REGOIN | a")], true),
+        (490, [lax("a $REGION"), lax(#"a -n "$REGION""#, "B: b")], true),
+        (490, [lax(#"if [ -n "$REGOIN" ]; then a; fi"#)], true),
         (492, ["\(removal), cleanup: { \(removal) }"], false), (492, [undone("rm, -rf, /tmp/work")], true),
         (494, [prometheus, "file: { targets: web, path: /etc/prometheus/targets/web.yml, content: a }"], false),
         (494, [prometheus, "file: { targets: web, path: /etc/prometheus/prometheus.yml, content: a }"], true),
@@ -115,7 +121,10 @@ import Testing
         let lines = steps.enumerated().map { "  - { id: s\($0), \($1) }\n" }.joined()
         let text = "runbook: job\ntargets: { web: { role: web }, db: { role: db } }\nsteps:\n\(lines)"
         let diagnostics = CheckedRunbook(path: "job.yaml", text: text).diagnostics
-        #expect(diagnostics.allSatisfy { $0.severity != .error }, "\(diagnostics)")
+        #expect(
+            diagnostics.allSatisfy { $0.severity != .error || $0.isWaivableError && isReported },
+            "\(diagnostics)"
+        )
         #expect(diagnostics.contains { $0.code.number == code } == isReported)
     }
 

@@ -30,17 +30,12 @@ enum TestFixture {
     /// Returns the plan of a runbook that must have no errors.
     static func plan(text: String, path: String = "runbook.yaml") throws -> Plan {
         let file = SourceFile(path: path, text: text)
-        let document = YAMLDocument.parse(file)
         let loader = RunbookLoader { path in
             let file = BuiltinPath.name(in: path).map { "runbooks/\($0).yaml" } ?? path
             return (try? self.text(file)).map { SourceFile(path: path, text: $0) }
         }
-        let parsed = loader.parse(document)
-        let compiled = RunbookCompiler.compile(try #require(parsed.syntax), path: path, loader: loader)
-        let diagnostics = parsed.diagnostics + compiled.diagnostics
-        let complaints = DiagnosticRenderer(files: [file]).render(diagnostics)
-        #expect(!diagnostics.hasErrors, "\(complaints)")
-        return try #require(compiled.plan)
+        let checked = CheckedRunbook(file, loader: loader)
+        return try #require(checked.plan, "\(DiagnosticRenderer(files: [file]).render(checked.diagnostics))")
     }
 
     static func read(_ file: SourceFile, for plan: Plan? = nil) -> (file: TestFile?, diagnostics: [Diagnostic]) {

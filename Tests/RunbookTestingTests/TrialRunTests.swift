@@ -68,7 +68,7 @@ import Testing
               - id: stop
                 run: { targets: ensemble, service: zookeeper, do: stop }
                 timeout: 1m
-              - id: wipe
+              - id: wipe  # selfheal: allow RB0425 because the trial must find it too
                 run: { targets: ensemble, command: [rm, -rf, /data], effect: wipes }
                 timeout: 1m
               - id: start

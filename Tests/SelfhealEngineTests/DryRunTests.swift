@@ -122,7 +122,10 @@ import Testing
     @Test func `a long script is shown whole only once`() async throws {
         let (lines, _) = try await self.job(#"- run: { targets: nodes, script: "a\nb\nc\nd", effect: changes }"#)
         #expect(
-            lines == ["would run on n1: sh -c 'a\nb\nc\nd'", "would run on n2: sh -c '<script of 4 lines, as above>'"]
+            lines == [
+                "would run on n1: sh -c 'set -eu; a\nb\nc\nd'",
+                "would run on n2: sh -c '<script of 4 lines, as above>'",
+            ]
         )
     }
 

@@ -8,7 +8,7 @@ import Testing
 @Suite struct SourceTidyTests {
     static let pure = [
         "RunVocabulary", "RunbookSource", "CELExpressions", "CronCalendar", "RunPlan", "RunbookLanguage",
-        "RunbookCompiler", "RunCore", "KeyTables",
+        "RunbookCompiler", "RunCore", "KeyTables", "ShellSyntax",
         "RunbookEditor", "LanguageServer", "RunVerifier", "CommandReceipts", "Doctor", "SelfhealConfiguration",
         "RunReplay", "RunReports", "RunSimulator", "RunbookTesting", "Monitoring", "ProblemTracking", "RunPorts",
         "RunStorage",

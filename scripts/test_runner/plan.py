@@ -13,7 +13,8 @@ QUICK_TARGETS = """
     LanguageServerTests
     MonitoringTests OutboxTests RunCoreTests RunExecutorTests RunPlanTests RunReplayTests RunSimulatorTests
     RunVerifierTests RunVocabularyTests RunbookCompilerTests RunbookEditorTests RunbookLanguageTests RunbookSourceTests
-    RunbookTestingTests RunbookYAMLTests SchemaTests SelfhealConfigurationTests TestSupportTests TidyTests
+    RunbookTestingTests RunbookYAMLTests SchemaTests SelfhealConfigurationTests ShellSyntaxTests TestSupportTests
+    TidyTests
 """.split()
 
 # No other job runs beside these. PostgreSQL needs much of a core to store the largest record within a write's limit.

@@ -59,8 +59,10 @@ package struct CheckedMonitor: Sendable {
             let help = "a monitor reports either health or symptoms; write two monitors"
             compiler.report(.keyWithoutEffect("healthy", verb: "symptoms", at: healthy.span, help: help))
         }
-        guard let probe, syntax.healthy == nil || healthy != nil, !compiler.diagnostics.hasErrors else {
-            return (nil, compiler.diagnostics)
+        // A configuration has no comments that waive an error, and refusing it would stop the monitoring.
+        let diagnostics = compiler.diagnostics.map(\.withWaivableAsWarning)
+        guard let probe, syntax.healthy == nil || healthy != nil, !diagnostics.hasErrors else {
+            return (nil, diagnostics)
         }
         let unasked =
             ([syntax.healthy].compactMap { $0 } + syntax.symptoms.map(\.value)).flatMap {
@@ -73,6 +75,6 @@ package struct CheckedMonitor: Sendable {
             outputs: outputs,
             maxOutput: syntax.maxOutput?.value
         )
-        return (monitor, compiler.diagnostics + unasked)
+        return (monitor, diagnostics + unasked)
     }
 }

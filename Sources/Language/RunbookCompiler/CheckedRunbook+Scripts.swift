@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunbookLanguage
+import ShellSyntax
 
 extension CheckedRunbook {
     /// The shell scripts of its own steps, each with the name of its shell.
@@ -12,7 +13,7 @@ extension CheckedRunbook {
             step.eachList { steps += $0 }
             steps += step.undo + step.cleanup
             if case .run(let run) = step.verb, case .script(let script)? = run.command,
-                let shell = ShellScript(script.text).shell
+                let shell = script.interpreter?.name, ["sh", "bash", "dash", "ksh"].contains(shell)
             {
                 found.append((script, shell))
             }

@@ -15,7 +15,7 @@ package struct CheckedRunbook {
     package let syntax: RunbookSyntax?
     /// The diagnostics of the runbook and of those that it calls, in source order.
     ///
-    /// Each mistake is reported once, and suppressed warnings are omitted.
+    /// Each mistake is reported once, and those that a comment allows are omitted.
     package let diagnostics: [Diagnostic]
     /// `nil` if there is an error.
     package let plan: Plan?
@@ -59,13 +59,13 @@ package struct CheckedRunbook {
             }
             diagnostics += (broken.diagnostics + (others ?? [])).filter(broken.isCertain)
         }
-        self.plan = diagnostics.hasErrors ? nil : compiled?.plan
         self.names = compiled?.names
         self.diagnostics = Suppressions.apply(
             to: CommaSplitValues.merged(diagnostics.inSourceOrder(), in: document.file).withoutFollowUps(),
             in: document.file,
             document.root
         )
+        self.plan = diagnostics.hasFatalErrors || self.diagnostics.hasErrors ? nil : compiled?.plan
     }
 
     package init(_ file: SourceFile, loader: RunbookLoader = .none, keepsNames: Bool = false) {

@@ -46,6 +46,8 @@ package struct RunbookLoader: Sendable {
         package var diagnostics: [Diagnostic]
         /// The hooks that it has.
         package var hooks: [String] = []
+        /// The text, whose comments can waive errors.
+        package var document: YAMLDocument?
     }
 
     /// Loads a runbook; `hooks` has the path of the runbook for each hook that its caller fills.
@@ -68,7 +70,7 @@ package struct RunbookLoader: Sendable {
         let prepared = root.replacingSteps { step in points.expanded(step) ?? texts.inlined(step).map { [$0] } }
         let (syntax, shape) = RunbookParser.parse(points.addingParameters(to: prepared ?? root), scripts: texts.scripts)
         let diagnostics = document.diagnostics + texts.diagnostics + points.diagnostics + shape
-        return Loaded(syntax: syntax, diagnostics: diagnostics, hooks: points.offered)
+        return Loaded(syntax: syntax, diagnostics: diagnostics, hooks: points.offered, document: document)
     }
 
     /// Resolves the name of a runbook that is called from the file at `path`.

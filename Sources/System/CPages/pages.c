@@ -240,7 +240,6 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0483.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0484.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0485.md" suffix(, 0,)
-#embed "../../../docs/diagnostics/RB0486.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0487.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0488.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0489.md" suffix(, 0,)

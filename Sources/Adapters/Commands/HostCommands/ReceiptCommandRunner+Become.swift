@@ -26,7 +26,27 @@ extension ReceiptCommandRunner {
         )
     }
 
+    /// Returns what is sent, with the host's search path in the place of an entry `$PATH` of the variable `PATH`.
     static func parts(
+        of act: Action
+    ) throws(ReceiptError) -> (words: [ShellWord], environment: [ReceiptCommand.Variable], input: [UInt8]?) {
+        var (words, environment, input) = try Self.literalParts(of: act)
+        guard let index = environment.firstIndex(where: { $0.name == "PATH" }) else {
+            return (words, environment, input)
+        }
+        let path = environment[index].value.bytes
+        let entries = path.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
+        if let own = entries.first(where: { $0.elementsEqual("$PATH".utf8) || $0.elementsEqual("${PATH}".utf8) }) {
+            environment[index] = .init(name: "H_PATH_HEAD", value: ShellWord(bytes: Array(path[..<own.startIndex])))
+            environment.append(.init(name: "H_PATH_TAIL", value: ShellWord(bytes: Array(path[own.endIndex...]))))
+            let launcher: ShellWord =
+                #"export PATH="$H_PATH_HEAD$PATH$H_PATH_TAIL"; unset H_PATH_HEAD H_PATH_TAIL; exec "$@""#
+            words = ["sh", "-c", launcher, "selfheal-path"] + words
+        }
+        return (words, environment, input)
+    }
+
+    private static func literalParts(
         of act: Action
     ) throws(ReceiptError) -> (words: [ShellWord], environment: [ReceiptCommand.Variable], input: [UInt8]?) {
         let input = act.setting.input.map { Array($0.value.utf8) }

@@ -52,7 +52,8 @@ extension Action {
         switch self.command {
         case .arguments(let words): return bare(words) == bare(command)
         case .script(let text, _):
-            return text.split(whereSeparator: \.isNewline).contains { line in
+            // The compiler puts the shell's options before an inline script.
+            return text.trimmingPrefix("set -eu; ").split(whereSeparator: \.isNewline).contains { line in
                 bare(line.split(separator: " ", omittingEmptySubsequences: false).map(String.init)) == bare(command)
             }
         case .request: return false

@@ -115,7 +115,9 @@ extension RunbookCompiler {
         self.reportedFiles = inner.reportedFiles
         if isFirst {
             // Its warnings are reported only when it is checked itself.
-            self.diagnostics += (loaded.diagnostics + inner.diagnostics).filter { $0.severity == .error }
+            let errors = (loaded.diagnostics + inner.diagnostics).filter { $0.severity == .error }
+            self.diagnostics +=
+                loaded.document.map { Suppressions.applyAgain(to: errors, in: $0.file, $0.root) } ?? errors
         }
         return Called(plan: plan, regions: regions, calledLocks: inner.calledLocks, outputs: inner.returned)
     }

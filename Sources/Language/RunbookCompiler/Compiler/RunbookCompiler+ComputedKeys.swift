@@ -38,7 +38,7 @@ extension RunbookCompiler {
     /// Checks that the locks of called runbooks can be named before the first step, when all locks are taken.
     mutating func checkLocksOfCalls(in plan: Plan) {
         let locks = plan.locks.filter { $0.region != nil }
-        guard !locks.isEmpty, !self.diagnostics.hasErrors else {
+        guard !locks.isEmpty, !self.diagnostics.hasFatalErrors else {
             return
         }
         let paths = plan.lockPaths

@@ -77,7 +77,7 @@ extension Diagnostic {
         if isWholeArgument, type.canBeSpread {
             fixes.insert("${{ ...\(value) }} for separate arguments", at: 0)
         }
-        return .advice(
+        return .waivableError(
             Code(480),
             "this \(noun) is inserted as the single text '\(form)', which is meant for people",
             at: span,

@@ -9,7 +9,7 @@ import RunbookSource
 
 /// Checks the texts and the times in a well-typed expression.
 extension RunbookCompiler {
-    /// Warns about `<` and `>` between texts, by which `100%` is less than `90%`.
+    /// Reports `<` and `>` between texts, by which `100%` is less than `90%`.
     mutating func checkTextOrder(_ cel: CELExpression, _ scope: TypeScope, _ span: (Range<Int>) -> SourceSpan) {
         guard cel.text.holds("<") || cel.text.holds(">"),
             let range = cel.textOrderings(in: scope.environment(for: cel)).first
@@ -17,7 +17,7 @@ extension RunbookCompiler {
             return
         }
         self.report(
-            .advice(
+            .waivableError(
                 Diagnostic.Code(482),
                 "texts are ordered letter by letter, so '100' is less than '90'",
                 at: span(range),

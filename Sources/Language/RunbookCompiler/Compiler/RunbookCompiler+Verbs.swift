@@ -211,7 +211,7 @@ extension RunbookCompiler {
             action.scriptFile = ScriptFile(path: path, arguments: arguments, neighbours: script.neighbours)
         }
         action.file = syntax.file == nil ? nil : .write
-        scope.commands = syntax.knownCommands
+        scope.commands = syntax.commands
         action.knownEffect = syntax.knownEffect(of: scope.commands)
         action.guess = action.knownEffect == nil ? nil : syntax.guess(about: scope.commands)
         let affectsMachine = syntax.affectsMachine || scope.commands.contains { $0.known?.affectsMachine == true }
@@ -243,7 +243,7 @@ extension RunbookCompiler {
             if script.path == nil, let offset = script.text.offset(of: "${{") {
                 self.report(.interpolationInScript(at: script.span(of: offset..<(offset + 3))))
             }
-            return (.script(text: script.text, environment: environment), nil)
+            return (.script(text: script.plannedText, environment: environment), nil)
         }
     }
 

@@ -10,7 +10,8 @@ import RunbookYAML
 
 /// Compiles a syntax tree: resolves names, type-checks expressions, checks the flow and builds the plan.
 ///
-/// It reports all problems in one pass. It produces a plan only if there are no errors. Warnings do not prevent one.
+/// It reports all problems in one pass. It produces a plan unless there is an error that no comment can waive.
+/// ``CheckedRunbook`` applies the comments.
 package struct RunbookCompiler {
     var syntax: RunbookSyntax
     var environment: TypeEnvironment
@@ -104,7 +105,7 @@ package struct RunbookCompiler {
             compiler.names = NameScopes(head: head, definitions: syntax.definitions)
         }
         let plan = compiler.plan(as: .main).plan
-        return (compiler.diagnostics.hasErrors ? nil : plan, compiler.diagnostics, compiler.names)
+        return (compiler.diagnostics.hasFatalErrors ? nil : plan, compiler.diagnostics, compiler.names)
     }
 
     /// Compiles a syntax tree alone.
@@ -199,10 +200,12 @@ package struct RunbookCompiler {
         if role == .main {
             self.checkCallsNamedCleanup(in: plan)
             self.checkLocksOfCalls(in: plan)
-            if !plan.triggers.isEmpty || plan.alerts != nil, !self.diagnostics.hasErrors, !self.earlier.hasErrors {
+            if !plan.triggers.isEmpty || plan.alerts != nil, !self.diagnostics.hasFatalErrors, !self.earlier.hasErrors {
                 self.checkParametersAreGiven(plan)
             }
             self.lint(on: plan)
+        } else if !self.diagnostics.hasFatalErrors {
+            self.diagnostics += self.lintRules(for: plan).diagnosticsAsCalled()
         }
         return (plan, regions)
     }
@@ -211,7 +214,7 @@ package struct RunbookCompiler {
     private mutating func lint(on plan: Plan) {
         // An unknown or duplicate key does not change the steps.
         let errors = (self.earlier + self.diagnostics).filter {
-            $0.severity == .error && ![13, 102].contains($0.code.number)
+            $0.isFatal && ![13, 102].contains($0.code.number)
         }
         if errors.isEmpty {
             self.warnOfUngatedDataLoss(plan)
@@ -220,7 +223,12 @@ package struct RunbookCompiler {
             self.warnOfUnusedDefinitions()
             self.warnOfIdleProperties(plan)
         }
-        let rules = LintRules(
+        let rules = self.lintRules(for: plan)
+        self.diagnostics += errors.isEmpty ? rules.diagnostics() : rules.diagnostics(outside: errors)
+    }
+
+    private func lintRules(for plan: Plan) -> LintRules {
+        LintRules(
             syntax: self.syntax,
             plan: plan,
             configuredRoles: self.configuredRoles,
@@ -229,7 +237,6 @@ package struct RunbookCompiler {
             asked: self.readsAskedField ? self.environment.steps : nil,
             warnings: self.diagnostics
         )
-        self.diagnostics += errors.isEmpty ? rules.diagnostics() : rules.diagnostics(outside: errors)
     }
 
     // MARK: Header

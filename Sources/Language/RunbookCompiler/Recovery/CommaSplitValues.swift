@@ -12,7 +12,7 @@ enum CommaSplitValues {
     static func merged(_ diagnostics: [Diagnostic], in file: SourceFile) -> [Diagnostic] {
         var lines: Set<Int> = []
         var values: [SourceSpan] = []
-        for diagnostic in diagnostics where diagnostic.severity == .error && !diagnostic.span.isWholeFile {
+        for diagnostic in diagnostics where diagnostic.isFatal && !diagnostic.span.isWholeFile {
             let line = diagnostic.span.start.line
             if diagnostic.span.path == file.path, lines.insert(line).inserted {
                 values += self.values(in: file.utf8[file.utf8Range(ofLine: line)]).map { file.span(utf8Range: $0) }

@@ -118,7 +118,7 @@ struct InvalidYAMLRecovery {
         case 201, 202, 208, 303, 304: diagnostic.unresolvedName.map { !self.lost.contains($0) } ?? false
         // The removal can cause missing or unreachable steps.
         case 111, 203, 204: false
-        default: diagnostic.severity == .error
+        default: diagnostic.isFatal
         }
     }
 }

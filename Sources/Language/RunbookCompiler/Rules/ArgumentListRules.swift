@@ -4,6 +4,7 @@
 import CELExpressions
 import RunbookLanguage
 import RunbookSource
+import ShellSyntax
 
 /// Lint rules for argument lists and other values that were written as if a shell would parse them.
 enum ArgumentListRules {
@@ -34,20 +35,29 @@ enum ArgumentListRules {
 
     /// Judges only a value's first word, because a longer text may be a program that a shell gets later.
     private static func unexpanded(_ value: TemplateSyntax?, in key: String) -> [Diagnostic] {
-        guard let value, ShellHabit.mayOccur(in: value.text),
-            let habit = ShellHabit.expansion(in: String(self.literalText(of: value).prefix { !$0.isWhitespace }))
-        else {
+        guard let value, ShellHabit.mayOccur(in: value.text) else {
+            return []
+        }
+        var entries = self.literalText(of: value).prefix { !$0.isWhitespace }
+            .split(separator: ":", omittingEmptySubsequences: false)
+        // The host puts its own search path in the place of this entry.
+        if key == "PATH", let own = entries.firstIndex(where: { $0 == "$PATH" || $0 == "${PATH}" }) {
+            entries.remove(at: own)
+        }
+        guard let habit = ShellHabit.expansion(in: entries.joined(separator: ":")) else {
             return []
         }
         let help =
             "write the whole value, with ${{ … }} for a runbook value; only a 'script' can read the host's variables"
-        return [.advice(Diagnostic.Code(407), "'\(key)' is used \(habit.consequence)", at: value.span, help: help)]
+        return [
+            .waivableError(Diagnostic.Code(407), "'\(key)' is used \(habit.consequence)", at: value.span, help: help)
+        ]
     }
 
     private static func unexpanded(in request: RequestSyntax) -> [Diagnostic] {
         let values = request.headers.map(\.value) + (request.url.map { [$0] } ?? [])
         return values.filter { ShellHabit.hasEnvironmentVariable(self.literalText(of: $0)) }.map { value in
-            .advice(
+            .waivableError(
                 Diagnostic.Code(407),
                 "the request sends this text \(ShellHabit.variable.consequence)",
                 at: value.span,
@@ -84,7 +94,7 @@ enum ArgumentListRules {
         return []
     }
 
-    /// Warns about shell syntax in an argument list.
+    /// Reports shell syntax in an argument list.
     ///
     /// The words are passed verbatim, so spaces do not split them and '|' is not a pipe.
     private static func writtenForShell(_ words: [TemplateSyntax]) -> [Diagnostic] {
@@ -94,7 +104,7 @@ enum ArgumentListRules {
         if first.text.utf8.contains(UInt8(ascii: " ")), first.cel?.soleLiteral != nil {
             let split = first.text.split(separator: " ").map(String.init)
             return [
-                .advice(
+                .waivableError(
                     Diagnostic.Code(407),
                     "'\(first.text)' is treated as the name of a single program",
                     at: first.span,
@@ -104,11 +114,11 @@ enum ArgumentListRules {
                 )
             ]
         }
-        if self.takesFiles.contains(KnownCommand.program(first.text)),
-            let pattern = words.dropFirst().first(where: { $0.text.utf8.contains(UInt8(ascii: "*")) })
+        if self.takesFiles.contains(ShellCall.program(first.text)),
+            let pattern = words.dropFirst().first(where: { $0.text.holds("*") && self.literalText(of: $0).holds("*") })
         {
             return [
-                .advice(
+                .waivableError(
                     Diagnostic.Code(407),
                     "'\(first.text)' receives '\(pattern.text)' literally, because no shell expands wildcards here",
                     at: pattern.span,
@@ -120,7 +130,7 @@ enum ArgumentListRules {
             if let habit = ShellHabit.find(in: self.literalText(of: words[index]), after: words[..<index].map(\.text)) {
                 let receiver = index == 0 ? "the host" : "'\(first.text)'"
                 return [
-                    .advice(
+                    .waivableError(
                         Diagnostic.Code(407),
                         "\(receiver) receives '\(words[index].text)' \(habit.consequence)",
                         at: words[index].span,

@@ -5,6 +5,7 @@ import CELExpressions
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
+import ShellSyntax
 
 /// Warns about a missing `become`, where the runbook itself shows that the default user is not the right one.
 enum BecomeRules {
@@ -113,16 +114,17 @@ enum BecomeRules {
 
     /// Whether it runs only network clients, and names no file or socket that may need root.
     private static func onlyAsksServer(_ run: RunSyntax) -> Bool {
-        let commands = run.knownCommands.filter { $0.program != "set" }
+        let commands = run.commands.filter { $0.program != "set" }
         return !commands.isEmpty
             && commands.allSatisfy { command in
                 self.networkClients.contains(command.program ?? "")
-                    && !command.bare.dropFirst().contains { $0.text.hasPrefix("/") || $0.text.hasPrefix(">") }
+                    && !command.bare.dropFirst().contains { $0.text.hasPrefix("/") }
+                    && !command.call.redirections.contains(where: \.writes)
             }
     }
 
     private static func switchesUser(_ run: RunSyntax) -> Bool {
-        run.commands.flatMap(\.words).contains { self.switchers.contains(KnownCommand.program($0.text)) }
+        run.commands.flatMap(\.words).contains { self.switchers.contains(ShellCall.program($0.text)) }
     }
 
     private static func missing(_ message: String, at span: SourceSpan, user: String = "root") -> Diagnostic {

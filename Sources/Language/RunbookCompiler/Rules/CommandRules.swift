@@ -5,6 +5,7 @@ import RunPlan
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
+import ShellSyntax
 
 private typealias Code = Diagnostic.Code
 
@@ -260,11 +261,7 @@ enum CommandRules {
     /// Probes also run in dry runs on real hosts, and whenever an expression needs them.
     private static func mutatingProbe(_ step: StepSyntax) -> [Diagnostic] {
         for words in step.probedCommands {
-            let commands = RunSyntax.commands(in: words).lazy.flatMap { words, span in
-                let command = RuleRegion.Command(words: words, span: span)
-                return [command] + command.inside
-            }
-            for command in commands {
+            for command in RunSyntax.commands(in: words) {
                 if let known = command.known, known.effect != .reads {
                     return [
                         Diagnostic(
@@ -297,9 +294,8 @@ extension RunSyntax {
     /// Returns the part of the known effect that rests on paths and units, or `nil` if none does.
     func guess(about commands: [RuleRegion.Command]) -> EffectGuess? {
         // The paths and users of another host cannot be compared with those of the target.
-        let isRemote = commands.contains { command in
-            command.program == "ssh"
-                && command.inside.contains { $0.known?.paths != nil || $0.known?.endsSessions == true }
+        let isRemote = commands.contains {
+            $0.call.isRemote && ($0.known?.paths != nil || $0.known?.endsSessions == true)
         }
         guard let declared = self.effect?.value, !isRemote else {
             return nil
@@ -315,15 +311,19 @@ extension RunSyntax {
         return guess.otherwise == self.knownEffect(of: commands) ? nil : guess
     }
 
+    /// The most directories that are followed; after that, the working directory is unknown.
+    private static let directoryLimit = 32
+
     /// Returns the deleted paths, a relative one under each directory that the step has entered before.
     private func paths(deletedBy commands: [RuleRegion.Command]) -> [String] {
         var entered: [String] = []
         var paths: [String] = []
         for command in commands {
-            if command.program == "cd" || command.program == "pushd" {
+            if command.program == "cd" || command.program == "pushd", entered.count <= Self.directoryLimit {
                 let directory = command.bare.dropFirst().first?.text ?? "~"
                 let base = directory.first.map("/~$`-".contains) == true ? nil : entered.last
-                entered.append(base.map { "\($0)/\(directory)" } ?? directory)
+                let path = base.map { "\($0)/\(directory)" } ?? directory
+                entered.append(entered.count < Self.directoryLimit ? path : "$PWD")
             }
             let bases = entered.isEmpty ? [self.directory?.text ?? "~"] : entered
             for path in command.known?.paths ?? [] {

@@ -6,6 +6,7 @@ import RunPlan
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
+import ShellSyntax
 
 private typealias Code = Diagnostic.Code
 
@@ -99,9 +100,7 @@ enum DataRules {
 
     /// Whether the command only renames the data.
     static func keepsData(_ syntax: RunSyntax) -> Bool {
-        let commands = syntax.commands.compactMap { command in
-            KnownCommand.withoutPrefix(command.words).first.map { KnownCommand.program($0.text) }
-        }
+        let commands = syntax.commands.compactMap(\.program)
         return commands.contains("mv") && !commands.contains("rm")
     }
 

@@ -5,6 +5,7 @@ import RunPlan
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
+import ShellSyntax
 
 /// Lint rules for drains: one that is not declared, and one that is never ended.
 enum DrainRules {

@@ -5,7 +5,7 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// Warns about a `validate` that cannot see the new file.
+/// Reports a `validate` that cannot see the new file.
 enum FileRules {
     static func check(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard let validation = act.syntax.file?.validation, !validation.text.holds("CANDIDATE") else {
@@ -17,7 +17,7 @@ enum FileRules {
             with: "\"$CANDIDATE\""
         )
         return [
-            .advice(
+            .waivableError(
                 Diagnostic.Code(419),
                 "'validate' does not name $CANDIDATE, so it cannot see the new file",
                 at: validation.span,

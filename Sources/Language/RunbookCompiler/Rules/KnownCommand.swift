@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunVocabulary
+import ShellSyntax
 
 /// The known effect of a command, regardless of what its step declares.
 struct KnownCommand: Hashable, Sendable {
@@ -14,7 +15,7 @@ struct KnownCommand: Hashable, Sendable {
     let units: [String]?
     /// Whether it ends the processes of a user or a terminal, and these do not look like a service's.
     let endsSessions: Bool
-    /// The paths that `rm` or `find` deletes; `nil` for other programs.
+    /// The paths that `rm` or `find` wipes; `nil` for other commands.
     let paths: [String]?
     /// Whether it deletes files by their age, from directories that do not look like a service's data.
     let prunesOldFiles: Bool
@@ -36,9 +37,12 @@ struct KnownCommand: Hashable, Sendable {
         self.programs.contains(program) || program.hasPrefix("mkfs.")
     }
 
-    /// Looks up the effect of a known program with its arguments.
-    init?(program: String, _ arguments: ArraySlice<ShellWord>) {
-        let rest = arguments.map(\.text)
+    /// Looks up the effect of a call, or returns `nil` if it is unknown.
+    init?(_ call: ShellCall) {
+        guard let program = call.program, Self.isKnownProgram(program) else {
+            return nil
+        }
+        let rest = call.arguments
         guard let found = Self.effect(of: program, rest) else {
             return nil
         }
@@ -49,7 +53,7 @@ struct KnownCommand: Hashable, Sendable {
         let owners = found.effect == .stops ? SessionKill.owners(program, rest) : nil
         self.endsSessions = owners != nil
         self.units = owners?.map { "processes:\($0)" } ?? Self.units(of: program, rest)
-        let paths = Self.paths(of: program, rest)
+        let paths = found.effect == .wipes ? Self.paths(of: program, rest) : nil
         self.paths = paths
         self.prunesOldFiles =
             program == "find"
@@ -61,18 +65,8 @@ struct KnownCommand: Hashable, Sendable {
             }
     }
 
-    /// The last part of a path, without `.sh`.
-    static func program(_ word: String) -> String {
-        let isPath = word.utf8.contains(UInt8(ascii: "/"))
-        guard isPath || word.utf8.last == UInt8(ascii: "h") else {
-            return word
-        }
-        let name = isPath ? String(word.split(separator: "/").last ?? "") : word
-        return name.hasSuffix(".sh") ? String(name.dropLast(3)) : name
-    }
-
     /// All programs that ``effect(of:_:)`` or a rule knows.
-    private static let programs = commandWrappers.union([
+    private static let programs = DataStoreCommands.programs.union([
         "systemctl", "rc-service", "initctl", "supervisorctl", "service", "invoke-rc.d", "zkServer", "zookeeper-server",
         "kafka", "zookeeper", "kill", "pkill", "killall", "kafka-server-stop", "zookeeper-server-stop",
         "kafka-server-start", "zookeeper-server-start", "reboot", "poweroff", "halt", "shutdown", "docker", "podman",
@@ -80,47 +74,14 @@ struct KnownCommand: Hashable, Sendable {
         "zpool", "zfs", "dd", "find", "kafka-storage", "kafka-topics", "kafka-delete-records", "kafka-leader-election",
         "kafka-consumer-groups", "kafka-reassign-partitions", "kafka-preferred-replica-election", "kafka-configs",
         "zkCli", "zookeeper-shell", "kubectl", "oc", "curl",
-    ]).union(DataStoreCommands.programs)
-
-    /// Programs that execute another command.
-    private static let commandWrappers: Set<String> = ["ssh", "sh", "bash", "dash", "su", "xargs"]
-
-    private static let prefixes: Set<String> = [
-        "sudo", "doas", "env", "exec", "nohup", "nice", "ionice", "command", "then", "do", "else", "if", "while",
-        "until", "!",
-        "{", "time", "setsid", "run_tool",
-    ]
-
-    /// Strips prefixes such as `sudo -u kafka FOO=bar timeout 30`.
-    static func withoutPrefix(_ words: [ShellWord]) -> ArraySlice<ShellWord> {
-        var rest = words[...]
-        while let word = rest.first?.text {
-            if word == "command", rest.dropFirst().first?.text.lowercased() == "-v" {
-                // This form only looks up a program's location.
-                break
-            } else if self.prefixes.contains(self.program(word)) {
-                rest = rest.dropFirst()
-                while let option = rest.first?.text, option.hasPrefix("-") {
-                    rest = rest.dropFirst(option == "-u" || option == "-g" || option == "-n" && word != "sudo" ? 2 : 1)
-                }
-            } else if word == "timeout" {
-                rest = rest.dropFirst().drop { $0.text.hasPrefix("-") }.dropFirst()
-            } else if word.utf8.contains(UInt8(ascii: "=")), let equals = word.firstIndex(of: "="),
-                word[..<equals].allSatisfy({ $0.isLetter || $0 == "_" })
-            {
-                rest = rest.dropFirst()
-            } else {
-                break
-            }
-        }
-        return rest
-    }
+    ]).union(EverydayChanges.programs)
 
     private typealias Found = (effect: EffectClass, argument: String?)
 
     private static func effect(of program: String, _ rest: [String]) -> Found? {
         self.serviceEffect(of: program, rest) ?? self.diskEffect(of: program, rest)
             ?? self.clusterEffect(of: program, rest) ?? DataStoreCommands.effect(of: program, rest)
+            ?? EverydayChanges.effect(of: program, rest)
     }
 
     // MARK: Processes and hosts
@@ -222,7 +183,7 @@ struct KnownCommand: Hashable, Sendable {
     ]
 
     private static func units(of program: String, _ rest: [String]) -> [String]? {
-        var words = rest.filter { !self.plainOptions.contains($0) && !self.isRedirection($0) }
+        var words = rest.filter { !self.plainOptions.contains($0) }
         if program == "service", words.count == 2 {
             words.reverse()
         } else if program != "systemctl" {
@@ -235,35 +196,6 @@ struct KnownCommand: Hashable, Sendable {
         }
         let verbs = ["stop", "restart", "try-restart", "reload-or-restart", "disable", "mask", "kill"]
         return areLiteral && !units.isEmpty && verbs.contains(words[0]) ? units : nil
-    }
-
-    /// Returns the nested commands that a program passes to a shell, to another host, or to `xargs`.
-    static func nestedCommands(by program: String, _ arguments: ArraySlice<ShellWord>) -> [[ShellWord]] {
-        guard self.commandWrappers.contains(program) else {
-            return []
-        }
-        switch program {
-        case "ssh":
-            let rest = self.withoutOptions(arguments, withValues: "bcDEeFIiJLlmOopQRSWw")
-            return ShellScanner.commands(in: Array(rest.dropFirst()).text)
-        case "xargs": return [Array(self.withoutOptions(arguments, withValues: "adEInLPs"))]
-        default:
-            // `sh -ec '…'`, and `su - kafka -c '…'`.
-            let text = arguments.drop { !($0.text.hasPrefix("-") && $0.text.hasSuffix("c")) }.dropFirst().first
-            return text.map { ShellScanner.commands(in: $0.text) } ?? []
-        }
-    }
-
-    /// Skips single-letter options, some of which take an argument.
-    private static func withoutOptions(
-        _ words: ArraySlice<ShellWord>,
-        withValues letters: String
-    ) -> ArraySlice<ShellWord> {
-        var rest = words
-        while let option = rest.first?.text, option.hasPrefix("-"), let letter = option.last {
-            rest = rest.dropFirst(option.count == 2 && letters.contains(letter) ? 2 : 1)
-        }
-        return rest
     }
 
     private static func serviceVerb(_ word: String) -> EffectClass? {
@@ -300,8 +232,7 @@ struct KnownCommand: Hashable, Sendable {
         }
     }
 
-    private static func paths(of program: String, _ rest: [String]) -> [String]? {
-        let words = rest.filter { !self.isRedirection($0) }
+    private static func paths(of program: String, _ words: [String]) -> [String]? {
         switch program {
         case "rm": return words.filter { !$0.hasPrefix("-") }
         case "find":
@@ -312,10 +243,6 @@ struct KnownCommand: Hashable, Sendable {
             return (roots.isEmpty ? ["."] : Array(roots)) + others
         default: return nil
         }
-    }
-
-    static func isRedirection(_ word: String) -> Bool {
-        word.drop(while: \.isNumber).hasPrefix(">")
     }
 
     /// Whether a path may contain a service's data.

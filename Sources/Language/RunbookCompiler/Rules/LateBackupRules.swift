@@ -4,6 +4,7 @@
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
+import ShellSyntax
 
 /// Warns about a copy of a path that the previous change has deleted.
 enum LateBackupRules {
@@ -38,7 +39,7 @@ enum LateBackupRules {
     private static func paths(deletedBy command: RuleRegion.Command) -> [String] {
         let words = command.bare.dropFirst().lazy.map(\.text)
         switch command.program {
-        case "rm": return words.prefix { !KnownCommand.isRedirection($0) }.filter { $0.hasPrefix("/") }
+        case "rm": return words.filter { $0.hasPrefix("/") }
         case "userdel" where words.contains { ["-r", "-rf", "-fr", "--remove"].contains($0) },
             "deluser" where words.contains("--remove-home"):
             return words.first { !$0.hasPrefix("-") }.map { ["/home/\($0)"] } ?? []
@@ -47,7 +48,7 @@ enum LateBackupRules {
     }
 
     private static func paths(copiedBy command: RuleRegion.Command) -> [String] {
-        let words = Array(command.bare.dropFirst().map(\.text).prefix { !KnownCommand.isRedirection($0) })
+        let words = command.bare.dropFirst().map(\.text)
         // The value of a long option is no source.
         guard let mode = words.first, !words.contains(where: { $0.hasPrefix("--") && !$0.contains("=") }) else {
             return []

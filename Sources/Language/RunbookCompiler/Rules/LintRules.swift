@@ -108,14 +108,10 @@ struct LintRules {
         for region in regions {
             for act in region.acts {
                 found += CommandRules.check(act, members: order.members)
-                found += ArgumentListRules.check(act)
-                found += ShellRules.check(act, parameters: self.syntax.parameters)
-                found += ShellRules.slips(in: act, isRead: self.stepUse.isRead(act.step.name.value))
+                found += self.aboutText(of: act)
                 found += order.check(act)
                 found += evidence.check(act)
                 found += TimeRules.check(act, in: region)
-                found += FileRules.check(act)
-                found += ReadingRules.check(act)
                 found += CommonMistakeRules.check(act, in: region)
             }
         }
@@ -132,7 +128,6 @@ struct LintRules {
         found += ScriptVariableRules.check(regions + self.undoRegions) + JSONBodyRules.check(regions + self.undoRegions)
         found += regions.flatMap(RepeatedReversalRules.check) + regions.flatMap(InvertedConditionRules.check)
         found += ReloadOrderRules.check(regions) + regions.flatMap(LateBackupRules.check)
-        found += self.undoRegions.flatMap(\.acts).flatMap { ShellRules.slips(in: $0, isRead: false) }
         found += HandlerRules(self).check(regions) + regions.flatMap { CleanupRules.check($0, in: self.plan) }
         found += regions.flatMap { DrainRules.check($0, in: self.plan) }
         found += regions.flatMap { LateApprovalRules.check($0, self) }
@@ -162,11 +157,26 @@ struct LintRules {
         return all.filter { advice in !wrong.contains { $0.span.contains(advice.span) } }
     }
 
+    /// Returns the findings about the text of its commands, which hold wherever a called runbook runs.
+    func diagnosticsAsCalled() -> [Diagnostic] {
+        let regions = Array(self.lists.values)
+        let ofActs = regions.flatMap(\.acts).flatMap(self.aboutText(of:))
+        return ofActs + ArgumentListRules.check(regions) + ShellRules.check(regions, parameters: self.syntax.parameters)
+    }
+
+    private func aboutText(of act: RuleRegion.Action) -> [Diagnostic] {
+        ArgumentListRules.check(act) + FileRules.check(act)
+            + ShellRules.check(
+                act,
+                parameters: self.syntax.parameters,
+                isRead: self.stepUse.isRead(act.step.name.value)
+            )
+    }
+
     private func aboutSingleSteps(in regions: [RuleRegion]) -> [Diagnostic] {
         let order = OrderRules(self)
         let ofActs = regions.flatMap(\.acts).flatMap {
-            CommandRules.check($0, members: order.members) + ArgumentListRules.check($0) + order.severalAtOnce($0)
-                + ShellRules.check($0, parameters: self.syntax.parameters)
+            CommandRules.check($0, members: order.members) + self.aboutText(of: $0) + order.severalAtOnce($0)
         }
         return ofActs + CommandRules.check(regions) + ArgumentListRules.check(regions)
     }

@@ -101,8 +101,7 @@ enum QuorumRules {
             return []
         }
         let wipes = region.acts.filter { act in
-            act.effect == .wipes && !rules.hasWarned(of: act.step)
-                && act.isOver(members, in: region) && !DataRules.keepsData(act.syntax)
+            act.effect == .wipes && act.isOver(members, in: region) && !DataRules.keepsData(act.syntax)
         }
         guard !wipes.isEmpty else {
             return []
@@ -111,7 +110,7 @@ enum QuorumRules {
         let example = quorum.isBuiltIn ? ", such as steps.look.results.filter(r, r.data == 'lost')" : ""
         return wipes.compactMap { act in
             if let all = act.wholeSelection(members, in: region) {
-                return .advice(
+                return .waivableError(
                     Code(425),
                     "'\(act.step.name.value)' destroys the data of every member, including the last copy",
                     at: act.step.name.span,
@@ -119,7 +118,7 @@ enum QuorumRules {
                 )
             }
             // No probe reads the disks of a declared role.
-            guard !asksForEpoch, quorum.isBuiltIn else {
+            guard !rules.hasWarned(of: act.step), !asksForEpoch, quorum.isBuiltIn else {
                 return nil
             }
             return .advice(

@@ -4,6 +4,7 @@
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
+import ShellSyntax
 
 /// Warns about a service that is reloaded before its configuration is tested or written.
 enum ReloadOrderRules {

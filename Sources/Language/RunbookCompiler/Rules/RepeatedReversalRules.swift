@@ -5,6 +5,7 @@ import CELExpressions
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
+import ShellSyntax
 
 /// Warns about an undo or a cleanup that is a copy of its step, where a repetition reverses nothing.
 ///
@@ -35,7 +36,7 @@ enum RepeatedReversalRules {
 
     /// Whether it is an `rm`, which may clear a work directory both before and after its use.
     private static func removes(_ verb: VerbSyntax) -> Bool {
-        if case .run(let run) = verb { run.knownCommands.first?.program == "rm" } else { false }
+        if case .run(let run) = verb { run.commands.first?.program == "rm" } else { false }
     }
 
     private static func repeats(_ reversal: VerbSyntax, _ verb: VerbSyntax) -> Bool {
@@ -55,7 +56,7 @@ enum RepeatedReversalRules {
         if case .service(_, let verb)? = run.command {
             return self.switches.contains(verb.value)
         }
-        let commands = run.knownCommands
+        let commands = run.commands
         guard run.traffic?.drains == nil, commands.count == 1, let program = commands[0].program else {
             return run.traffic?.drains != nil
         }

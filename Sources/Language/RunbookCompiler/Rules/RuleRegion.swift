@@ -6,6 +6,7 @@ import RunPlan
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
+import ShellSyntax
 
 /// A step list with its compiled states, for the lint rules.
 struct RuleRegion {
@@ -85,45 +86,22 @@ struct RuleRegion {
 
     /// A simple command and its known effect.
     struct Command {
-        let words: [ShellWord]
+        let call: ShellCall
         let span: SourceSpan
-        /// The program's name after prefixes such as `sudo`, or `nil` if there is none.
-        let program: String?
-        /// The program and its arguments.
-        let bare: ArraySlice<ShellWord>
-        /// Whether a rule may know the program by its name.
-        let isKnownProgram: Bool
         fileprivate(set) var known: KnownCommand?
 
-        init(words: [ShellWord], span: SourceSpan) {
-            self.words = words
-            self.span = span
-            self.bare = KnownCommand.withoutPrefix(words)
-            self.program = self.bare.first.map { KnownCommand.program($0.text) }
-            self.isKnownProgram = self.program.map(KnownCommand.isKnownProgram) ?? false
-            self.known =
-                if self.isKnownProgram, let program = self.program {
-                    KnownCommand(program: program, self.bare.dropFirst())
-                } else {
-                    nil
-                }
+        init(_ call: ShellCall, span: SourceSpan) {
+            (self.call, self.span, self.known) = (call, span, KnownCommand(call))
         }
 
-        /// The maximum depth of nested commands.
-        static let depthLimit = 3
-
-        /// The nested commands, such as the one that `ssh` runs on another host.
-        var inside: [Command] { self.inside(Self.depthLimit) }
-
-        private func inside(_ depth: Int) -> [Command] {
-            guard self.isKnownProgram, depth > 0, let program = self.program else {
-                return []
-            }
-            return KnownCommand.nestedCommands(by: program, self.bare.dropFirst()).flatMap { words in
-                let command = Command(words: words, span: self.span)
-                return [command] + command.inside(depth - 1)
-            }
-        }
+        /// All its words, followed by the files and texts of its redirections.
+        var words: [ShellWord] { self.call.written + self.call.redirections.map(\.target) }
+        /// The program's name after prefixes such as `sudo`, or `nil` if there is none.
+        var program: String? { self.call.program }
+        /// The program and its arguments.
+        var bare: ArraySlice<ShellWord> { self.call.words }
+        /// Whether a rule may know the program by its name.
+        var isKnownProgram: Bool { self.program.map(KnownCommand.isKnownProgram) ?? false }
     }
 
     /// A step that calls another runbook, with a summary of that runbook.
@@ -301,53 +279,34 @@ struct RuleRegion {
 }
 
 extension RunSyntax {
-    /// Its simple commands and their nested commands, with their known effects.
-    var knownCommands: [RuleRegion.Command] {
-        var commands: [RuleRegion.Command] = []
-        for (words, span) in self.commands {
-            var command = RuleRegion.Command(words: words, span: span)
-            // `xargs` after `find` operates on the directory that `find` searched.
-            if command.program == "xargs", let last = commands.last, last.program == "find" {
-                command = RuleRegion.Command(words: words + last.bare.dropFirst().prefix(1), span: span)
+    /// The simple commands of a `command:` or `script:` and their nested commands, with their known effects.
+    var commands: [RuleRegion.Command] {
+        var commands: [RuleRegion.Command] =
+            switch self.command {
+            case nil, .service: []
+            case .command(let words): Self.commands(in: words)
+            case .script:
+                StepShell(self).map { shell in
+                    shell.script.calls.map { RuleRegion.Command($0, span: shell.span($0.range)) }
+                } ?? []
             }
-            // A declared drain already says which node leaves the service.
-            if self.traffic?.drains != nil, command.known?.isDrain == true {
-                command.known = nil
-            }
-            commands.append(command)
-            commands += command.inside
+        // A declared drain already says which node leaves the service.
+        for index in commands.indices where self.traffic?.drains != nil && commands[index].known?.isDrain == true {
+            commands[index].known = nil
         }
         return commands
     }
 
-    /// The simple commands of a `command:` or `script:`, with their positions.
-    var commands: [(words: [ShellWord], span: SourceSpan)] {
-        switch self.command {
-        case nil, .service: return []
-        case .command(let words): return Self.commands(in: words)
-        case .script(let script):
-            return ShellScanner.commands(in: script.text).map { words in
-                let bare = KnownCommand.withoutPrefix(words)
-                let first = bare.first ?? words[0]
-                let last = bare.last ?? words[words.count - 1]
-                return (words, script.span(of: first.range.lowerBound..<last.range.upperBound))
-            }
-        }
-    }
-
-    /// Splits a word list into commands.
-    ///
-    /// It is one command unless it passes a script to `sh -c`.
-    static func commands(in words: [TemplateSyntax]) -> [(words: [ShellWord], span: SourceSpan)] {
+    /// Returns the command of a list of words and its nested commands; of `sh -c`, only the nested ones.
+    static func commands(in words: [TemplateSyntax]) -> [RuleRegion.Command] {
         guard let first = words.first, let last = words.last else {
             return []
         }
-        if words.count > 2, words[1].text.utf8.last == UInt8(ascii: "c"),
-            ["sh", "bash", "dash"].contains(KnownCommand.program(first.text))
-        {
-            return ShellScanner.commands(in: words[2].text).map { ($0, words[2].span) }
+        let call = ShellCall(arguments: words.map(\.text))
+        if call.words.startIndex == 0, call.isShell, let (index, _) = call.shellProgram {
+            return call.withNested.dropFirst().map { RuleRegion.Command($0, span: words[index].span) }
         }
-        return [(words.map { ShellWord(text: $0.text, range: 0..<0) }, first.span.joined(with: last.span))]
+        return call.withNested.map { RuleRegion.Command($0, span: first.span.joined(with: last.span)) }
     }
 
     /// The whole text of what is run.

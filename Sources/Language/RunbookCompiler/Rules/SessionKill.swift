@@ -7,7 +7,7 @@ enum SessionKill {
     private static let serviceUsers: Set<String> = [
         "root", "daemon", "nobody", "www", "www-data", "wwwrun", "http", "httpd", "apache", "nginx", "haproxy", "bind",
         "named", "mysql", "postgres", "redis", "mongod", "mongodb", "rabbitmq", "elasticsearch", "tomcat", "kafka",
-        "cp-kafka", "zookeeper", "$", "$USER", "${USER}", "$LOGNAME", "${LOGNAME}", "$UID", "$EUID",
+        "cp-kafka", "zookeeper", "$USER", "${USER}", "$LOGNAME", "${LOGNAME}", "$UID", "$EUID",
     ]
     private static let firstLoginID = 1_000
 
@@ -17,7 +17,7 @@ enum SessionKill {
             return nil
         }
         let selectors = program == "pkill" ? ["-u", "-U", "--euid", "--uid", "-t", "--terminal"] : ["-u", "--user"]
-        var rest = arguments.filter { !KnownCommand.isRedirection($0) }[...]
+        var rest = arguments[...]
         var owners: [String] = []
         while let word = rest.popFirst() {
             if selectors.contains(word), let value = rest.popFirst() {

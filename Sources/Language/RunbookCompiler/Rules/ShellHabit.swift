@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ShellSyntax
+
 /// Syntax in an argument that only a shell would interpret.
 enum ShellHabit {
     case variable
@@ -34,7 +36,7 @@ enum ShellHabit {
 
     /// Finds the habit in a word, unless a program among the earlier words interprets it.
     static func find(in word: String, after earlier: [String]) -> ShellHabit? {
-        let programs = earlier.map(KnownCommand.program)
+        let programs = earlier.map(ShellCall.program)
         let option = earlier.last.flatMap { $0.hasPrefix("-") ? $0 : nil }
         let isScript = programs.contains(where: self.shells.contains) && earlier.contains(where: self.isScriptOption)
         guard !programs.contains(where: self.remoteShells.contains), !isScript || self.isOperator(word) else {

@@ -5,82 +5,45 @@ import CELExpressions
 import RunVocabulary
 import RunbookLanguage
 import RunbookSource
+import ShellSyntax
 
 /// Lint rules for the traps of the shell: ignored errors, values that become code, and the newline that ends output.
 enum ShellRules {
-    static func check(_ act: RuleRegion.Action, parameters: [ParameterSyntax]) -> [Diagnostic] {
+    /// `isRead` says whether an expression reads the step's results, and so may judge its output.
+    static func check(_ act: RuleRegion.Action, parameters: [ParameterSyntax], isRead: Bool) -> [Diagnostic] {
+        let shell = StepShell(act.syntax)
         // The other rules would misread the rest of the script.
-        if let quote = self.unclosedQuote(in: act.syntax) {
-            return [quote]
+        if let unreadable = self.unreadable(shell, act.commands) {
+            return [unreadable]
         }
-        switch act.syntax.command {
-        case .script(let script) where act.effect.isMutating:
-            let shell = ShellScript(script.text)
-            if let dump = shell.firstUncheckedDump {
-                let help = "begin the script with '#!/bin/bash' and 'set -euo pipefail', or dump to a file first"
-                return [self.ignoredError(at: script.span(of: dump), help: help)]
-            }
-            let line = shell.firstUncheckedCommand
-            return line.map { [self.ignoredError(at: script.span(of: $0), help: "begin the script with 'set -eu'")] }
-                ?? []
-        case .command(let words):
-            guard let (program, stopsOnError) = self.shellProgram(in: words) else {
-                return []
-            }
-            let values = self.values(in: program, parameters)
-            guard values.isEmpty, act.effect.isMutating, !stopsOnError,
-                let line = ShellScript(program.text).firstUncheckedCommand
-            else {
-                return values
-            }
-            return [self.ignoredError(at: program.span(of: line), help: "begin the program with 'set -eu;'")]
-        default: return []
+        guard let shell else {
+            return self.failingKill(
+                at: act.commands.first.flatMap { $0.known?.endsSessions == true ? $0.span : nil },
+                in: act
+            )
         }
+        var found: [Diagnostic] = []
+        if case .command(let words)? = act.syntax.command, let program = StepShell.program(in: words)?.program {
+            found = self.values(in: program, parameters)
+        }
+        found += found.isEmpty ? self.ignoredErrors(in: shell, of: act, isRead: isRead) : []
+        // Outside an inline script, all findings have the same line.
+        found += shell.emptiedInputs.prefix(shell.isInline ? .max : 1).map { file, range in
+            .waivableError(
+                Diagnostic.Code(495),
+                "the shell empties \(file) before the command reads it",
+                at: shell.span(range),
+                help: "write to another file and rename it, or edit in place, as 'sed -i' does"
+            )
+        }
+        return found + self.failingKill(at: shell.firstFailingKill.map(shell.span), in: act)
     }
 
     static func check(_ regions: [RuleRegion], parameters: [ParameterSyntax]) -> [Diagnostic] {
-        let programs = regions.flatMap(\.probing).flatMap(\.probedCommands).compactMap(self.shellProgram)
-        return programs.flatMap { self.values(in: $0.program, parameters) }
-    }
-
-    /// Warns about a command whose status or input is not what the script expects.
-    ///
-    /// `isRead` says whether an expression reads the step's results, and so may judge its output.
-    static func slips(in act: RuleRegion.Action, isRead: Bool) -> [Diagnostic] {
-        let (text, span): (String, (Range<Int>) -> SourceSpan)
-        switch act.syntax.command {
-        case .script(let script) where act.syntax.file == nil: (text, span) = (script.text, script.span(of:))
-        case .command(let words):
-            guard let program = self.shellProgram(in: words)?.program else {
-                let kill = act.commands.first.flatMap { $0.known?.endsSessions == true ? $0.span : nil }
-                return self.failingKill(at: kill, in: act)
-            }
-            (text, span) = (program.text, program.span(of:))
-        default: return []
+        regions.flatMap(\.probing).flatMap(\.probedCommands).flatMap { words -> [Diagnostic] in
+            let values = StepShell.program(in: words).map { self.values(in: $0.program, parameters) } ?? []
+            return self.unreadable(nil, RunSyntax.commands(in: words)).map { [$0] } ?? values
         }
-        let shell = ShellScript(text)
-        var found = self.failingKill(at: shell.firstFailingKill.map(span), in: act)
-        if !isRead, !act.syntax.text.holds("pipefail"), let range = shell.firstUncheckedValidator {
-            found.append(
-                .advice(
-                    Diagnostic.Code(472),
-                    "the pipe hides the exit status of this check, so the step succeeds even if the check fails",
-                    at: span(range),
-                    help: "remove the pipe, or begin the script with '#!/bin/bash' and 'set -euo pipefail'"
-                )
-            )
-        }
-        if !text.holds("${{"), let (file, range) = shell.firstEmptiedInput {
-            found.append(
-                .advice(
-                    Diagnostic.Code(495),
-                    "the shell empties \(file) before the command reads it",
-                    at: span(range),
-                    help: "write to another file and rename it, or edit in place, as 'sed -i' does"
-                )
-            )
-        }
-        return found
     }
 
     private static func failingKill(at span: SourceSpan?, in act: RuleRegion.Action) -> [Diagnostic] {
@@ -97,58 +60,59 @@ enum ShellRules {
         ]
     }
 
-    private static func ignoredError(at span: SourceSpan, help: String) -> Diagnostic {
-        .advice(
-            Diagnostic.Code(472),
-            "if this command fails, the script goes on, and the step can still succeed",
-            at: span,
-            help: "\(help), and write '|| true' after each command that may fail; 'set +e' says that all may"
-        )
+    // MARK: Ignored errors
+
+    private static func ignoredErrors(in shell: StepShell, of act: RuleRegion.Action, isRead: Bool) -> [Diagnostic] {
+        let code = Diagnostic.Code(472)
+        let pipefail = "begin the script with '#!/bin/bash' and 'set -euo pipefail'"
+        let isChange = act.effect.isMutating || act.commands.contains { $0.known != nil }
+        let pipes = isChange ? shell.uncheckedPipes : []
+        if let first = pipes.first {
+            let message =
+                "if an earlier command of this pipe fails, its incomplete output is kept and the script goes on"
+            let help = "\(pipefail), or write to a file first"
+            return shell.isInline
+                ? pipes.map { .waivableError(code, message, at: shell.span($0), help: help) }
+                : [.advice(code, message, at: shell.span(first), help: help)]
+        }
+        var found: [Diagnostic] = []
+        if act.effect.isMutating, let range = shell.firstUncheckedCommand {
+            let message = "if this command fails, the script goes on, and the step can still succeed"
+            let help =
+                "begin the script with 'set -eu', and write '|| true' after each command that may fail; 'set +e' says that all may"
+            found.append(.advice(code, message, at: shell.span(range), help: help))
+        }
+        if !isRead, let range = shell.firstUncheckedValidator {
+            let message = "the pipe hides the exit status of this check, so the step succeeds even if the check fails"
+            found.append(.advice(code, message, at: shell.span(range), help: "remove the pipe, or \(pipefail)"))
+        }
+        return found
     }
 
-    // MARK: Quotes
+    // MARK: Syntax
 
-    private static func unclosedQuote(in run: RunSyntax) -> Diagnostic? {
-        var span: SourceSpan?
-        if case .script(let script)? = run.command, let offset = QuoteScanner.unclosedQuote(in: script.text),
-            ShellScript(script.text).shell != nil
-        {
-            span = script.span(of: offset..<offset + 1)
-        } else if case .command(let words)? = run.command, let program = self.shellProgram(in: words)?.program,
-            !program.text.holds("${{"), let offset = QuoteScanner.unclosedQuote(in: program.text)
-        {
-            span = program.span(of: offset..<offset + 1)
-        }
-        return span.map {
-            .advice(
+    private static func unreadable(_ shell: StepShell?, _ commands: [RuleRegion.Command]) -> Diagnostic? {
+        if let shell, case .unclosedQuote(let offset)? = shell.script.problem {
+            return .waivableError(
                 Diagnostic.Code(485),
                 "this quote is never closed, so the shell stops with a syntax error",
-                at: $0,
+                at: shell.span(offset..<offset + 1),
                 help: "close it, or look for a missing quote above it; write an apostrophe inside double quotes"
+            )
+        }
+        return commands.first(where: \.call.isUnread).map {
+            .waivableError(
+                Diagnostic.Code(485),
+                "this is nested more than \(ShellScript.depthLimit) levels deep, so the effect of its commands is unknown",
+                at: $0.span,
+                help: "move the inner commands into a function"
             )
         }
     }
 
     // MARK: Values
 
-    private static let shells: Set<String> = ["sh", "bash", "dash", "ash", "ksh", "zsh", "su"]
-
-    /// Returns the word that a command passes to a shell with `-c`.
-    private static func shellProgram(in words: [TemplateSyntax]) -> (program: TemplateSyntax, stopsOnError: Bool)? {
-        guard words.count > 2,
-            let shell = words.firstIndex(where: { self.shells.contains(KnownCommand.program($0.text)) })
-        else {
-            return nil
-        }
-        let options = words.indices[shell...].dropLast().filter {
-            words[$0].text.hasPrefix("-") && !words[$0].text.hasPrefix("--")
-        }
-        return options.first { words[$0].text.hasSuffix("c") }.map { last in
-            (words[last + 1], options.contains { $0 <= last && words[$0].text.contains("e") })
-        }
-    }
-
-    /// Warns about the first value in a shell's program whose type allows spaces or quotes.
+    /// Reports the first value in a shell's program whose type allows spaces or quotes.
     private static func values(in program: TemplateSyntax, _ parameters: [ParameterSyntax]) -> [Diagnostic] {
         let plain = parameters.filter { [.int, .bool, .duration, .choice].contains($0.kind?.value) }
         let names = Set(plain.map { "parameters.\($0.name.value)" } + ["run.id"])
@@ -161,7 +125,7 @@ enum ShellRules {
             return []
         }
         return [
-            .advice(
+            .waivableError(
                 Diagnostic.Code(473),
                 "the shell parses this value, so a space splits it and a ';' runs a command",
                 at: program.span(of: value.range),

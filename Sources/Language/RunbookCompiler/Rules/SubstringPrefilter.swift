@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ShellSyntax
+
 /// A prefilter that checks in one pass whether a command can contain any of many substrings.
 ///
 /// The rules search every command for about twenty substrings, and almost no command contains one.

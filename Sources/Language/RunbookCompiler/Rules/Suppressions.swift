@@ -8,13 +8,13 @@ package import RunbookYAML
 ///
 /// The comment goes at the end of the warning's line, or on its own lines directly above. It must give a reason, and an
 /// unused one is reported. Inside a script it applies to that script's lines. Inside any other string it is not a
-/// comment.
+/// comment, so a comment for the first line of a string covers all its lines.
 package enum Suppressions {
     private static let marker = "# selfheal:"
 
     /// Returns the remaining diagnostics in source order.
     ///
-    /// Errors cannot be suppressed. The YAML root is used to distinguish comments from strings.
+    /// Only warnings and waivable errors are suppressed. The YAML root is used to distinguish comments from strings.
     package static func apply(
         to diagnostics: [Diagnostic],
         in file: SourceFile,
@@ -24,22 +24,22 @@ package enum Suppressions {
         guard !found.silences.isEmpty || !found.mistakes.isEmpty else {
             return diagnostics
         }
-        let (left, used) = self.apply(found.silences, to: diagnostics)
+        let (left, used) = self.apply(found.silences, to: diagnostics, in: file, root)
         // Do not report unused suppressions if errors prevented some checks, or for warnings that need another file.
         let unused = found.silences.filter { silence in
-            !diagnostics.hasErrors && !used.contains(silence.span) && !self.mismatches.contains(silence.code)
+            !diagnostics.hasFatalErrors && !used.contains(silence.span) && !self.mismatches.contains(silence.code)
                 && !silence.mayApplyToVerification
         }
         return (left + found.mistakes + unused.map { .idleSilence($0.code, at: $0.span) }).inSourceOrder()
     }
 
-    /// Applies the suppressions to the warnings from a later check against a configuration.
+    /// Applies the suppressions to the diagnostics from a later check against a configuration, or from a caller.
     package static func applyAgain(
         to diagnostics: [Diagnostic],
         in file: SourceFile,
         _ root: YAMLNode?
     ) -> [Diagnostic] {
-        self.apply(self.find(in: file, root).silences, to: diagnostics).left
+        diagnostics.isEmpty ? [] : self.apply(self.find(in: file, root).silences, to: diagnostics, in: file, root).left
     }
 
     /// Returns each allowed warning with the line to which its comment applies.
@@ -52,14 +52,23 @@ package enum Suppressions {
 
     private static func apply(
         _ silences: [Silence],
-        to diagnostics: [Diagnostic]
+        to diagnostics: [Diagnostic],
+        in file: SourceFile,
+        _ root: YAMLNode?
     ) -> (left: [Diagnostic], used: Set<SourceSpan>) {
         var used: Set<SourceSpan> = []
         var left: [Diagnostic] = []
         let byLine = Dictionary(grouping: silences, by: \.line)
+        let codes = Set(silences.map(\.code))
         for diagnostic in diagnostics {
-            let silence = byLine[diagnostic.span.start.line]?.first { $0.code == diagnostic.code }
-            if let silence, diagnostic.severity == .warning {
+            func covering(_ line: Int) -> Silence? { byLine[line]?.first { $0.code == diagnostic.code } }
+            // The comments of a file do not waive the errors of a runbook that it calls.
+            let isAllowable =
+                diagnostic.severity == .warning || diagnostic.isWaivableError && diagnostic.span.path == file.path
+            if isAllowable, codes.contains(diagnostic.code),
+                let silence = covering(diagnostic.span.start.line)
+                    ?? root?.text(at: diagnostic.span.start.offset).flatMap({ covering($0.span.start.line) })
+            {
                 used.insert(silence.span)
             } else {
                 left.append(diagnostic)
@@ -131,7 +140,7 @@ package enum Suppressions {
                 return (range, start, .max)
             }
             if text.isScript {
-                return (range, start, text.end)
+                return (range, start, text.span.end.offset)
             }
         }
         return nil
@@ -140,17 +149,17 @@ package enum Suppressions {
 
 extension YAMLNode {
     /// Returns the string that contains a file offset, or `nil` if the offset is in a comment.
-    fileprivate func text(at offset: Int, isScript: Bool = false) -> (isScript: Bool, end: Int)? {
+    fileprivate func text(at offset: Int, isScript: Bool = false) -> (isScript: Bool, span: SourceSpan)? {
         guard self.span.utf8Range.contains(offset) else {
             return nil
         }
         switch self.kind {
-        case .scalar: return (isScript, self.span.end.offset)
+        case .scalar: return (isScript, self.span)
         case .sequence(let elements): return elements.lazy.compactMap { $0.text(at: offset) }.first
         case .mapping(let pairs):
             return pairs.lazy.compactMap { pair in
                 pair.key.span.utf8Range.contains(offset)
-                    ? (false, pair.key.span.end.offset)
+                    ? (false, pair.key.span)
                     : pair.value.text(at: offset, isScript: pair.key.text == "script")
             }.first
         }
@@ -192,7 +201,7 @@ private struct SuppressionComment {
             case .warning: code.map { self.codes.append(($0, range)) }
             case .error:
                 self.mistake = ParseError(
-                    message: "'\(name)' is an error, and only warnings can be allowed",
+                    message: "'\(name)' is an error that cannot be allowed",
                     range: range
                 )
                 return
@@ -226,9 +235,9 @@ extension Diagnostic {
     fileprivate static func idleSilence(_ code: Code, at span: SourceSpan) -> Self {
         .advice(
             Code(459),
-            "there is no warning \(code) to suppress here",
+            "there is no \(code) to suppress here",
             at: span,
-            help: "remove the comment, or put it directly above the line with the warning"
+            help: "remove the comment, or put it directly above the line that is reported"
         )
     }
 }

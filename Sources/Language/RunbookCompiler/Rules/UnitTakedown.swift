@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunVocabulary
+import ShellSyntax
 
 /// The systemd units that a rendered command or a script stops or restarts on its own host.
 package struct UnitTakedown: Sendable {
@@ -22,40 +23,35 @@ package struct UnitTakedown: Sendable {
 
     package init(arguments: [String], environment: [String: String] = [:]) {
         self.values = environment.mapValues { [$0] }
-        self.add([arguments.map { ShellWord(text: $0, range: 0..<0) }])
+        self.add(ShellCall(arguments: arguments).withNested)
     }
 
     package init(script: String, environment: [String: String] = [:]) {
         self.values = environment.mapValues { [$0] }
-        self.add(ShellScanner.commands(in: script))
+        self.add(ShellInterpreter(of: script) == nil ? [] : ShellScript(script).calls)
     }
 
-    private mutating func add(_ commands: [[ShellWord]], depth: Int = RuleRegion.Command.depthLimit) {
-        for command in commands {
-            self.addAssignments(in: command)
+    private mutating func add(_ calls: [ShellCall]) {
+        let local = calls.filter { !$0.isRemote }
+        for call in local {
+            self.addAssignments(in: call)
         }
-        for words in commands.map(KnownCommand.withoutPrefix) {
-            guard let program = words.first.map({ KnownCommand.program($0.text) }), program != "ssh" else {
+        for call in local where call.program == "systemctl" || call.program == "service" {
+            let arguments = call.arguments
+            guard let known = KnownCommand(call), known.effect.takesDown || known.effect == .starts,
+                !known.affectsMachine,
+                !arguments.contains(where: { Self.otherManagers.contains(where: $0.hasPrefix) })
+            else {
                 continue
             }
-            if ["systemctl", "service"].contains(program),
-                let known = KnownCommand(program: program, words.dropFirst()),
-                known.effect.takesDown || known.effect == .starts, !known.affectsMachine,
-                !words.contains(where: { Self.otherManagers.contains(where: $0.text.hasPrefix) })
-            {
-                let operands = words.dropFirst().map(\.text).prefix { !KnownCommand.isRedirection($0) }
-                    .filter { !$0.hasPrefix("-") && $0 != known.argument }
-                let names = operands.flatMap(self.expansions)
-                self.startedUnits += known.effect == .stops ? [] : Self.literals(among: names)
-                if known.effect.takesDown {
-                    self.units += Self.literals(among: names)
-                    self.hasUnknownUnits =
-                        self.hasUnknownUnits || names.isEmpty || Self.literals(among: names).count < names.count
-                }
-                self.effect = known.effect == .stops ? .stops : self.effect
-            } else if depth > 0 {
-                self.add(KnownCommand.nestedCommands(by: program, words.dropFirst()), depth: depth - 1)
+            let names = arguments.filter { !$0.hasPrefix("-") && $0 != known.argument }.flatMap(self.expansions)
+            self.startedUnits += known.effect == .stops ? [] : Self.literals(among: names)
+            if known.effect.takesDown {
+                self.units += Self.literals(among: names)
+                self.hasUnknownUnits =
+                    self.hasUnknownUnits || names.isEmpty || Self.literals(among: names).count < names.count
             }
+            self.effect = known.effect == .stops ? .stops : self.effect
         }
     }
 
@@ -64,8 +60,8 @@ package struct UnitTakedown: Sendable {
             .map { $0.hasSuffix(".service") ? String($0.dropLast(".service".count)) : $0 }
     }
 
-    private mutating func addAssignments(in command: [ShellWord]) {
-        let words = KnownCommand.withoutPrefix(command).map(\.text)
+    private mutating func addAssignments(in call: ShellCall) {
+        let words = call.words.map(\.text)
         if words.count > 3, words[0] == "for" {
             let elements = words.dropFirst(3).flatMap(self.expansions)
             self.values[words[1], default: []] += elements
@@ -73,7 +69,7 @@ package struct UnitTakedown: Sendable {
         for name in words.first == "read" ? words.dropFirst() : [] {
             self.values[name, default: []].append("*")
         }
-        for word in command.map(\.text) {
+        for word in call.written.map(\.text) {
             if let equals = word.firstIndex(of: "=") {
                 let assigned = self.expansions(of: String(word[equals...].dropFirst()))
                 self.values[String(word[..<equals]), default: []] += assigned.isEmpty ? ["*"] : assigned
@@ -83,6 +79,9 @@ package struct UnitTakedown: Sendable {
 
     /// Replaces the first variable of a word with each of its values; an unknown one stays as it is written.
     private func expansions(of word: String) -> [String] {
+        guard !word.contains("$("), !word.contains("`") else {
+            return ["*"]
+        }
         let rest = word.drop { $0 != "$" }
         let name = rest.drop(while: "${".contains).prefix { $0.isLetter || $0.isNumber || $0 == "_" }
         var texts = [word]

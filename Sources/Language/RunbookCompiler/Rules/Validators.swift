@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunbookSource
+import ShellSyntax
 
 /// Recognizes the commands that test a server's configuration.
 enum Validators {
@@ -17,7 +18,7 @@ enum Validators {
         guard let first = command.first else {
             return nil
         }
-        let program = KnownCommand.program(first.text)
+        let program = ShellCall.program(first.text)
         let arguments = command.dropFirst().lazy.map(\.text)
         if let test = self.known[program] {
             return arguments.contains(test.argument) ? test.service : nil

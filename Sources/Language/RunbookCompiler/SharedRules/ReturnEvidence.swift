@@ -4,6 +4,7 @@
 import CELExpressions
 package import RunPlan
 import RunVocabulary
+import ShellSyntax
 
 /// The restarted nodes that a step's success shows to be back.
 package enum ReturnEvidence: Sendable {
@@ -29,8 +30,7 @@ extension PlanState {
 
     private static let indifferentPrograms: Set<String> = [
         "sleep", "echo", "printf", "true", "date", "logger", "journalctl", "dmesg", "uptime", "tail", "head",
-        "hostname",
-        "uname", "df", "du", "free", "id", "whoami",
+        "hostname", "set", "uname", "df", "du", "free", "id", "whoami",
     ]
 
     /// Whether its command succeeds while the node's service is down.
@@ -38,16 +38,14 @@ extension PlanState {
         guard case .run(let run) = self.action else {
             return false
         }
-        let commands: [[ShellWord]]
+        let calls: [ShellCall]
         switch run.command {
-        case .service: return false
-        case .script(let text, _): commands = ShellScanner.commands(in: text)
-        case .command(let words) where words.count > 2 && words[0].text.hasSuffix("sh") && words[1].text == "-c":
-            commands = ShellScanner.commands(in: words[2].text)
-        case .command(let words): commands = [words.map { ShellWord(text: $0.text, range: 0..<0) }]
+        case .script(let text, _) where ShellInterpreter(of: text) != nil: calls = ShellScript(text).calls
+        case .service, .script: return false
+        case .command(let words): calls = ShellCall(arguments: words.map(\.text)).withNested
         }
-        return commands.compactMap { KnownCommand.withoutPrefix($0).first }.allSatisfy {
-            Self.indifferentPrograms.contains(KnownCommand.program($0.text))
-        }
+        return calls.filter { $0.shellProgram == nil }.compactMap(\.program).allSatisfy(
+            Self.indifferentPrograms.contains
+        )
     }
 }

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ShellSyntax
+
 /// A rule that `check` applies to a plan's routes, and `verify` to every state of a run.
 ///
 /// ``ApprovalRule``, ``TakedownRule`` and ``ReportingRule`` keep the state and give the verdict. Both commands feed them
@@ -27,8 +29,6 @@ package enum SharedRule: CaseIterable, Sendable, Codable {
 
     /// Whether a command only deletes old files that are no service's data, so that its node may keep running.
     package static func onlyPrunes(_ arguments: [String]) -> Bool {
-        let words = KnownCommand.withoutPrefix(arguments.map { ShellWord(text: $0, range: 0..<0) })
-        return words.first.flatMap { KnownCommand(program: KnownCommand.program($0.text), words.dropFirst()) }?
-            .prunesOldFiles ?? false
+        KnownCommand(ShellCall(arguments: arguments))?.prunesOldFiles ?? false
     }
 }

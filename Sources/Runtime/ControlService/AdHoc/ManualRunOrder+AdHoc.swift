@@ -86,7 +86,11 @@ extension ManualRunOrder {
         let checked = CheckedRunbook(path: "selfheal exec", text: source)
         guard let plan = checked.plan else {
             let errors = checked.diagnostics.filter { $0.severity == .error }
-            throw ControlFailure(.invalid, errors.map(\.message).joined(separator: "; "), help: errors.first?.help)
+            // A command line has no place for a waiver, or for a 'script'.
+            let help =
+                errors.first?.isWaivableError == true
+                ? "write the command for a shell, as in: -- sh -c 'ls /tmp/*.gz'" : errors.first?.help
+            throw ControlFailure(.invalid, errors.map(\.message).joined(separator: "; "), help: help)
         }
         return plan
     }

@@ -3,10 +3,11 @@
 
 import RunActions
 import RunPlan
+import ShellSyntax
 
 /// The simple commands that a command or a shell script is certain to reach.
 ///
-/// It reads a script only up to the first construct that it does not know, such as a branch, a loop or a function.
+/// It follows a script only up to the first construct whose course it does not know, such as a branch, a loop or a function.
 struct ScriptOutline {
     struct Command {
         /// The program and its arguments; a word is `nil` if only the host knows its value.
@@ -23,9 +24,7 @@ struct ScriptOutline {
     private static let sizeLimit = 32 << 10
     /// The words after which the script's course or its programs are unknown.
     private static let barriers: Set<String?> = [
-        "if", "for", "while", "until", "case", "function", "select", "{", "!", "eval", "exit", "return", "exec",
-        "alias",
-        "shift", "shopt", "read", "unset", "declare", "readonly", "getopts",
+        "eval", "exit", "return", "exec", "alias", "shift", "shopt", "read", "unset", "declare", "readonly", "getopts",
     ]
 
     private(set) var commands: [Command] = []
@@ -36,48 +35,45 @@ struct ScriptOutline {
     /// The absolute paths in its text and its variables.
     private(set) var paths: [String] = []
 
-    private var rest: Substring = ""
     private var variables: [String: String] = [:]
-    private var stopsOnError = false
+    private var options = ShellOptions.plain
 
     init(_ command: Action.Command, _ setting: Action.Setting) {
         var (environment, texts) = (setting.environment, setting.scriptFile?.arguments ?? [])
         switch command {
         case .arguments(let words):
             texts = words
-            if words.count > 2, let shell = Self.shell(words[0]), ["-c", "-ec", "-euc"].contains(words[1]) {
-                (self.script, self.stopsOnError) = ((shell, words[2]), words[1] != "-c")
-                for (index, word) in words.enumerated().dropFirst(4) {
-                    self.variables["\(index - 3)"] = Self.known(word)
+            let call = ShellCall(arguments: words)
+            if call.words.startIndex == 0, call.isShell, let (index, options) = call.shellProgram {
+                (self.script, self.options) = ((words[0], words[index]), options)
+                for (number, word) in words.dropFirst(index + 2).enumerated() {
+                    self.variables["\(number + 1)"] = Self.known(word)
                 }
             } else if words.first?.hasPrefix("#!") != true {
                 self.commands = [Command(words: words.map(Self.known))]
             }
         case .script(let text, let own):
             (environment, texts) = (environment + own, texts + [text])
-            let line = text.hasPrefix("#!") ? text.dropFirst(2).prefix { $0 != "\n" } : "sh"
-            let words = line.split(separator: " ").drop { $0.hasSuffix("/env") }
-            self.script = words.first.flatMap { Self.shell(String($0)) }.map { ($0, text) }
-            self.stopsOnError = words.dropFirst().contains { $0.hasPrefix("-e") }
+            if let interpreter = ShellInterpreter(of: text) {
+                (self.script, self.options) = ((interpreter.path, text), interpreter.options)
+            }
         case .request(let request): texts = [request.body?.value ?? ""]
         }
         self.paths = (texts + environment.map(\.value)).flatMap { text in
             text.split { !($0.isLetter || $0.isNumber || "/._+-@".contains($0)) }
                 .filter { $0.hasPrefix("/") && $0.count > 1 }.map(String.init)
         }
-        guard let text = self.script?.text, text.utf8.count <= Self.sizeLimit, Self.known(text) != nil else {
+        guard let (shell, text) = self.script, ["sh", "bash", "dash"].contains(ShellCall.program(shell)),
+            text.utf8.count <= Self.sizeLimit, Self.known(text) != nil
+        else {
             (self.script, self.isComplete) = (nil, !self.commands.isEmpty)
             return
         }
         for variable in environment {
             self.variables[variable.name] = Self.known(variable.value)
         }
-        self.rest = text[...]
-        self.isComplete = self.readScript()
-    }
-
-    private static func shell(_ program: String) -> String? {
-        ["sh", "bash", "dash"].contains(program.split(separator: "/").last) ? program : nil
+        let script = ShellScript(text)
+        self.isComplete = script.problem == nil && self.follow(script.pipelines)
     }
 
     /// Returns `nil` for a text with a placeholder or a secret.
@@ -86,136 +82,91 @@ struct ScriptOutline {
     }
 
     /// Returns whether it has reached the end.
-    private mutating func readScript() -> Bool {
+    private mutating func follow(_ pipelines: [ShellPipeline]) -> Bool {
         var (isConditional, lineStart) = (false, 0)
-        while !self.rest.isEmpty {
-            guard var command = self.readCommand() else {
+        // The status of the last line is that of the script.
+        let lastLine = pipelines.dropLast().lastIndex { $0.separator == .sequence }.map { $0 + 1 } ?? 0
+        for (index, pipeline) in pipelines.enumerated() {
+            guard !pipeline.isNegated, pipeline.separator != .background else {
                 return false
             }
-            let separator = ["&&", "||", "|", ";", "\n"].first { self.rest.hasPrefix($0) } ?? ""
-            guard !separator.isEmpty || self.rest.isEmpty else {
-                return false
+            // `set -e` does not apply to the left of `&&`.
+            let isDecisive = index >= lastLine || self.options.stopsAtError && pipeline.separator == .sequence
+            var program: String?
+            for (place, written) in pipeline.commands.enumerated() {
+                guard var command = self.command(written, isConditional: isConditional) else {
+                    return false
+                }
+                command.mustSucceed = isDecisive && (self.options.failsWithPipe || place == pipeline.commands.count - 1)
+                self.commands.append(command)
+                self.options.apply(written)
+                program = command.words.first ?? nil
+                if program == "set", command.words.contains("--") {
+                    self.variables = self.variables.filter { Int($0.key) == nil }
+                } else if program == "." || program == "source" || program == "[[" {
+                    return false
+                }
             }
-            self.rest = self.rest.dropFirst(separator.count)
-            guard !command.words.isEmpty || !command.outputs.isEmpty else {
-                continue
-            }
-            guard self.assign(&command, isConditional: isConditional) else {
-                return false
-            }
-            let program = command.words.first ?? nil
-            if program == "set" {
-                self.variables = self.variables.filter { Int($0.key) == nil || !command.words.contains("--") }
-                let options = command.words.compactMap { $0 }.filter { $0.contains("e") }
-                self.stopsOnError =
-                    (self.stopsOnError || options.contains { $0.hasPrefix("-") })
-                    && !options.contains { $0.hasPrefix("+") }
-            }
-            command.isOptional = command.isOptional || isConditional
-            command.mustSucceed = separator != "|" && (self.stopsOnError || self.rest.allSatisfy(\.isWhitespace))
-            self.commands.append(command)
-            switch separator {
-            case "||":
-                isConditional = true
+            switch pipeline.separator {
+            case .or:
                 for index in lineStart..<self.commands.count {
                     self.commands[index].isOptional = true
                 }
-            case "&&": isConditional = isConditional || program.map(PathUse.isFileProgram) != true
-            case "|": break
-            default: (isConditional, lineStart) = (false, self.commands.count)
-            }
-            if program == "." || program == "source" || program == "[[" {
-                return false
+                (isConditional, lineStart) = (true, self.commands.count)
+            case .and: isConditional = isConditional || program.map(PathUse.isFileProgram) != true
+            case .sequence, .background: (isConditional, lineStart) = (false, self.commands.count)
             }
         }
         return true
     }
 
-    /// Takes the assignments off a command, and returns whether the script can be followed beyond it.
-    private mutating func assign(_ command: inout Command, isConditional: Bool) -> Bool {
-        let isExport = command.words.first == "export"
-        var (words, values): (ArraySlice<String?>, [String: String]) = (command.words.dropFirst(isExport ? 1 : 0), [:])
-        while let word = words.first ?? nil, let name = Self.name(assignedBy: word) {
-            values[name] = String(word.dropFirst(name.count + 1))
-            words.removeFirst()
+    /// Records the assignments of a command, and returns the rest; `nil` if the script cannot be followed beyond it.
+    private mutating func command(_ written: ShellCommand, isConditional: Bool) -> Command? {
+        let isExport = written.words.first?.text == "export"
+        let rest = written.words.dropFirst(isExport ? 1 : 0)
+        let assignments = rest.prefix { $0.assignedName != nil }
+        let words = isExport ? [] : rest.dropFirst(assignments.count).map(self.value(of:))
+        guard written.kind == .simple, !assignments.contains(where: { $0.assignedName == "PATH" }),
+            !words.prefix(1).contains(where: Self.barriers.contains)
+        else {
+            return nil
         }
+        let files = written.redirections.filter(\.writes)
+        let isSilenced = files.contains { $0.descriptor == 2 && $0.target.text == "/dev/null" }
+        let outputs = files.map { self.value(of: $0.target) }
         // An assignment before a program is for that program alone.
-        for (name, value) in values where isExport || words.isEmpty {
-            self.variables[name] = isConditional || value == Self.unknownValue ? nil : value
-        }
-        command.words = isExport ? [] : words.map { $0?.hasSuffix(Self.unknownValue) == true ? nil : $0 }
-        return values["PATH"] == nil && !command.words.prefix(1).contains(where: Self.barriers.contains)
-    }
-
-    /// The value in an assignment that only the host can compute; no script can contain it.
-    private static let unknownValue = "\0"
-
-    private static func name(assignedBy word: String) -> String? {
-        let name = word.prefix { $0.isLetter || $0.isNumber || $0 == "_" }
-        return !name.isEmpty && word.dropFirst(name.count).hasPrefix("=") ? String(name) : nil
-    }
-
-    /// Reads up to a separator; `nil` if the command has a construct that it does not know.
-    private mutating func readCommand() -> Command? {
-        var command = Command()
-        while let first = self.rest.first, !"\n;|&()".contains(first) {
-            if first.isWhitespace || self.rest.hasPrefix("\\\n") {
-                self.rest = self.rest.dropFirst(first == "\\" ? 2 : 1)
-            } else if first == "#" {
-                self.rest = self.rest.drop { $0 != "\n" }
-            } else if let sign = ["2>&1", ">&2", "1>&2"].first(where: { self.rest.hasPrefix($0) }) {
-                self.rest = self.rest.dropFirst(sign.count)
-            } else if let sign = ["2>>", "2>", "1>", ">>", ">", "<"].first(where: { self.rest.hasPrefix($0) }) {
-                self.rest = self.rest.dropFirst(sign.count).drop { $0 == " " }
-                guard let next = self.rest.first, !"<>&|(".contains(next), let file = self.readWord() else {
-                    return nil
-                }
-                command.isOptional = command.isOptional || sign == "2>" && file.text == "/dev/null"
-                command.outputs += sign == "<" ? [] : [file.isKnown ? file.text : nil]
-            } else if let word = self.readWord() {
-                let assignment = Self.name(assignedBy: word.text).map { "\($0)=\(Self.unknownValue)" }
-                command.words.append(word.isKnown ? word.text : assignment)
-            } else {
-                return nil
+        for word in assignments where words.isEmpty {
+            let name = word.assignedName ?? ""
+            let text = isConditional ? nil : self.value(of: word)
+            self.variables[name] = text.flatMap {
+                $0.hasPrefix(name + "=") ? String($0.dropFirst(name.count + 1)) : nil
             }
         }
-        return command
+        return Command(words: words, outputs: outputs, isOptional: isConditional || isSilenced)
     }
 
-    private mutating func readWord() -> (text: String, isKnown: Bool)? {
-        var (text, isKnown, quote): (String, Bool, Character?) = ("", true, nil)
-        while let next = self.rest.first, quote != nil || !(next.isWhitespace || ";|&()<>".contains(next)) {
-            self.rest.removeFirst()
-            switch next {
-            case _ where next == quote: quote = nil
-            case _ where quote == "'": text.append(next)
-            case "'" where quote == nil, "\"": quote = next
-            case "`": return nil
-            case "\\": (self.rest, isKnown) = (self.rest.dropFirst(), false)
-            case "$" where self.rest.hasPrefix("("):
-                // A quoted or nested parenthesis would end it too early.
-                let inside = self.rest.dropFirst().prefix { $0 != ")" }
-                guard !inside.contains(where: { "(#\\\n".contains($0) }),
-                    ["'", "\""].allSatisfy({ (mark: Character) in inside.count { $0 == mark }.isMultiple(of: 2) })
+    /// Returns `nil` if only the host can expand the word.
+    private func value(of word: ShellWord) -> String? {
+        var value = ""
+        for part in word.parts {
+            switch part {
+            case .text(let text, let isQuoted):
+                let hasBraces = text.contains(",") && word.text.contains("{")
+                guard isQuoted || !(hasBraces || text.contains { "*?~".contains($0) }) else {
+                    return nil
+                }
+                value += text
+            case .variable(let name, let isQuoted):
+                guard let text = self.variables[name], !text.isEmpty,
+                    value.utf8.count + text.utf8.count <= Self.sizeLimit,
+                    isQuoted || !text.contains(where: { $0.isWhitespace || "*?[".contains($0) })
                 else {
                     return nil
                 }
-                (self.rest, isKnown, text) = (self.rest.dropFirst(inside.count + 2), false, text + "$")
-            case "$":
-                let isBraced = self.rest.hasPrefix("{")
-                let name = self.rest.dropFirst(isBraced ? 1 : 0).prefix { $0.isLetter || $0.isNumber || $0 == "_" }
-                self.rest = self.rest.dropFirst(name.count + (isBraced ? 1 : 0))
-                guard !isBraced || self.rest.popFirst() == "}", quote != nil || !name.isEmpty else {
-                    return nil
-                }
-                let value = self.variables[String(name)]
-                let isOneWord = quote != nil || value?.contains { $0.isWhitespace || "*?[".contains($0) } == false
-                (text, isKnown) = (text + (value ?? "$"), isKnown && value?.isEmpty == false && isOneWord)
-            default:
-                isKnown = isKnown && (quote != nil || !("*?~".contains(next) || next == "," && text.contains("{")))
-                text.append(next)
+                value += text
+            case .computed, .output: return nil
             }
         }
-        return quote == nil ? (text, isKnown) : nil
+        return value
     }
 }

@@ -1,22 +1,29 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunPlan
+import RunVocabulary
 import RunbookCompiler
 import RunbookSource
 import Testing
 
-@Suite struct ReadingRuleTests {
-    private static func codes(_ script: String, effect: String = "reads") -> [UInt16] {
+@Suite struct EverydayChangeTests {
+    private static func check(_ script: String, effect: String = "reads") -> CheckedRunbook {
         let text = "runbook: job\nsteps: [{ run: { local: true, script: '\(script)', effect: \(effect) } }]"
-        return CheckedRunbook(path: "job.yaml", text: text).diagnostics.map(\.code.number)
+        return CheckedRunbook(path: "job.yaml", text: text)
+    }
+
+    private static func codes(_ script: String, effect: String = "reads") -> [UInt16] {
+        self.check(script, effect: effect).diagnostics.map(\.code.number)
     }
 
     @Test(arguments: [
         "rm -f /var/log/app.log", "sudo truncate -s 0 /var/log/app.log", "journalctl --vacuum-time=2d",
         #"psql -c "select pg_terminate_backend(7)""#,
     ])
-    func `a change that is declared as a read is reported`(script: String) {
-        #expect(Self.codes(script) == [486])
+    func `a change that is declared as a read counts as a change`(script: String) {
+        #expect(Self.codes(script) == [402])
+        #expect(Self.check(script).plan?.regions[0].states[0].action.acting?.effect == .changes)
         #expect(Self.codes(script, effect: "changes") == [])
     }
 

@@ -1,0 +1,141 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunbookCompiler
+import RunbookLanguage
+import RunbookSource
+import Testing
+
+/// Tests the shell options of scripts, and the errors for the mistakes that those cannot put right.
+@Suite struct ScriptTests {
+    private static func check(_ keys: String, effect: String = "changes", file: String = "") -> CheckedRunbook {
+        let text = "runbook: job\nsteps:\n  - run:\n      local: true\n      effect: \(effect)\n      \(keys)\n"
+        return CheckedRunbook(path: "job.yaml", text: text, loader: RunbookLoader { SourceFile(path: $0, text: file) })
+    }
+
+    private static func inline(_ script: String) -> String {
+        "script: |-" + script.split(separator: "\n").map { "\n        \($0)" }.joined()
+    }
+
+    private static func findings(_ checked: CheckedRunbook) -> [String] {
+        checked.diagnostics.map { "\($0.severity.rawValue) \($0.code.number)" }
+    }
+
+    private static func text(_ checked: CheckedRunbook) -> String? {
+        guard case .run(let run)? = checked.plan?.regions[0].states[0].action, case .script(let text, _) = run.command
+        else {
+            return nil
+        }
+        return text
+    }
+
+    @Test(arguments: [
+        ("cp a b\nrm a", true), ("set -e\na", true), ("set +e\na\nb", true), ("a\nset -eu", true),
+        ("set -eu\na", false),
+        ("# a\nset -u +e\na", false), ("#!/bin/sh\na", false),
+    ])
+    func `an inline script without an interpreter stops at an error`(script: String, getsOptions: Bool) {
+        let checked = Self.check(Self.inline(script))
+        #expect(Self.text(checked) == (getsOptions ? "set -eu; " : "") + script && checked.diagnostics == [])
+    }
+
+    @Test func `other scripts behave as in a terminal, with a warning`() {
+        let file = Self.check("script_file: job.sh", file: "a\nb")
+        #expect(Self.text(file) == "a\nb")
+        for checked in [file, Self.check(Self.inline("#!/bin/sh\na\nb")), Self.check("command: [sh, -c, a; b]")] {
+            #expect(Self.findings(checked) == ["warning 472"])
+        }
+    }
+
+    @Test(arguments: [
+        "set -e\na\nb", "set +e\na\nb", "a || exit\nb", "a\n[ $? = 0 ]", "if a; then b; else c; fi", "echo a\nb",
+    ])
+    func `a script that handles its errors gets no warning`(script: String) {
+        #expect(Self.findings(Self.check("script_file: job.sh", file: script)) == [])
+    }
+
+    @Test(arguments: [
+        "set -eu\n./export-orders | gzip > new.gz\nmv new.gz backup.gz", "a | sudo tee /etc/a", "a | b >>log",
+        "#!/bin/bash\nset -e\na | dd of=b", "a | aws s3 cp - s3://b/c", "a | curl -T - http://b/", "a | ssh b 'cat >c'",
+        "{ a | b; } >c", "a | (cd b && tar xf -)", "pg_dump a | psql b", "a |\n  b |\n  c >d",
+    ])
+    func `a pipe whose output is kept needs pipefail`(script: String) {
+        let checked = Self.check(Self.inline(script))
+        #expect(Self.findings(checked) == ["error 472"] && checked.plan == nil)
+        #expect(checked.diagnostics.first?.help?.contains("'#!/bin/bash' and 'set -euo pipefail'") == true)
+        #expect(Self.findings(Self.check(Self.inline("#!/bin/bash\nset -euo pipefail\n" + script))) == [])
+        #expect(Self.findings(Self.check(Self.inline(script), effect: "reads")) == [])
+    }
+
+    @Test(arguments: [
+        "echo a | gzip >b", "printf a | sudo tee b", "a | grep -q b", "a | b >/dev/null 2>log", "a >b | c", "a || b >c",
+        "cat <<END | tee b\na\nEND", "echo 'a | b >c'", "{ x=$(a | b); if a | b; then c; fi; } >d",
+    ])
+    func `other pipes need none`(script: String) {
+        #expect(Self.findings(Self.check(Self.inline(script))) == [])
+    }
+
+    @Test(arguments: [
+        "sh, -c", "bash, -euo, pipefail, -c", "sudo, -u, app, sh, -ec", "docker, exec, app, sh, -c", "su, '-', app, -c",
+    ])
+    func `a value inside the program of a shell is an error`(shell: String) {
+        let checked = Self.check("command: [\(shell), 'rm -f exports/${{ run.requested_by }}']")
+        #expect(Self.findings(checked) == ["error 473"] && checked.plan == nil)
+        #expect(Self.findings(Self.check("command: [\(shell), 'rm -f \"$1\"', sh, '${{ run.requested_by }}']")) == [])
+    }
+
+    // MARK: Waivers
+
+    private static let mistakes: [(UInt16, String)] = [
+        (407, "command: [rm, -f, '/tmp/*.gz']"), (472, "script: a | gzip >b"), (495, "script: sort a >a"),
+        (473, "command: [sh, -c, 'a ${{ run.requested_by }}']"), (480, "command: [a, '${{ [1, 2] }}']"),
+        (482, "command: [a, \"${{ run.requested_by > '30' }}\"]"), (485, "script: echo it's"),
+        (495, inline("a\nsort a >a")),
+    ]
+
+    @Test(arguments: mistakes) func `a comment waives the error`(code: UInt16, keys: String) {
+        let refused = Self.check(keys)
+        #expect(Self.findings(refused) == ["error \(code)"] && refused.plan == nil)
+        let waived = Self.check("# selfheal: allow RB0\(code) because it is meant\n      \(keys)")
+        #expect(Self.findings(waived) == [] && waived.plan != nil)
+        #expect(Self.check("# selfheal: allow RB0\(code)\n      \(keys)").plan == nil)
+    }
+
+    @Test func `a comment inside a script waives only its line`() {
+        let checked = Self.check(Self.inline("# selfheal: allow RB0472 because it is a log\na | b >c\nd | e >f"))
+        #expect(checked.diagnostics.map(\.span.start.line) == [9] && checked.plan == nil)
+    }
+
+    @Test(arguments: mistakes) func `a called runbook needs its own waiver`(code: UInt16, keys: String) {
+        let comment = "# selfheal: allow RB0\(code) because it is meant\n"
+        func call(_ called: String) -> CheckedRunbook {
+            let text = "runbook: caller\nsteps:\n\n\n  \(comment)  - call: { runbook: called }\n"
+            let file = Self.check(called).file.text
+            return CheckedRunbook(
+                path: "caller.yaml",
+                text: text,
+                loader: RunbookLoader { SourceFile(path: $0, text: file) }
+            )
+        }
+        #expect(Self.findings(call(keys)).contains("error \(code)") && call(keys).plan == nil)
+        #expect(call("\(comment)      \(keys)").plan != nil)
+    }
+
+    @Test func `a known change that is declared as a read needs pipefail too`() {
+        let checked = Self.check(Self.inline("a | gzip >b\nmv b /srv/b"), effect: "reads")
+        #expect(Self.findings(checked) == ["warning 402", "error 472"])
+    }
+
+    @Test func `an undo is checked too`() {
+        let undo = "command: [a]\n    undo: { run: { local: true, script: a | b >c, effect: changes } }"
+        #expect(Self.findings(Self.check(undo)).contains("error 472"))
+    }
+
+    @Test func `a wipe of every member is an error, whatever else the step lacks`() {
+        let step = "  - id: clear\n    run: { targets: ensemble, command: [wipe], effect: wipes }"
+        #expect(Self.findings(CheckedRunbook(path: "job.yaml", text: runbook(step))).contains("error 425"))
+        let waived = runbook("  # selfheal: allow RB0425 because the ensemble is retired\n" + step)
+        #expect(CheckedRunbook(path: "job.yaml", text: waived).plan != nil)
+    }
+}
