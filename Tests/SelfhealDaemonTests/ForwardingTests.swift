@@ -92,6 +92,18 @@ import Testing
         try await site.stop()
     }
 
+    @Test func `a follower reports its own file, with the leader's environment and version`() async throws {
+        let site = try Instances(Self.settings)
+        try await site.start("a")
+        try await site.start("b")
+        let control = try #require(site.shared.withLock { $0.control })
+        control.attach(DaemonSetup(path: "/a/selfheal.yaml", environment: "production", version: "9"))
+        let text = try await OperatorClient(configuration: try site.configuration("b")).read(.setup).text
+        let setup: DaemonSetup = try JSONDecoding.decode(from: JSON(parsing: text))
+        #expect(setup == DaemonSetup(path: "/b/selfheal.yaml", environment: "production", version: "9"))
+        try await site.stop()
+    }
+
     @Test func `without a leader that confirms it, no request succeeds`() async throws {
         let site = try Instances(Self.settings)
         try await site.start("b")

@@ -118,7 +118,13 @@ final class Instances: Sendable {
                 atPath: configuration.storeDirectory,
                 withIntermediateDirectories: true
             )
-            task = Task { try await Follower(configuration: { configuration }, view: view, logger: logger).run() }
+            let follower = Follower(
+                configuration: { configuration },
+                configurationPath: "/\(id)/selfheal.yaml",
+                view: view,
+                logger: logger
+            )
+            task = Task { try await follower.run() }
         }
         self.shared.withLock { $0.tasks[id] = task }
         try await waitUntil("\(id) listens") { self.logged("listening").count > before }

@@ -102,6 +102,7 @@ struct Exec: AsyncParsableCommand {
         (order.timeout, order.force) = (self.timeout, self.force)
         (order.skipHeld, order.exclude) = (self.leftOut.skipHeld, self.leftOut.exclude)
         if let client = try self.remote.client() {
+            try self.configuration.refuseEnvironmentForServer()
             return try await client.exec(order)
         }
         if let configuration = self.configuration.loadForOtherUsersEngine() {
@@ -128,6 +129,7 @@ struct Exec: AsyncParsableCommand {
     /// Lets the store's daemon execute the command, and returns only if there is none.
     private func submit(_ order: AdHocOrder, _ configuration: SelfhealConfiguration) async throws {
         let session = RemoteSession(configuration, isQuiet: false)
+        try await self.configuration.refuseOtherSite(ofDaemonOf: configuration)
         try await self.configuration.refuseSettings(ignoredBy: session)
         try await session.submit(.exec(order))
     }

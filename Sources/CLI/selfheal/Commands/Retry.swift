@@ -60,6 +60,7 @@ struct RetryCommand: AsyncParsableCommand {
 
     func run() async throws {
         if let client = try self.remote.client() {
+            try self.configuration.refuseEnvironmentForServer()
             guard self.file == nil else {
                 throw ValidationError("--file works only on the daemon's machine")
             }
@@ -70,6 +71,7 @@ struct RetryCommand: AsyncParsableCommand {
             )
         }
         let (configuration, isComplete) = try await self.loadConfiguration()
+        try await self.configuration.refuseOtherSite(ofDaemonOf: configuration)
         guard isComplete, await !StoreState(configuration: configuration).hasEngine() else {
             let order = try await self.order(in: configuration) {
                 try await OperatorOptions.answerOfEngine(to: $0, configuration)

@@ -92,6 +92,7 @@ struct Run: AsyncParsableCommand {
 
     func run() async throws {
         if let client = try self.remote.client() {
+            try self.configuration.refuseEnvironmentForServer()
             guard !self.runReads, self.parameterFiles.isEmpty else {
                 throw ValidationError("--run-reads and --param-file work only on the daemon's machine")
             }
@@ -117,6 +118,9 @@ struct Run: AsyncParsableCommand {
         }
         let file = try self.configuration.runbookPath(for: self.file)
         let (all, isComplete) = try await self.loadConfiguration(toRun: file)
+        if self.dryRun, let difference = await self.configuration.difference(fromDaemonOf: all) {
+            Terminal.printMessage("note: a real run would be refused: \(difference)")
+        }
         var command = self
         command.cluster.name = self.cluster.name ?? Self.impliedCluster(of: file, in: all)
         try await isComplete ? command.start(file, all) : command.leaveToDaemon(file, all)
@@ -240,6 +244,7 @@ struct Run: AsyncParsableCommand {
     /// Lets the store's daemon execute the run, and returns only if there is none.
     private func submit(_ order: ManualRunOrder, _ configuration: SelfhealConfiguration) async throws {
         let session = RemoteSession(configuration, isQuiet: self.quiet, showsExpressions: self.expressions.isSet)
+        try await self.configuration.refuseOtherSite(ofDaemonOf: configuration)
         try await self.configuration.refuseSettings(ignoredBy: session)
         try await session.submit(.carryOut(order))
     }

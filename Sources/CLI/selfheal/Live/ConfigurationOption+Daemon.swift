@@ -1,9 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ArgumentParser
 import ControlAPI
 import ControlService
 import Glibc
+import ProjectFiles
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
@@ -56,6 +58,38 @@ extension ConfigurationOption {
             )
         }
         return store.belongsToAnotherUser
+    }
+
+    /// Exits with status 2 if the store's daemon would act in place of this command, and serves another site.
+    func refuseOtherSite(ofDaemonOf configuration: SelfhealConfiguration) async throws {
+        guard let difference = await self.difference(fromDaemonOf: configuration) else {
+            return
+        }
+        let help = "use the daemon's configuration and environment, or give this one its own 'store'"
+        try ControlFailure(.invalid, "the run was not started: \(difference)", help: help).exit()
+    }
+
+    /// Says how the store's daemon differs in its environment or its file; `nil` if it does not, or if there is none.
+    func difference(fromDaemonOf configuration: SelfhealConfiguration) async -> String? {
+        guard let daemon = try? await DaemonSetup(ofStoreOf: configuration) else {
+            return nil
+        }
+        let subject = "the daemon that holds the store uses"
+        if !self.sharesEnvironment(with: daemon), let own = self.setup.environment {
+            let other = daemon.environment.map { "the environment '\($0)'" } ?? "no environment"
+            return "\(subject) \(other), and this command names '\(own)'".printable
+        }
+        guard NewFile.exists(self.resolvedPath), !self.sharesFile(with: daemon) else {
+            return nil
+        }
+        return "\(subject) the configuration \(daemon.path), and this command uses \(self.setup.path)".printable
+    }
+
+    /// Refuses `--environment` for a daemon on another machine, which would ignore it.
+    func refuseEnvironmentForServer() throws {
+        guard self.overlay == nil else {
+            throw ValidationError("--environment does not work with a server; use that environment's own --server")
+        }
     }
 
     private func sharesEnvironment(with daemon: DaemonSetup) -> Bool {

@@ -103,8 +103,12 @@ package struct Candidate: Sendable {
         defer { started.cancel() }
         let election = self.election
         let view: @Sendable () -> InstanceView = { election.view }
-        let follower = Follower(configuration: self.configuration, view: view, logger: self.logger) {
-            notice in
+        let follower = Follower(
+            configuration: self.configuration,
+            configurationPath: self.reloader.source.path.absolutePath,
+            view: view,
+            logger: self.logger
+        ) { notice in
             self.reloader.listenerProblem = notice
             if notice == nil {
                 self.pages.resolve(.listener, "The listener is open.")

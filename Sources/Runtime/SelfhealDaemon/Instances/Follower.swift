@@ -32,6 +32,7 @@ package final class Follower: Sendable {
     private static let grace = Duration.milliseconds(100)
 
     private let configuration: @Sendable () -> SelfhealConfiguration
+    private let configurationPath: String
     private let view: @Sendable () -> InstanceView
     private let logger: Logger
     private let reportListener: @Sendable (String?) -> Void
@@ -44,12 +45,14 @@ package final class Follower: Sendable {
     /// `reportListener` gets the notice of an HTTP listener that cannot be opened, and `nil` once it is open.
     package init(
         configuration: @escaping @Sendable () -> SelfhealConfiguration,
+        configurationPath: String,
         view: @escaping @Sendable () -> InstanceView,
         logger: Logger,
         reportListener: @escaping @Sendable (String?) -> Void = { _ in }
     ) {
         self.reportListener = reportListener
         self.configuration = configuration
+        self.configurationPath = configurationPath
         self.view = view
         self.logger = logger
         self.gate = PeerGate(view: view)
@@ -102,8 +105,21 @@ package final class Follower: Sendable {
                 isEngineUser: local.isEngineUser,
                 isPrivileged: local.isPrivileged
             )
-            return await forwarder.forward(request.body, of: user)
+            let reply = await forwarder.forward(request.body, of: user)
+            return (try? self.withOwnPath(reply, to: request.body)) ?? reply
         }
+    }
+
+    /// Replaces the path in the leader's ``DaemonSetup``, because the caller compares it with a file on this machine.
+    private func withOwnPath(_ reply: ControlReply, to request: [UInt8]) throws -> ControlReply {
+        guard case .single(let bytes) = reply, try request == JSONEncoding.encode(ReadMessage(.setup)).bytes else {
+            return reply
+        }
+        var answer: OperatorAnswer = try JSONDecoding.decode(from: JSON(parsing: bytes))
+        var setup: DaemonSetup = try JSONDecoding.decode(from: JSON(parsing: answer.document?.text ?? ""))
+        setup.path = self.configurationPath
+        answer.document = Document(try JSONEncoding.encode(setup).text)
+        return .single(try JSONEncoding.encode(answer).bytes)
     }
 
     private func forwarded(problem: String?) {

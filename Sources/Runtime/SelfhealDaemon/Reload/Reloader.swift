@@ -30,7 +30,7 @@ package final class Reloader: Sendable {
         var listenerProblem: String?
     }
 
-    private let source: any ReloadSource
+    let source: any ReloadSource
     private let state: Mutex<State>
 
     /// Puts `files` into effect.
