@@ -512,7 +512,7 @@ import Testing
         try run.execute(output: "ok")
         #expect(
             try run.execute(.exited(status: 1), output: "bad") == [
-                "tell oncall: failed: [succeeded ok, failed bad,  ]"
+                "tell oncall: failed: [succeeded ok, failed bad,  ] (incomplete output)"
             ]
         )
     }

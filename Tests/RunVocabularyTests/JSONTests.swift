@@ -53,7 +53,7 @@ import Testing
 
     @Test(arguments: [
         ("0", JSON.int(0)), ("-0", .double(-0.0)), ("9223372036854775807", .int(.max)),
-        ("-9223372036854775808", .int(.min)), ("9223372036854775808", .double(9_223_372_036_854_775_808)),
+        ("-9223372036854775808", .int(.min)), ("9223372036854775808", .largeInt("9223372036854775808")),
         ("1.0", .double(1)), ("1e2", .double(100)), ("5e-324", .double(.leastNonzeroMagnitude)), ("1E+2", .double(100)),
     ])
     func `integers stay integers while they fit in 64 bits`(text: String, value: JSON) throws {

@@ -59,7 +59,7 @@ import Testing
         return switch parameter.kind {
         case .string:
             [parameter.name == "member" ? "zk1" : "kafka1", "2.0", "3.9.1"].map(Fact.string).first {
-                parameter.patternProblem(with: $0) == nil
+                parameter.textProblem(with: $0) == nil
             }
         case .node: nodes.first.map(Fact.string)
         case .list, .nodes: .strings(nodes)

@@ -130,12 +130,14 @@ package final class CurlRequestRunner: RequestRunner {
 
     private static func report(_ response: HTTPResponse, keeping limit: Int) -> CommandReport {
         let kept = response.body.prefix(limit)
-        return CommandReport(
+        var report = CommandReport(
             .exited(status: response.status),
             standardOutput: String(decoding: kept, as: UTF8.self),
             isOutputCut: kept.count < response.body.count,
             headers: ResponseHeaders.lines(response.headers.map { ($0.name, $0.value) })
         )
+        report.nonUTF8 = OutputText.nonUTF8(among: ["stdout": Array(kept)])
+        return report
     }
 
     private static func report(_ error: TransferError, of act: Action, isRepeated: Bool) -> CommandReport {

@@ -14,6 +14,8 @@ package struct LocalProgram: Sendable {
         package let status: Int
         package let standardOutput: String
         package let standardError: String
+        /// Whether ``standardOutput`` has the printed bytes, without replacement characters for invalid ones.
+        package let isUTF8: Bool
 
         /// The exit status and the last line of the error output.
         package var summary: String {
@@ -134,7 +136,10 @@ package struct LocalProgram: Sendable {
             switch result.terminationStatus {
             case .exited(let status):
                 let texts = [result.standardOutput, result.standardError].map { String(decoding: $0, as: UTF8.self) }
-                return .success(Output(status: Int(status), standardOutput: texts[0], standardError: texts[1]))
+                let isUTF8 = texts[0].utf8.elementsEqual(result.standardOutput)
+                return .success(
+                    Output(status: Int(status), standardOutput: texts[0], standardError: texts[1], isUTF8: isUTF8)
+                )
             case .signaled(let signal): return .failure(Failure(message: "was killed by signal \(signal)"))
             }
         } catch let error as SubprocessError where error.code == .outputLimitExceeded {

@@ -87,6 +87,8 @@ package struct CELHostFunctions: Sendable {
     let body: Body
     private(set) var zoneOffset: ZoneOffset = { _, _ in nil }
     private(set) var guess: CELGuesser?
+    /// The fields and variables that hold a program's output.
+    private(set) var outputNames: Set<String> = []
 
     package init(_ body: @escaping Body) {
         self.body = body
@@ -98,6 +100,13 @@ package struct CELHostFunctions: Sendable {
     package func with(guess: @escaping CELGuesser) -> Self {
         var copy = self
         copy.guess = guess
+        return copy
+    }
+
+    /// Returns a copy whose comparisons with these fields and variables ignore one last newline on both sides.
+    package func with(outputNames: Set<String>) -> Self {
+        var copy = self
+        copy.outputNames = outputNames
         return copy
     }
 

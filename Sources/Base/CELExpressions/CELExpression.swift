@@ -116,6 +116,7 @@ package struct CELExpression: Sendable {
         costLimit: Int = CELLimits.defaultCost
     ) throws(CELEvaluationError) -> CELValue {
         var evaluator = CELEvaluator(
+            of: self.root,
             activation: activation,
             hostFunctions: hostFunctions,
             slots: Array(repeating: .null, count: self.slotCount),

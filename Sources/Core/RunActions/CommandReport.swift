@@ -31,6 +31,8 @@ package struct CommandReport: Hashable, Sendable {
     package var standardOutput: String
     package var standardError: String
     package var isOutputCut: Bool
+    /// The names of the streams, `stdout` and `stderr`, whose bytes were not UTF-8; `nil` if there are none.
+    package var nonUTF8: [String]?
     /// The size of both streams as they were printed, if they were cut and that is known.
     package var printedBytes: Int?
     /// The headers of a response, as ``ResponseHeaders`` writes them; `nil` if they are unknown.

@@ -332,6 +332,9 @@ extension CommandReport {
         if self.isOutputCut {
             writer.field("cut", true)
         }
+        if let streams = self.nonUTF8 {
+            writer.field("not_utf8", JSON.array(streams.map { .string($0) }))
+        }
         if let size = self.printedBytes {
             writer.field("printed_bytes", size)
         }
@@ -385,6 +388,7 @@ extension CommandReport {
             isOutputCut: reader.body["cut"]?.boolValue ?? false,
             headers: reader.body["headers"]?.arrayValue?.compactMap(\.stringValue)
         )
+        self.nonUTF8 = reader.body["not_utf8"]?.arrayValue?.compactMap(\.stringValue)
         self.remark = reader.optionalText("remark")
         self.printedBytes = reader.body["printed_bytes"] == nil ? nil : try reader.number("printed_bytes")
         self.fingerprints = reader.body["fingerprints"]?.members.map { members in
@@ -508,7 +512,7 @@ extension Fact {
             } else {
                 return nil
             }
-        case .null, .double: return nil
+        case .null, .largeInt, .double: return nil
         }
     }
 

@@ -128,6 +128,8 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         package var standardOutput: String
         package var standardError: String
         package var isCut: Bool
+        /// The names of the streams whose bytes were not UTF-8.
+        package var nonUTF8: [String]?
         package var headers: [String]?
 
         package init(status: Int, standardOutput: String, standardError: String, isCut: Bool, headers: [String]?) {
@@ -143,6 +145,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
             case standardOutput = "stdout"
             case standardError = "stderr"
             case isCut = "cut"
+            case nonUTF8 = "not_utf8"
             case headers = "headers"
         }
     }

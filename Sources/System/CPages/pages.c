@@ -228,7 +228,6 @@ static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0471.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0472.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0473.md" suffix(, 0,)
-#embed "../../../docs/diagnostics/RB0474.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0475.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0476.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0477.md" suffix(, 0,)

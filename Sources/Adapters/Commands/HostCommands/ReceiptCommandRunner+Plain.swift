@@ -96,5 +96,6 @@ extension CommandReport {
             isOutputCut: result.standardOutput.isTruncated || result.standardError.isTruncated
         )
         self.printedBytes = result.standardOutput.printedBytes(with: result.standardError)
+        self.nonUTF8 = result.standardOutput.nonUTF8(with: result.standardError)
     }
 }

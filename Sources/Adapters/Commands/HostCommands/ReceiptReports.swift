@@ -3,6 +3,7 @@
 
 import CommandReceipts
 import RunActions
+import RunPlan
 import Synchronization
 
 /// A thread-safe wrapper of the parser, for the transport's callbacks.
@@ -80,6 +81,7 @@ extension CommandReport {
             isOutputCut: report.standardOutput.isTruncated || report.standardError.isTruncated
         )
         self.printedBytes = report.standardOutput.printedBytes(with: report.standardError)
+        self.nonUTF8 = report.standardOutput.nonUTF8(with: report.standardError)
         if case .doubt(.restarted) = report.answer {
             self.hasHostRebooted = true
         }
@@ -152,6 +154,11 @@ extension ReceiptOutput {
         let head = self.head.droppingCutCharacter
         let tail = self.tail.drop { $0 & 0b1100_0000 == 0b1000_0000 }
         return String(decoding: head, as: UTF8.self) + CommandReport.gap + String(decoding: tail, as: UTF8.self)
+    }
+
+    /// Returns the names of a command's streams that are not UTF-8, given its error output.
+    func nonUTF8(with errors: ReceiptOutput) -> [String]? {
+        OutputText.nonUTF8(among: ["stdout": self.head, "stderr": errors.head])
     }
 
     /// Returns the size of both streams of a command, or `nil` if neither was truncated or a size is unknown.

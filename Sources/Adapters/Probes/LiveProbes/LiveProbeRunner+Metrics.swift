@@ -178,7 +178,7 @@ enum JolokiaAnswer {
         }
         var facts: [String: Fact] = ["problem": .string("")]
         switch value {
-        case .int, .double:
+        case .int, .largeInt, .double:
             facts["value"] = value.doubleValue.map { .double($0) }
             facts["text"] = .string(value.text)
         case .bool(let bool): facts["text"] = .string("\(bool)")

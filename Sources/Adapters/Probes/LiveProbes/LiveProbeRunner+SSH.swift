@@ -34,6 +34,8 @@ extension LiveProbeRunner {
             ]
             let cut = (output.isOutputCut ? ["stdout"] : []) + (output.isErrorCut ? ["stderr"] : [])
             facts[OutputLimit.cutFact] = cut.isEmpty ? nil : .strings(cut)
+            let nonUTF8 = OutputText.nonUTF8(among: ["stdout": output.standardOutput, "stderr": output.standardError])
+            facts[OutputText.nonUTF8Fact] = nonUTF8.map { .strings($0) }
             return facts
         } catch {
             return .failed(error.kind, error.message)

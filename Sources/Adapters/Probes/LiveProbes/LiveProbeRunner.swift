@@ -127,10 +127,11 @@ package struct LiveProbeRunner: Sendable {
         return runner
     }
 
-    /// Returns the kept part of a body, and marks it if it is not the whole.
+    /// Returns the kept part of a body, and marks it if it is not the whole or is not UTF-8.
     func facts(ofBody body: [UInt8], isTruncated: Bool) -> [String: Fact] {
         var facts: [String: Fact] = ["body": .string(String(decoding: body.prefix(self.outputLimit), as: UTF8.self))]
         facts[OutputLimit.cutFact] = isTruncated || body.count > self.outputLimit ? .strings(["body"]) : nil
+        facts[OutputText.nonUTF8Fact] = OutputText.nonUTF8(among: ["body": body]).map { .strings($0) }
         return facts
     }
 

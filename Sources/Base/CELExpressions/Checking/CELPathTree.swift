@@ -15,6 +15,7 @@ package final class CELPathTree: Sendable {
     private let paths: [CELPath]
     /// The syntax tree, with a ``CELNode/Kind/path(slot:cost:)`` node in place of each path.
     private let root: CELNode
+    private let source: CELNode
     private let slotCount: Int
     /// Whether the whole expression is a single path.
     private let isPath: Bool
@@ -23,6 +24,7 @@ package final class CELPathTree: Sendable {
     init(_ root: CELNode, names: [String], slotCount: Int) {
         var router = Router(names: names, slotCount: slotCount)
         self.root = router.route(root)
+        self.source = root
         self.paths = router.paths
         self.slotCount = slotCount
         if case .path = self.root.kind { self.isPath = true } else { self.isPath = false }
@@ -51,6 +53,7 @@ package final class CELPathTree: Sendable {
             slots.append(value)
         }
         var evaluator = CELEvaluator(
+            of: self.source,
             activation: .empty,
             hostFunctions: hostFunctions,
             // Consume the array, so that variables are set in place.

@@ -26,8 +26,8 @@ extension CELEvaluator {
         _ right: CELNode,
         in node: CELNode
     ) throws(CELEvaluationError) -> CELValue {
-        let first = try self.evaluate(left)
-        let second = try self.evaluate(right)
+        let values = (try self.evaluate(left), try self.evaluate(right))
+        let (first, second) = self.compared(values.0, values.1, of: symbol, in: node)
         switch symbol {
         case .equal:
             try self.spend(forComparing: first, second)

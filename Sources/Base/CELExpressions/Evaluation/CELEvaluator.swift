@@ -3,6 +3,8 @@
 
 /// Walks a syntax tree once and computes its value.
 struct CELEvaluator {
+    /// The whole expression as it was parsed.
+    let source: CELNode
     let activation: CELActivation
     let hostFunctions: CELHostFunctions
     /// The values of the macro variables, followed by the values of the paths of a ``CELPathTree``.
@@ -11,7 +13,14 @@ struct CELEvaluator {
     /// While guessing, the values of the finished operands of the nodes that are being evaluated.
     var operands: [CELValue] = []
 
-    init(activation: CELActivation, hostFunctions: CELHostFunctions, slots: [CELValue], costLimit: Int) {
+    init(
+        of source: CELNode,
+        activation: CELActivation,
+        hostFunctions: CELHostFunctions,
+        slots: [CELValue],
+        costLimit: Int
+    ) {
+        self.source = source
         self.activation = activation
         self.hostFunctions = hostFunctions
         self.slots = slots
@@ -341,6 +350,19 @@ struct CELEvaluator {
         if call.standard?.takesUncertain != true, let unknown = CELStandardFunction.unknownElement(of: arguments) {
             return .unknown(unknown)
         }
+        let value = try self.apply(call, to: arguments, in: node)
+        guard case .bool(false) = value, let shorter = self.argumentsWithoutNewline(arguments, of: call, in: node)
+        else {
+            return value
+        }
+        return try self.apply(call, to: shorter, in: node)
+    }
+
+    private mutating func apply(
+        _ call: CELCall,
+        to arguments: [CELValue],
+        in node: CELNode
+    ) throws(CELEvaluationError) -> CELValue {
         do throws(CELEvaluationError) {
             if let pattern = call.pattern, case .string(let text) = arguments[0] {
                 return .bool(try pattern.isFound(in: text, &self.cost))

@@ -9,6 +9,7 @@ package struct CELInspector {
 
     package init(_ expression: CELExpression, _ activation: CELActivation, hostFunctions: CELHostFunctions) {
         self.evaluator = CELEvaluator(
+            of: expression.root,
             activation: activation,
             hostFunctions: hostFunctions,
             slots: Array(repeating: .null, count: expression.slotCount),

@@ -32,7 +32,9 @@ extension CELEvaluator {
             return operands.first?.term.map { .opaque("has(\($0).\(selection.field))") } ?? .bool(true)
         case .index, .optionalIndex: return Self.element(operands[1], of: operands[0], guess) ?? plain
         case .negate: return .opaque("-\(texts[0])")
-        case .binary(let symbol, _, _): return Self.apply(symbol, operands[0], operands[1], guess)
+        case .binary(let symbol, _, _):
+            let (left, right) = self.compared(operands[0], operands[1], of: symbol, in: node)
+            return Self.apply(symbol, left, right, guess)
         case .call(let call):
             guard let receiver = texts.first, call.receiver != nil, call.name != "size" else {
                 return .opaque("\(call.name)(\(texts.joined(separator: ", ")))")

@@ -5,11 +5,14 @@ package import RunVocabulary
 
 extension CELValue {
     /// A JSON value as expressions see it.
+    ///
+    /// An integer that fits neither `int` nor `uint` becomes the text of its digits.
     package init(_ json: JSON) {
         switch json {
         case .null: self = .null
         case .bool(let bool): self = .bool(bool)
         case .int(let int): self = .int(int)
+        case .largeInt(let digits): self = UInt64(digits).map { .uint($0) } ?? .string(digits)
         case .double(let double): self = .double(double)
         case .string(let string): self = .string(string)
         case .array(let elements): self = .list(elements.map { CELValue($0) })
@@ -29,11 +32,7 @@ extension CELValue {
         case .null, .optional(nil): return .null
         case .bool(let bool): return .bool(bool)
         case .int(let int): return .int(int)
-        case .uint(let number):
-            guard let int = Int64(exactly: number) else {
-                throw Self.notJSON("\(number) is too large")
-            }
-            return .int(int)
+        case .uint(let number): return Int64(exactly: number).map { .int($0) } ?? .largeInt(String(number))
         case .double(let number):
             guard number.isFinite else {
                 throw Self.notJSON("\(self.text) is not a finite number")

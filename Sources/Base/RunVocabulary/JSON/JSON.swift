@@ -9,6 +9,8 @@ package enum JSON: Hashable, Sendable {
     case null
     case bool(Bool)
     case int(Int64)
+    /// The digits of an integer that does not fit into `Int64`, with its sign.
+    case largeInt(String)
     /// A double.
     ///
     /// Values that JSON cannot represent are written as the strings `NaN`, `Infinity` and `-Infinity`.
@@ -63,6 +65,7 @@ extension JSON {
     package var doubleValue: Double? {
         switch self {
         case .int(let value): Double(value)
+        case .largeInt(let digits): Double(digits)
         case .double(let value): value
         default: nil
         }
@@ -85,7 +88,7 @@ extension JSON {
         switch self {
         case .null: "null"
         case .bool: "a boolean"
-        case .int, .double: "a number"
+        case .int, .largeInt, .double: "a number"
         case .string: "a string"
         case .array: "an array"
         case .object: "an object"
@@ -99,7 +102,7 @@ extension JSON {
     /// The same value with the members of every object sorted by the bytes of their names.
     package func canonical() -> JSON {
         switch self {
-        case .null, .bool, .int, .double, .string: self
+        case .null, .bool, .int, .largeInt, .double, .string: self
         case .array(let elements): .array(elements.map { $0.canonical() })
         case .object(let members):
             .object(

@@ -82,9 +82,10 @@ private struct JSONTreeDecoder: Decoder {
     }
 
     func double() throws -> Double {
+        if let value = self.json.doubleValue {
+            return value
+        }
         switch self.json {
-        case .double(let value): return value
-        case .int(let value): return Double(value)
         case .string("NaN"): return .nan
         case .string("Infinity"): return .infinity
         case .string("-Infinity"): return -.infinity
@@ -99,7 +100,7 @@ private struct JSONTreeDecoder: Decoder {
                 throw self.corrupted("\(value) does not fit into \(type)")
             }
             return result
-        case .string(let text):
+        case .string(let text), .largeInt(let text):
             // Accept a string only for values beyond 63 bits, which the encoder has to write as strings.
             guard let value = Value(text), Int64(exactly: value) == nil, String(value) == text else { fallthrough }
             return value
@@ -345,7 +346,7 @@ extension JSON: Codable {
         case .double(let value):
             var container = encoder.singleValueContainer()
             try container.encode(value)
-        case .string(let value):
+        case .string(let value), .largeInt(let value):
             var container = encoder.singleValueContainer()
             try container.encode(value)
         }

@@ -34,7 +34,7 @@ extension JSON {
     /// Parses exactly one value.
     ///
     /// The parser is strict: duplicate member names, lone surrogates, invalid UTF-8 and numbers outside the range of a
-    /// double are errors. An integer beyond 64 bits becomes a double.
+    /// double are errors. An integer of any other size keeps its digits.
     package init(parsing bytes: [UInt8], limits: JSONLimits = JSONLimits()) throws(JSONError) {
         guard bytes.count <= limits.bytes else {
             throw JSONError("longer than \(limits.bytes) bytes", at: limits.bytes)
@@ -219,7 +219,7 @@ extension JSONParser {
         guard let value = Double(text), value.isFinite || self.isLenient else {
             throw JSONError("the number is out of range", at: start)
         }
-        return .double(value)
+        return isWhole && value != 0 ? .largeInt(text) : .double(value)
     }
 
     private mutating func digits() throws(JSONError) {

@@ -146,6 +146,9 @@ extension JSONWriter {
         case .null: self.null()
         case .bool(let value): self.value(value)
         case .int(let value): self.value(value)
+        case .largeInt(let digits):
+            self.separate()
+            self.append(literal: digits)
         case .double(let value): self.value(value)
         case .string(let value): self.value(value)
         case .array(let elements):

@@ -170,7 +170,7 @@ package enum AlertReader {
         for member in alert["labels"]?.members ?? [] {
             switch member.value {
             case .string(let text): labels[member.name] = text
-            case .int, .double, .bool: labels[member.name] = member.value.text
+            case .int, .largeInt, .double, .bool: labels[member.name] = member.value.text
             case .null: break
             case .array, .object: throw Refusal("\(place): the label '\(member.name.prefix(60))' is not a string")
             }

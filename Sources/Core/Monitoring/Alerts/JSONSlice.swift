@@ -71,7 +71,7 @@ struct JSONSlice: Sendable {
     /// The text of a string, number or Boolean; a number beyond 64 bits keeps its digits.
     var scalarText: String? {
         switch self.shallow {
-        case .string(let text): return text
+        case .string(let text), .largeInt(let text): return text
         case .int(let number): return "\(number)"
         case .bool(let value): return "\(value)"
         case .double(let number) where number.magnitude < Double(Int64.max): return "\(number)"

@@ -43,8 +43,9 @@ extension TargetCommandMachine {
         } else if isAnswered, let parsed = try? JSON(parsing: Array(body.utf8)) {
             json = CELValue(parsed)
         }
-        var text = CELValue.string(body)
-        if let reason = self.report?.value.incompleteness(ofErrors: false, "the response of '\(step)'") {
+        var text = isAnswered ? CELValue.string(body) : status
+        let flaw = self.report?.value.incompleteness(ofErrors: false, "the response of '\(step)'")
+        if let reason = flaw {
             text = .unknown(CELUnknown(reason))
             json = isAnswered ? text : json
         }
@@ -64,14 +65,14 @@ extension TargetCommandMachine {
             .init("body", text), .init("json", json), .init("attempts", .int(Int64(self.attempt))),
             .init("headers", headers), .init("problem", .string(self.reason ?? "")),
         ]
-        guard self.report?.value.isOutputCut == true else {
+        guard self.report?.value.isOutputCut == true || isAnswered && flaw != nil else {
             return .record(CELRecord(ResultTypes.request.name, fields: fields))
         }
         return .record(CELRecord(ResultTypes.request.name, source: ResponseFields(fields, body: body)))
     }
 }
 
-/// The fields of a response whose body was cut.
+/// The fields of a response whose body was cut or is not UTF-8.
 final class ResponseFields: PartialTextSource {
     private let fields: [CELRecord.Field]
     private let body: String

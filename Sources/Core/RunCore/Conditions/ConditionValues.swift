@@ -37,9 +37,10 @@ struct ConditionValues {
         of condition: CELExpression,
         _ variables: [String: CELValue],
         isRequired: Bool,
-        about subject: String? = nil
+        about subject: String? = nil,
+        functions: CELHostFunctions = HostFunctions.table
     ) -> String? {
-        var inspector = CELInspector(condition, CELActivation(variables), hostFunctions: HostFunctions.table)
+        var inspector = CELInspector(condition, CELActivation(variables), hostFunctions: functions)
         guard case .bool(let result)? = inspector.value(of: condition.root) else {
             return nil
         }

@@ -13,7 +13,12 @@ extension RunContext {
             return nil
         }
         let variables = self.variables(of: condition.cel, with: extra)
-        return ConditionValues.text(of: condition.cel, variables, isRequired: isRequired)
+        return ConditionValues.text(
+            of: condition.cel,
+            variables,
+            isRequired: isRequired,
+            functions: self.pinned.functions
+        )
     }
 
     /// Says why a condition that should be true is false.

@@ -314,13 +314,9 @@ final class ResultFields: PartialTextSource {
     /// Returns a field's value, which for `json` and `headers` is derived from the stored facts.
     private func known(_ field: String) -> CELValue? {
         let source = field == "json" ? "body" : field
-        if case .facts(let facts) = self.said, case .strings(let cut)? = facts[OutputLimit.cutFact],
-            cut.contains(source)
-        {
+        if let flaw = self.flaw(ofText: source) {
             let place = self.who.map { " from \($0)" } ?? ""
-            return .unknown(
-                CELUnknown("the probe's \(source)\(place) was cut at the output limit; \(OutputLimit.remedy)")
-            )
+            return .unknown(CELUnknown("the probe's \(source)\(place) \(flaw)"))
         }
         if field == "json", case .string(let body)? = self.said["body"] {
             return (try? JSON(parsing: body)).map { CELValue($0) } ?? .unknown(CELUnknown("the body is not JSON"))
@@ -329,6 +325,20 @@ final class ResultFields: PartialTextSource {
             return ResponseHeaders.value(of: lines)
         }
         return self.said[field]?.value
+    }
+
+    /// Says how a probe's text differs from what was sent, or returns `nil` if it does not.
+    private func flaw(ofText field: String) -> String? {
+        guard case .facts(let facts) = self.said else {
+            return nil
+        }
+        if case .strings(let fields)? = facts[OutputLimit.cutFact], fields.contains(field) {
+            return "was cut at the output limit; \(OutputLimit.remedy)"
+        }
+        if case .strings(let fields)? = facts[OutputText.nonUTF8Fact], fields.contains(field) {
+            return CommandReport.nonUTF8Flaw
+        }
+        return nil
     }
 }
 
@@ -370,7 +380,8 @@ struct CommandResult {
             return source.fact(field.rawValue)
         }
         let subject = "the \(field.rawValue) of '\(self.step)'"
-        let reason = self.report?.value.incompleteness(ofErrors: field == .standardError, subject)
+        let report = self.report?.value ?? .neverSent
+        let reason = report.incompleteness(ofErrors: field == .standardError, subject)
         return reason.map { .unknown($0) } ?? .string(self.keptText(of: field.rawValue) ?? "")
     }
 

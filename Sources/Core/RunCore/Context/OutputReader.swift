@@ -39,15 +39,28 @@ struct OutputReader {
                 self.document == nil ? "is not JSON and has no line '\(output.source)=…'" : "has no '\(output.source)'"
             return .unknown(CELUnknown("the output of '\(self.step)' \(place)"))
         }
-        guard let fact = output.type.fact(found) else {
+        let isTooLarge = Self.isInteger(found, tooLargeFor: output.type.kind)
+        guard !isTooLarge, let fact = output.type.fact(found) else {
             let shown = String(found.prefix(Self.quoteLimit)).printable
-            return .unknown(
-                CELUnknown(
-                    "the output '\(output.name)' of '\(self.step)' is '\(shown)', not \(output.type.expectation)"
-                )
-            )
+            let flaw =
+                isTooLarge
+                ? "which has too many digits for '\(output.type.kind.rawValue)'; declare 'type: string'"
+                : "not \(output.type.expectation)"
+            return .unknown(CELUnknown("the output '\(output.name)' of '\(self.step)' is '\(shown)', \(flaw)"))
         }
         return fact.value
+    }
+
+    /// Whether a text is an integer that would lose digits as a value of this kind.
+    private static func isInteger(_ text: String, tooLargeFor kind: DeclaredType.Kind) -> Bool {
+        guard kind == .int || kind == .number else {
+            return false
+        }
+        switch try? JSON(parsing: text) {
+        case .largeInt?: return true
+        case .int(let number)?: return kind == .number && Double(exactly: number) == nil
+        default: return false
+        }
     }
 
     /// Looks for the whole path as one key first, because keys may contain dots.

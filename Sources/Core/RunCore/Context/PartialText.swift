@@ -14,8 +14,6 @@ protocol PartialTextSource: CELFieldSource {
 
 /// Lets messages, and only them, show the kept part of an incomplete text.
 final class PartialText: CELFieldSource {
-    static let fields = ["stdout", "stderr", "body"]
-
     private let record: CELRecord
 
     private init(_ record: CELRecord) {
@@ -24,7 +22,7 @@ final class PartialText: CELFieldSource {
 
     /// A cheap test that rules out most expressions.
     static func mayBeRead(by expression: CELExpression) -> Bool {
-        self.fields.contains { expression.text.contains($0) }
+        OutputText.fields.contains { expression.text.contains($0) }
     }
 
     /// Returns the value with the kept part in the place of each incomplete text.
@@ -42,7 +40,9 @@ final class PartialText: CELFieldSource {
     }
 
     func value(of field: String) -> CELValue? {
-        if Self.fields.contains(field), let text = (self.record.source as? any PartialTextSource)?.keptText(of: field) {
+        if OutputText.fields.contains(field),
+            let text = (self.record.source as? any PartialTextSource)?.keptText(of: field)
+        {
             return .string(text)
         }
         return self.record[field].map(Self.revealed)
@@ -50,7 +50,11 @@ final class PartialText: CELFieldSource {
 }
 
 extension CommandReport {
-    /// Returns the reason that a stream, which `subject` names, is not the command's whole output.
+    static let nonUTF8Flaw = "is not UTF-8 text"
+    /// The report of a target that a step has not reached.
+    static let neverSent = CommandReport(.notSent(reason: ""))
+
+    /// Returns the reason that a stream, which `subject` names, is not exactly what the command printed.
     func incompleteness(ofErrors isError: Bool, _ subject: @autoclosure () -> String) -> String? {
         let (text, other) =
             isError ? (self.standardError, self.standardOutput) : (self.standardOutput, self.standardError)
@@ -64,7 +68,10 @@ extension CommandReport {
         switch self.ending {
         // A shell reports a signal as 128 plus its number. No HTTP status is in this range.
         case .exited(129...192): return "\(subject()) is incomplete, because it was killed by a signal"
-        case .exited, .notSent: return nil
+        case .exited:
+            let isText = self.nonUTF8?.contains(isError ? "stderr" : "stdout") != true
+            return isText ? nil : "\(subject()) \(Self.nonUTF8Flaw)"
+        case .notSent: return "\(subject()) is missing, because the step was not sent"
         case .signalled, .timedOut, .stopped, .inDoubt:
             return "\(subject()) is incomplete, because it was not seen to end"
         }

@@ -115,6 +115,8 @@ final class SharedBinding: Hashable, Sendable {
     ///
     /// It grows with `max_output`, so that expressions can read what the run keeps.
     let costLimit: Int
+    /// The functions of the plan's expressions, with its time zones and the names that hold output.
+    let functions: CELHostFunctions
     /// Whether a called runbook returns nodes.
     let hasNodeOutputs: Bool
     /// The steps whose results an undo reads; empty if undos see no later steps.
@@ -130,6 +132,7 @@ final class SharedBinding: Hashable, Sendable {
             }
         }
         self.costLimit = 1_000_000 + (self.steps.joined().compactMap(\.state.maxOutput).max() ?? 0)
+        self.functions = HostFunctions.table.with(zonesOf: binding.plan).with(outputNames: binding.plan.outputNames)
         self.hasNodeOutputs = self.steps.joined().contains { step in
             step.state.action.callOutputs?.declared.contains { $0.kind == .node || $0.kind == .nodes } ?? false
         }

@@ -151,14 +151,14 @@ extension RunContext {
     ///
     /// An error yields unknown, with the error as the reason.
     func evaluate(_ expression: CELExpression, with extra: NamedValues = [:]) -> CELValue {
-        let value = self.plainValue(of: expression, with: extra, HostFunctions.table)
+        let value = self.plainValue(of: expression, with: extra, self.pinned.functions)
         return self.isSealing ? self.sealedValue(of: expression, plain: value, with: extra) ?? value : value
     }
 
     func plainValue(of expression: CELExpression, with extra: NamedValues, _ functions: CELHostFunctions) -> CELValue {
         do {
             let value = try expression.pathTree.evaluate(
-                hostFunctions: functions.with(zonesOf: self.plan),
+                hostFunctions: functions,
                 costLimit: self.pinned.costLimit
             ) { self.value(of: $0, with: extra) }
             return value ?? self.evaluate(expression, among: self.variables(of: expression, with: extra), functions)
@@ -171,12 +171,12 @@ extension RunContext {
     func evaluate(
         _ expression: CELExpression,
         among variables: [String: CELValue],
-        _ functions: CELHostFunctions = HostFunctions.table
+        _ functions: CELHostFunctions? = nil
     ) -> CELValue {
         do {
             return try expression.evaluate(
                 CELActivation(variables),
-                hostFunctions: functions.with(zonesOf: self.plan),
+                hostFunctions: functions ?? self.pinned.functions,
                 costLimit: self.pinned.costLimit
             )
         } catch {

@@ -25,8 +25,8 @@ extension RunContext {
             guard case .bool(let isMet) = self.evaluate(expression.part(condition), with: extra) else { return value }
             return trimmed(isMet ? yes : no)
         case (_, .string) where self.isOutput(expression.root): return value.droppingLastNewline
-        case (.macro(let macro), .list(let elements)) where macro.name == .map && macro.body.map(self.isOutput) == true:
-            return .list(elements.map(\.droppingLastNewline))
+        case (.macro(let macro), .list) where macro.name == .map && macro.body.map(self.isOutput) == true:
+            return value.droppingLastNewline
         default: return value
         }
     }
@@ -44,12 +44,5 @@ extension RunContext {
 extension CELNode {
     fileprivate var isStandardOutput: Bool {
         if case .select(let selection) = self.kind { selection.field == "stdout" } else { false }
-    }
-}
-
-extension CELValue {
-    fileprivate var droppingLastNewline: CELValue {
-        guard case .string(let text) = self, text.last == "\n" || text.last == "\r\n" else { return self }
-        return .string(String(text.dropLast()))
     }
 }

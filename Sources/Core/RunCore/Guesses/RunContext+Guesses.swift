@@ -95,7 +95,7 @@ extension RunContext {
             return self.evaluate(expression, with: extra)
         }
         return guesser.decide(expression.text, isWanted: isWanted) { guess in
-            finish(self.plainValue(of: expression.cel, with: extra, HostFunctions.table.with(guess: guess)), guess)
+            finish(self.plainValue(of: expression.cel, with: extra, self.pinned.functions.with(guess: guess)), guess)
         }
     }
 

@@ -112,6 +112,7 @@ extension EarlierWork.Output {
             isCut: report.isOutputCut,
             headers: report.headers
         )
+        self.nonUTF8 = report.nonUTF8
     }
 }
 
@@ -125,5 +126,6 @@ extension CommandReport {
             isOutputCut: output?.isCut ?? true,
             headers: output?.headers
         )
+        self.nonUTF8 = output?.nonUTF8
     }
 }

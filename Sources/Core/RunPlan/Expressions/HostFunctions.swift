@@ -33,7 +33,9 @@ package enum HostFunctions {
     /// The symptoms that `start_kind` reads.
     static let startSymptoms = [Symptom.repair, "focus"]
 
-    package static let table = CELHostFunctions { name, arguments throws(CELEvaluationError) in
+    package static let table = Self.functions.with(outputNames: OutputText.fields)
+
+    private static let functions = CELHostFunctions { name, arguments throws(CELEvaluationError) in
         switch name {
         case "quorum": try Self.quorum(arguments)
         case "has_quorum": try Self.hasQuorum(arguments)

@@ -182,8 +182,7 @@ struct LintRules {
     }
 
     private func aboutShells(in regions: [RuleRegion]) -> [Diagnostic] {
-        let ofProbes = ShellRules.check(regions, parameters: self.syntax.parameters)
-        return ofProbes + regions.flatMap { $0.steps.flatMap(\.readings).flatMap { ShellRules.check($0.expression) } }
+        ShellRules.check(regions, parameters: self.syntax.parameters)
     }
 
     /// The regions of undos and cleanups.

@@ -7,7 +7,7 @@ import RunbookLanguage
 import RunbookSource
 import ShellSyntax
 
-/// Lint rules for the traps of the shell: ignored errors, values that become code, and the newline that ends output.
+/// Lint rules for the traps of the shell: ignored errors, and values that become code.
 enum ShellRules {
     /// `isRead` says whether an expression reads the step's results, and so may judge its output.
     static func check(_ act: RuleRegion.Action, parameters: [ParameterSyntax], isRead: Bool) -> [Diagnostic] {
@@ -133,47 +133,5 @@ enum ShellRules {
                     "pass it in 'env' and write \"$NAME\", or as an argument: [sh, -c, 'touch \"$1\"', sh, \"${{ … }}\"]"
             )
         ]
-    }
-
-    // MARK: Output
-
-    /// Warns about `stdout` in a comparison that its last newline defeats.
-    static func check(_ expression: ExpressionSyntax) -> [Diagnostic] {
-        guard let cel = expression.cel, cel.text.holds("stdout") else {
-            return []
-        }
-        return self.untrimmedOutputs(in: cel.root, of: cel).prefix(1).map { output in
-            .advice(
-                Diagnostic.Code(474),
-                "output ends with a newline, so it never equals a word",
-                at: expression.span(of: output.fieldRange),
-                help: "write 'stdout.trim()'"
-            )
-        }
-    }
-
-    private static func untrimmedOutputs(in node: CELNode, of cel: CELExpression) -> [CELSelection] {
-        let inside = node.children.flatMap { self.untrimmedOutputs(in: $0, of: cel) }
-        let operands: [CELNode] =
-            switch node.kind {
-            case .binary(.equal, let left, let right), .binary(.notEqual, let left, let right): [left, right, left]
-            case .binary(.contained, let left, let right): [left, right]
-            case .call(let call) where call.name == "endsWith": node.children
-            default: []
-            }
-        return inside
-            + zip(operands, operands.dropFirst()).compactMap { output, other in
-                guard case .select(let selection) = output.kind, selection.field == "stdout" else {
-                    return nil
-                }
-                // The other side may be empty, end with a newline, or be output too.
-                let text = String(decoding: Array(cel.text.utf8)[other.range], as: UTF8.self)
-                let isWord =
-                    !["''", "\"\""].contains(text) && !text.holds("\\n") && !text.contains("\n")
-                    && !text.holds("stdout")
-                // A variable may hold the output of an earlier step.
-                let isVariable = if case .global = other.kind { true } else { false }
-                return isWord && !isVariable ? selection : nil
-            }
     }
 }

@@ -70,6 +70,7 @@ struct PluginProbe {
             throw Unusable(reason: "printed a 'healthy' that is not a boolean, or a 'message' that is not a string")
         }
         var facts: [String: Fact] = ["stdout": .string(reply.text), "message": .string(Self.firstLine(of: text))]
+        facts[OutputText.nonUTF8Fact] = output.isUTF8 ? nil : .strings(["stdout"])
         facts["healthy"] = healthy.boolValue.map { .bool($0) }
         return facts
     }

@@ -163,7 +163,7 @@ extension JSON {
         case .object where self.reference != nil: replace(self)
         case .object(let members): .object(members.map { JSONMember($0.name, $0.value.replacingLeaves(replace)) })
         case .array(let elements): .array(elements.map { $0.replacingLeaves(replace) })
-        case .null, .bool, .int, .double: self
+        case .null, .bool, .int, .largeInt, .double: self
         }
     }
 }

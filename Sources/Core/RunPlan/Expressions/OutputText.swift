@@ -1,0 +1,40 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+
+/// The text that a command prints, or that a server sends as a body.
+package enum OutputText {
+    /// The fields of results that hold it.
+    package static let fields: Set<String> = ["stdout", "stderr", "body"]
+    /// The fact that lists the fields of a probe's result whose bytes were not UTF-8.
+    package static let nonUTF8Fact = "not_utf8"
+
+    /// Returns the names of the streams that are not UTF-8, or `nil` if there are none.
+    package static func nonUTF8(among streams: KeyValuePairs<String, [UInt8]>) -> [String]? {
+        let names = streams.filter { String(validating: $0.value, as: UTF8.self) == nil }.map(\.key)
+        return names.isEmpty ? nil : names
+    }
+}
+
+extension Plan {
+    /// The fields that hold output, and the variables and the parameters of calls that are computed from it.
+    package var outputNames: Set<String> {
+        let assignments = self.regions.flatMap(\.states).flatMap { state -> [(name: String, value: Expression)] in
+            switch state.action {
+            case .set(let values): values.map { ($0.name, $0.value) }
+            case .call(let call): call.arguments.map { ($0.name, $0.value) }
+            case .forEach(let loop): [(loop.name, loop.elements)]
+            default: []
+            }
+        }
+        var (names, count) = (OutputText.fields, 0)
+        while count < names.count {
+            count = names.count
+            for (name, value) in assignments where !names.contains(name) && value.cel.reads(anyOf: names) {
+                names.insert(name)
+            }
+        }
+        return names
+    }
+}
