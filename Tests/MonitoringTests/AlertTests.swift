@@ -74,6 +74,25 @@ import WatchSettings
         #expect(watching.notified.count == 2)
     }
 
+    @Test(arguments: [String?.none, ""], ["node", "string"])
+    func `an alert without its node never takes the default`(label: String?, type: String) throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: heal
+            parameters: { host: { type: \(type), default: n1 } }
+            targets: { chosen: { nodes: ["${{ parameters.host\(type == "node" ? ".name" : "") }}"] } }
+            triggers: [{ alert: Down, parameters: { host: instance } }]
+            autonomy: automatic
+            mass_failure: true
+            steps: [{ notify: { channels: [oncall], message: "${{ chosen }}" } }]
+            """
+        )
+        var watching = Self.watching(plan)
+        watching.send(.alerted([Self.accepted(1, Self.alert(label))], at: watching.now))
+        #expect(watching.launches.isEmpty)
+        #expect(watching.answered.first?.text.contains("no label 'instance'") == true)
+    }
+
     @Test func `an alert that no runbook watches is eventually dropped`() throws {
         var watching = Self.watching(try Self.plan())
         watching.send(.alerted([Self.accepted(1, Self.alert("k1", severity: "info"))], at: watching.now))

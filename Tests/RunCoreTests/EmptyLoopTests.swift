@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("front", "no node matched 'front'", true),
+        ("size(front) > 0 ? front : []", "no node matched 'front'", true),
         ("all.filter(n, n.name == 'zk9')", "no node matched in 'each'", true),
         ("[1].filter(n, n > 1)", "the list of 'each' was empty", false),
     ])
@@ -33,10 +33,17 @@ import Testing
         #expect(try run.start() == ["tell oncall: Patched" + (isAboutNodes ? " (\(remark))" : "")])
     }
 
+    @Test(arguments: ["front", "front.filter(n, n.id > 1)", "(front + front).distinct()"])
+    func `a selector without a node refuses the loop`(list: String) throws {
+        var run = try Transcript(Self.text(over: list))
+        try run.start()
+        #expect(run.left == ["each refused: no node matched 'front'; if that is expected, add when: size(front) > 0"])
+    }
+
     @Test func `a caller reports the empty loop of a called runbook once`() throws {
         let caller =
             "runbook: a\nreport_to: [oncall]\nsteps: [{ call: { runbook: patch } }, { call: { runbook: patch } }]"
-        var run = try Transcript(caller, calling: ["patch.yaml": Self.text(over: "front")])
+        var run = try Transcript(caller, calling: ["patch.yaml": Self.text(over: "size(front) > 0 ? front : []")])
         #expect(try run.start() == ["tell oncall: The runbook succeeded: no node matched 'front'"])
     }
 

@@ -57,8 +57,8 @@ import Testing
     }
 
     @Test func `an empty list skips the loop`() throws {
-        var run = try Transcript(Self.text(elements: "none"))
-        #expect(try run.start() == ["finish succeeded: no node matched 'none'"])
+        var run = try Transcript(Self.text(elements: "\"ensemble.filter(n, n.id > 3)\""))
+        #expect(try run.start() == ["finish succeeded: no node matched in 'each'"])
         #expect(run.left == ["each skipped: the list is empty"])
     }
 

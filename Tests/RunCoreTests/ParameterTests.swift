@@ -79,7 +79,7 @@ import Testing
 
     @Test(arguments: ["", "a\nb"])
     func `a computed lock needs a name of one line`(value: String) throws {
-        let head = "parameters: { name: { type: string } }\nlocks: [\"${{ parameters.name }}\"]"
+        let head = "parameters: { name: { type: string, default: a } }\nlocks: [\"${{ parameters.name }}\"]"
         let run = try Transcript(runbook("  - pause: 1s", head: head), parameters: ["name": .string(value)])
         #expect(run.binding.refusalToStart?.hasSuffix("it must be one line of 1 to 256 bytes") == true)
     }

@@ -334,6 +334,7 @@ extension Scenario.Cluster {
             var node = Node(name: host.name, host: host.name.text, roles: host.roles)
             node.datacenter = host.datacenter
             node.isVoter = host.isVoter
+            node.dataDir = "/var/lib/\(host.roles.first ?? host.name.text)"
             if let seat = seats.first(where: { $0.place == .host(index) }) {
                 node.id = seat.id
                 node.ports = ["controller": 9093]

@@ -417,7 +417,8 @@ package struct Simulation {
         self.narration = Narration()
         self.guesses = Guesses()
         self.admission = self.makeAdmission(for: binding)
-        self.handle(.started(at: self.now))
+        let refusal = binding.emptinessRefusals.first?.message
+        self.handle(refusal.map { .refused(reason: $0, at: self.now) } ?? .started(at: self.now))
     }
 
     /// Passes an event to the machine and executes its effects.

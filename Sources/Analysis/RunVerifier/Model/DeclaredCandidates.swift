@@ -35,7 +35,10 @@ struct DeclaredCandidates: Sendable {
     }
 
     func votes(for inputs: [ApprovalInput]) -> [[String: String]] {
-        Array(self.combinations(inputs.map { ($0.name, $0.type) }).prefix(Self.limit))
+        let required = inputs.filter { $0.type.kind == .string && $0.defaultText == nil }.map(\.name)
+        return self.combinations(inputs.map { ($0.name, $0.type) }).prefix(Self.limit).filter { vote in
+            required.allSatisfy { vote[$0] != "" }
+        }
     }
 
     /// Whether a step can have more combinations than are tried.

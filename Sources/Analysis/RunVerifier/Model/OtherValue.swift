@@ -31,7 +31,8 @@ struct OtherValue {
             }
             let isRead = expressions.contains { $0.reads(path) }
             let values = kinds.first { $0.0 == path && isRead }.map { self.values(of: $0.1, literals) } ?? []
-            return values.map { OtherValue(path: path, value: $0) }
+            let isRequired = plan.parameters.contains { "parameters.\($0.name)" == path && $0.defaultValue == nil }
+            return values.filter { !isRequired || $0 != .string("") }.map { OtherValue(path: path, value: $0) }
         }
     }
 

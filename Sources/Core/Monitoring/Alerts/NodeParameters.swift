@@ -48,6 +48,10 @@ package struct NodeParameters: Hashable, Sendable {
         }
     }
 
+    func contains(_ parameter: String) -> Bool {
+        self.names.contains(parameter)
+    }
+
     /// The name of the one node that the label selects, or else the label itself.
     func value(of parameter: String, for label: String) -> String {
         guard self.names.contains(parameter) else {

@@ -42,8 +42,10 @@ extension WatchedRunbook {
             guard let parameter = self.plan.parameters.first(where: { $0.name == pair.name }) else {
                 continue
             }
-            guard let label = alert.label(pair.value) else {
-                guard let value = values[pair.name] ?? parameter.defaultValue else {
+            // A default node is not the one that the alert is about.
+            let isNode = self.nodeParameters.contains(pair.name)
+            guard let label = alert.label(pair.value), !isNode || !label.isEmpty else {
+                guard !isNode, let value = values[pair.name] ?? parameter.defaultValue else {
                     throw MissingLabel(
                         text: "it has no label '\(pair.value)', which the parameter '\(pair.name)' needs"
                     )
@@ -67,7 +69,7 @@ extension WatchedRunbook {
                         + "\(parameter.kind.example)"
                 )
             }
-            if let problem = parameter.patternProblem(with: fact) {
+            if let problem = parameter.textProblem(with: fact) {
                 throw MissingLabel(text: "its label '\(pair.value)' is refused: \(problem)")
             }
             guard parameter.isFixed != true || fact == parameter.defaultValue else {

@@ -53,6 +53,9 @@ extension ApprovalInput {
         guard Self.isPlain(text) else {
             throw InputProblem(message: "the input '\(self.name)' must be \(Self.plainText)")
         }
+        guard !text.isEmpty || self.type.kind != .string || self.defaultText != nil else {
+            throw InputProblem(message: "the input '\(self.name)' is required, and must not be empty")
+        }
         guard let fact = self.type.fact(text) else {
             throw InputProblem(message: "the input '\(self.name)' must be \(self.type.expectation), not '\(text)'")
         }

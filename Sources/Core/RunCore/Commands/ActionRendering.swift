@@ -25,7 +25,9 @@ package enum ActionRendering {
 
     static func render(_ action: PlanAction, on target: NodeName?, _ context: RunContext) -> ActionRendering {
         switch action {
-        case .run(let action): self.render(action, on: target, context)
+        case .run(let action):
+            context.emptyValue(in: action, on: target).map { ActionRendering.refused($0.reason) }
+                ?? self.render(action, on: target, context)
         case .request(let action): self.render(action, context)
         case .probe, .wait, .approve, .confirm, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish:
             .refused("'\(action.verb)' is no act")

@@ -16,6 +16,7 @@ extension RunBinding {
     package var refusalToStart: String? {
         self.plan.refusal(of: self.parameters)
             ?? self.plan.problem(withNodesIn: self.parameters, self.inventory) ?? self.lockProblem
+            ?? self.emptinessRefusals.first?.message
     }
 
     /// The reason that the name of a lock cannot be computed, or `nil`.

@@ -58,6 +58,8 @@ struct Frame: Hashable, Sendable {
     /// The parameters that may contain references, with those of the configuration sealed.
     var sealedParameters: [String: CELValue] = [:]
     var settings: [PlanSetting] = []
+    /// The list parameters whose default is empty.
+    var emptyByDefault: [String] = []
     /// Maps each of its secret parameters to one of the run's secrets.
     var secrets: [String: String] = [:]
     var selections: [ResolvedSelection] = []

@@ -20,12 +20,20 @@ package struct GateReach: Sendable {
     /// The steps that some run can reach, with their positions in the preview.
     private var reachable: [StateID: Int] = [:]
     private var afterChange: Set<StateID> = []
+    /// Whether a path that avoids a step counts only if the run succeeds on it.
+    private var countsOnlySuccess = false
 
     /// Follows the plan; a condition that the binding's values decide has only one branch.
     package init(of binding: RunBinding) {
+        let known = KnownValues(in: binding.plan)
+        self.init(of: binding, PlanPreview(of: binding, unsettled: [], known: known, coversAllRuns: true))
+    }
+
+    /// The preview must cover all runs.
+    init(of binding: RunBinding, _ preview: PlanPreview) {
         let plan = binding.plan
         self.binding = binding
-        self.preview = PlanPreview(of: binding, unsettled: [], known: KnownValues(in: plan), coversAllRuns: true)
+        self.preview = preview
         let lists = [Plan.main, plan.onFailure, plan.finally].compactMap { $0 }
         let reachable = self.positions(from: lists.map(Self.start))
         self.reachable = reachable
@@ -42,6 +50,14 @@ package struct GateReach: Sendable {
             return .certain
         }
         return self.afterChange.contains(gate) ? .afterChange : .harmless
+    }
+
+    /// Whether some run reaches the step at an index of ``PlanPreview/steps``, and none succeeds without it.
+    func isNeededToSucceed(stepAt position: Int) -> Bool {
+        var reach = self
+        reach.countsOnlySuccess = true
+        let decision = self.preview.decisions?.values.first { $0.position == position }
+        return decision?.state.when == nil && reach.prospect(ofStepAt: position) == .certain
     }
 
     private static func start(of list: RegionID) -> StateID {
@@ -151,7 +167,11 @@ package struct GateReach: Sendable {
 
     private func alwaysReaches(_ gate: StateID, inside step: PlanPreview.Decision) -> Bool {
         switch step.state.action {
-        case .call(let call): return self.alwaysReaches(gate, inRunbook: call.regions)
+        case .call(let call):
+            // The caller can succeed after any ending of the called runbook.
+            var inside = self
+            inside.countsOnlySuccess = false
+            return inside.alwaysReaches(gate, inRunbook: call.regions)
         case .parallel(let parallel):
             let count = parallel.branches.count
             return parallel.join.needed(of: count) == count
@@ -168,7 +188,9 @@ package struct GateReach: Sendable {
     /// Whether the step can end its runbook with a `finish` that the author wrote, which `escalate` is not.
     private func mayFinish(at state: PlanState) -> Bool {
         switch state.action {
-        case .finish: return state.origin != .implied && state.step.entryGateTitle == nil
+        case .finish(let outcome, _):
+            return state.origin != .implied && state.step.entryGateTitle == nil
+                && (outcome == .succeeded || !self.countsOnlySuccess)
         case .call: return false
         default:
             let inner = state.action.regions.flatMap { self.binding.plan[$0].states }

@@ -35,6 +35,8 @@ extension PlanPreview {
         package var serial: TargetCount?
         /// The reason that a computed `batch` or `serial` is certain to refuse the step.
         package var refusal: String?
+        /// The reason that an empty value or selection refuses it, in a preview that covers all runs.
+        var emptiness: String?
         /// The duration if everything succeeds.
         package var best: Milliseconds
         /// The worst-case duration, or ``PlanPreview/endless`` if it is unbounded.

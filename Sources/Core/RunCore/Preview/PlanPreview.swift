@@ -224,6 +224,7 @@ package struct PlanPreview: Sendable {
                 )
             )
             self.addWidth(to: index)
+            self.steps[index].emptiness = self.decisions == nil ? nil : self.emptiness(of: state, targets)
             let known = self.unbounded.count
             let tidyingOfOthers = exchange(&self.cleanupTime, with: .zero)
             let undoingOfOthers = exchange(&self.worstOfUndoing, with: .zero)

@@ -78,6 +78,25 @@ struct PreviewRendering {
         return found
     }
 
+    /// Returns the reason that an empty value refuses a change in one of its iterations or on one of its targets.
+    func emptyValue(in action: RunAction, _ targets: PlanPreview.TargetPreview?) -> String? {
+        for inside in self.iterations {
+            var nodes: [NodeName?] = [nil]
+            if case .nodes(let known)? = targets {
+                nodes = known
+            } else if let known = inside.nodes(of: .run(action)) {
+                nodes = known
+            }
+            for node in nodes where node.map(self.context.binding.leavesOut) != true {
+                let value = inside.context.emptyValue(in: action, on: node) { inside.isKnown($0, with: $1) }
+                if case .refuses(let reason)? = value {
+                    return reason
+                }
+            }
+        }
+        return nil
+    }
+
     func probeCommand(of action: PlanAction) -> [String]? {
         guard case .ssh(let words, _)? = action.probe else {
             return nil

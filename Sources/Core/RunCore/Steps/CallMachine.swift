@@ -188,9 +188,9 @@ struct CallMachine: Hashable, Sendable {
                 return context.undetermined("the parameter '\(parameter.name)'") + ": \(why)"
             } else if !parameter.kind.admits(value) {
                 return "'\(value.text)' is not a valid value for the parameter '\(parameter.name)'"
-            } else if case .string(let text) = value, let problem = parameter.patternProblem(with: .string(text)) {
+            } else if case .string(let text) = value, let problem = parameter.textProblem(with: .string(text)) {
                 return problem
-            } else if let problem = parameter.kind.fact(of: value).flatMap(parameter.patternProblem) {
+            } else if let problem = parameter.kind.fact(of: value).flatMap(parameter.textProblem) {
                 return problem
             }
         }
@@ -232,6 +232,7 @@ extension Frame {
             }
         }
         (self.leftStopped, self.rollback) = (action.leftStopped ?? [], action.rollback ?? [])
+        self.emptyByDefault = action.parameters.emptyByDefault
         var inside = context
         self.selections = inside.within(Scope(frame: self)) { $0.resolve(action.selections) }
     }

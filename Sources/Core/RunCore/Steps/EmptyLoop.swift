@@ -5,13 +5,13 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// A loop that had no elements, which a successful ending reports so that it is not taken for work done.
+/// A loop or a command whose list had no elements, which a successful ending reports so that it is not taken for work done.
 struct EmptyLoop: Hashable, Sendable {
     let state: StateID
     let step: StepKey
     let text: String
-    /// Whether the inventory has no node for it, as opposed to no node being in the wanted state.
-    let lacksNodes: Bool
+    /// Whether it is also added to the message of a `finish`.
+    let isAlwaysReported: Bool
 }
 
 extension RunContext {
@@ -33,18 +33,51 @@ extension RunContext {
             unmatched?.unmatchedText ?? (isFixed ? "no node matched in '\(name)'" : "the list of '\(name)' was empty")
         self.emptyLoops.removeAll { $0.state == step.state }
         self.emptyLoops.append(
-            EmptyLoop(state: step.state, step: step.key, text: text, lacksNodes: unmatched != nil || isFixed)
+            EmptyLoop(state: step.state, step: step.key, text: text, isAlwaysReported: unmatched != nil || isFixed)
         )
+    }
+
+    /// Notes a command that was skipped on these nodes, or on all of its targets if there are none.
+    mutating func noteSkippedCommand(_ step: StepMachine, on nodes: [NodeName], because reason: String) {
+        guard !self.isTerse else {
+            return
+        }
+        let place = nodes.isEmpty ? "" : " on \(nodes.abbreviatedList)"
+        let text = "'\(self.words(for: step.key))' was skipped\(place), because \(reason)"
+        self.emptyLoops.removeAll { $0.state == step.state }
+        self.emptyLoops.append(EmptyLoop(state: step.state, step: step.key, text: text, isAlwaysReported: true))
+    }
+
+    /// Returns the reason that a loop is refused if its elements come from selectors that match no node.
+    func refusal(ofLoopOver list: Expression) -> String? {
+        self.unmatchedSelection(in: list.cel.root).map {
+            "\($0.unmatchedText); if that is expected, add when: size(\($0.name)) > 0"
+        }
+    }
+
+    /// Returns a selection that a list is filtered, sorted or joined from, if none of those has a node.
+    private func unmatchedSelection(in list: CELNode) -> ResolvedSelection? {
+        switch list.kind {
+        case .global(let name):
+            return self.selection(name).flatMap {
+                $0.isUnmatched && $0.missing.isEmpty && $0.unknownLabel == nil ? $0 : nil
+            }
+        case .macro(let macro): return self.unmatchedSelection(in: macro.target)
+        case .call(let call): return call.receiver.flatMap { self.unmatchedSelection(in: $0) }
+        case .binary(.add, let left, let right):
+            return self.unmatchedSelection(in: right) == nil ? nil : self.unmatchedSelection(in: left)
+        default: return nil
+        }
     }
 
     /// Adds the empty loops of a runbook to the reason of its ending, unless it has ended early.
     ///
-    /// The message of a `finish` is trusted to cover a list that the run has computed, but not missing nodes.
+    /// The message of a `finish` is trusted to cover a loop's computed list, but not missing nodes or a skipped command.
     mutating func reportEmptyLoops(after outcome: RunOutcome, under prefix: String) {
         guard !self.isTerse, !outcome.isEarly else {
             return
         }
-        var texts = self.emptyLoops.filter { $0.step.isIn(prefix) && ($0.lacksNodes || self.reason.isEmpty) }
+        var texts = self.emptyLoops.filter { $0.step.isIn(prefix) && ($0.isAlwaysReported || self.reason.isEmpty) }
             .map(\.text)
         let selections = prefix.isEmpty ? self.plan.selections.compactMap { self.selection($0.name) } : []
         if selections.allSatisfy(\.isUnmatched) {

@@ -148,6 +148,9 @@ extension StepMachine {
                 reason: context.undetermined("the elements\(context.mention(of: action.elements))")
             )
         }
+        if elements.isEmpty, let reason = context.refusal(ofLoopOver: action.elements) {
+            return StepCompletion(.refused, reason: reason)
+        }
         let serial: TargetCount?
         do throws(ComputedKeyProblem) {
             // An empty loop is skipped, even if its `serial` is computed from the number of elements.

@@ -103,9 +103,13 @@ extension StepMachine {
             if let early {
                 return early
             }
-            let (nodes, passed) = context.remaining(of: included, from: action.targets, changedBy: self)
+            let (unfailed, passed) = context.remaining(of: included, from: action.targets, changedBy: self)
             if let passed {
                 return passed
+            }
+            let (nodes, skip) = context.targetsWithWork(among: unfailed, of: action, at: self)
+            if let skip {
+                return skip
             }
             if let reason = context.refusal(of: nodes, at: self.state) {
                 guard context.mayAskAgain(insteadOfRefusing: self) else {

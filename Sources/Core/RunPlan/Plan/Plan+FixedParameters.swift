@@ -10,11 +10,11 @@ extension PlanParameter {
 }
 
 extension Plan {
-    /// Returns the reason why a run cannot start if a value differs from a fixed parameter or misses its pattern.
+    /// Returns the reason why a run cannot start if a value differs from a fixed parameter or is an invalid text.
     package func refusal(of values: [String: Fact]) -> String? {
         self.parameters.first { $0.isFixed == true && values[$0.name] != $0.defaultValue }?
             .refusalToOverride(in: self.runbook)
-            ?? self.parameters.lazy.compactMap { parameter in values[parameter.name].flatMap(parameter.patternProblem) }
+            ?? self.parameters.lazy.compactMap { parameter in values[parameter.name].flatMap(parameter.textProblem) }
             .first
     }
 

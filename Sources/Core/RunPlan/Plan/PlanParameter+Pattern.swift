@@ -17,8 +17,11 @@ extension PlanParameter {
         return matches(pattern).flatMap { _ in matches("^(?:\(pattern))$") }
     }
 
-    /// Returns the reason that a value does not match the parameter's pattern, or `nil`.
-    package func patternProblem(with value: Fact) -> String? {
+    /// Returns the reason that a value is an empty required text or does not match the pattern, or `nil`.
+    package func textProblem(with value: Fact) -> String? {
+        guard self.kind != .string || self.defaultValue != nil || value != .string("") else {
+            return "the parameter '\(self.name)' is required, and must not be empty"
+        }
         guard let pattern = self.pattern else {
             return nil
         }

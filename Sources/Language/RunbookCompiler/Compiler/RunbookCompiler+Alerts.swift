@@ -62,7 +62,7 @@ extension RunbookCompiler {
                 continue
             }
             let value = ParameterText.fact(text.value, of: parameter.kind)
-            if value == nil || value.flatMap(parameter.patternProblem) != nil {
+            if value == nil || value.flatMap(parameter.textProblem) != nil {
                 let help = "expected \(parameter.pattern.map { "a text that matches \($0)" } ?? parameter.kind.example)"
                 self.report(.badValue(name.value, "'\(text.value.prefix(60))'", at: text.span, help: help))
             }

@@ -293,7 +293,7 @@ package struct RunbookCompiler {
         )
         parameter.pattern = syntax.pattern.flatMap { self.pattern($0, of: kind) }
         if let span = syntax.defaultValue?.span, let pattern = parameter.pattern,
-            value.flatMap(parameter.patternProblem) != nil
+            value.flatMap(parameter.textProblem) != nil
         {
             self.report(.badDefault(syntax.name.value, expected: "a text that matches \(pattern)", at: span))
         }

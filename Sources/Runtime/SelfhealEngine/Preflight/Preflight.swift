@@ -82,7 +82,7 @@ package struct Preflight {
         return self.binding.plan.selections.filter { $0.parameter == nil }.flatMap(self.mismatches)
             + self.unknownClusters
             + self.unnamedLocks
-            + self.stepMismatches + self.refusedCalls + self.unknownReportChannels
+            + self.stepMismatches + self.refusedCalls + self.emptyValues + self.unknownReportChannels
     }
 
     private var wrongNodes: [PreflightProblem] {
@@ -115,6 +115,19 @@ package struct Preflight {
 
     private var refusedCalls: [PreflightProblem] {
         self.preview.refusedCalls.map { PreflightProblem(place: $0.place, message: $0.reason, help: $0.help) }
+    }
+
+    /// A value is only a warning while no run is being started, because the caller may give another one.
+    private var emptyValues: [PreflightProblem] {
+        self.bindingBeforeTrigger.emptinessRefusals.map { refusal in
+            let help =
+                refusal.isOfSelection
+                ? "correct the selector under 'targets', or the nodes' roles and labels"
+                : "give the value, or skip the step with 'when' if it is empty"
+            var problem = PreflightProblem(place: refusal.place, message: refusal.message, help: help)
+            problem.isWarning = self.purpose == .check && !refusal.isOfSelection
+            return problem
+        }
     }
 
     // MARK: Nodes
@@ -237,7 +250,7 @@ package struct Preflight {
     private var stepMismatches: [PreflightProblem] {
         let steps = self.preview.steps
         let approvers = steps.map { self.approverProblems(of: $0.state) }
-        let reach = approvers.allSatisfy(\.isEmpty) ? nil : self.gateReach
+        let reach = approvers.allSatisfy(\.isEmpty) ? nil : GateReach(of: self.bindingBeforeTrigger)
         return steps.indices.flatMap { index -> [PreflightProblem] in
             let graded = approvers[index].map { self.graded($0, reach?.prospect(ofStepAt: index) ?? .certain) }
             return self.mismatches(of: steps[index], approvers: graded)
@@ -303,7 +316,7 @@ package struct Preflight {
         }
     }
 
-    /// Whether the step is a loop, for which an empty list is fine.
+    /// Whether the step is a loop, for which only an unmatched selector is a problem.
     private func isLoop(_ state: PlanState) -> Bool {
         if case .forEach = state.action { true } else { false }
     }
@@ -452,12 +465,12 @@ package struct Preflight {
         return [Problem("the step \(shortage.text)", shortage.remedy)]
     }
 
-    private var gateReach: GateReach {
+    private var bindingBeforeTrigger: RunBinding {
         var binding = self.binding
         if self.purpose == .check {
             binding.parameters = binding.parametersBeforeTrigger
         }
-        return GateReach(of: binding)
+        return binding
     }
 
     /// Lets a gate's approvers refuse a run only if the run is certain to reach it, or could reach it after a change.

@@ -1,0 +1,180 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+
+/// Finds the paths of a change in which a value leaves a segment empty, as in `releases/${{ name }}`.
+///
+/// It renders each text with a mark in the place of every empty value, and looks at the characters around the marks. An
+/// empty string literal is the author's own text, and gets no mark.
+struct EmptySegments {
+    private static let mark = "\0"
+    /// The word that stands for an unknown value, which is refused elsewhere.
+    private static let unknown = "unknown"
+    /// The characters before and after a path or one of its segments, in an argument or a script.
+    private static let starts = Array("/=:,' \t\n(<>".utf8)
+    private static let ends = Array("/:,' \t\n);&|*".utf8)
+    /// The most variables to follow from a value to its source.
+    private static let variableLimit = 4
+
+    let context: RunContext
+    let extra: NamedValues
+    let isKnown: (CELExpression) -> Bool
+
+    /// Returns the reason that the action is refused, or `nil`.
+    func refusal(of action: RunAction) -> String? {
+        var (words, script): ([Template], String?) = (action.scriptArguments, nil)
+        var environment = action.environment ?? []
+        switch action.command {
+        case .service: break
+        case .command(let all): words = all
+        case .script(let text, let variables):
+            // The script of a `file` step takes an empty variable for a key that was left out.
+            script = action.file == nil ? text : nil
+            environment += variables
+        }
+        let templates = words + environment.map(\.value) + [action.directory].compactMap { $0 }
+        guard templates.contains(where: { $0.cel.soleLiteral == nil }) else {
+            return nil
+        }
+        let marked = templates.map { self.marked($0) }
+        guard marked.joined().contains(where: { $0.utf8.contains(0) }) else {
+            return nil
+        }
+        if let index = marked.firstIndex(where: { $0.contains(where: Self.hasEmptySegment) }) {
+            let path = String(templates[index].text.prefix(200)).printable
+            return "an empty value leaves a segment of the path '\(path)' empty"
+        }
+        var arguments = Array(marked.prefix(words.count).joined())
+        var variables = Array(zip(environment.map(\.name), marked.dropFirst(words.count).map { $0.joined() }))
+        if script != nil {
+            arguments.insert("", at: 0)
+        } else if let option = arguments.dropLast().firstIndex(where: Self.introducesProgram) {
+            script = arguments[option + 1]
+            arguments.removeFirst(option + 2)
+        }
+        variables += arguments.enumerated().map { (String($0), $1) }
+        for (name, value) in variables where value.utf8.contains(0) {
+            if let script, Self.hasEmptySegment(in: Self.expanding(name, to: value, in: script)) {
+                return "'$\(name)' is empty, and leaves a segment of a path in the script empty"
+            }
+        }
+        return nil
+    }
+
+    // MARK: Texts
+
+    private static func hasEmptySegment(in text: String) -> Bool {
+        let pieces = text.utf8.split(separator: 0, omittingEmptySubsequences: false)
+        let slash = UInt8(ascii: "/")
+        return pieces.indices.dropFirst().contains { index in
+            let before = pieces[..<index].last { !$0.isEmpty }?.last
+            let after = pieces[index...].first { !$0.isEmpty }?.first
+            return (before == slash || after == slash) && before.map { Self.starts.contains($0) } != false
+                && after.map { Self.ends.contains($0) } != false
+        }
+    }
+
+    /// Whether an argument is a shell's `-c`, alone or after other letters.
+    private static func introducesProgram(_ argument: String) -> Bool {
+        argument.hasPrefix("-") && argument.hasSuffix("c") && argument.dropFirst().allSatisfy(\.isLetter)
+    }
+
+    /// Returns a script without comments and double quotes, and with a value in the place of `$NAME` and `${NAME}`.
+    ///
+    /// A script that tests the variable or assigns it handles the empty value itself, and is not changed.
+    private static func expanding(_ name: String, to value: String, in script: String) -> String {
+        func isInName(_ character: Character?) -> Bool {
+            character.map { $0.isLetter || $0.isNumber || $0 == "_" } ?? false
+        }
+        let code = script.split(separator: "\n").filter { $0.drop(while: \.isWhitespace).first != "#" }
+        let parts = code.joined(separator: "\n").split(separator: "$\(name)", omittingEmptySubsequences: false)
+        let plain = "${\(name)}"
+        let text = parts.dropFirst().reduce(into: String(parts[0])) { text, rest in
+            text += (isInName(rest.first) ? "$\(name)" : plain) + String(rest)
+        }
+        .replacing("\"", with: "")
+        let tests = [
+            "[ -n \(plain)", "[ -z \(plain)", "test -n \(plain)", "test -z \(plain)", "${\(name):?", "${\(name):=",
+        ]
+        let isAssigned = text.ranges(of: "\(name)=").contains { Self.endsBeforeCommand(text[..<$0.lowerBound]) }
+        return isAssigned || tests.contains(where: { text.contains($0) }) ? "" : text.replacing(plain, with: value)
+    }
+
+    /// Whether a word after this part of a script can be an assignment, unlike that in `echo NAME=$NAME`.
+    private static func endsBeforeCommand(_ text: Substring) -> Bool {
+        let command = text.split(omittingEmptySubsequences: false) { "\n;&|({".contains($0) }.last ?? ""
+        let keywords: Set<Substring> = ["then", "else", "do", "export", "local"]
+        return command.split(whereSeparator: \.isWhitespace).allSatisfy { keywords.contains($0) }
+    }
+
+    // MARK: Marks
+
+    /// Returns the marked text of a template, or that of each element of `${{ ...list }}`.
+    private func marked(_ template: Template) -> [String] {
+        if let list = template.cel.spreadList {
+            return self.markedElements(of: list)
+        }
+        var text = ""
+        for part in template.cel.parts {
+            switch part {
+            case .literal(let literal): text += literal
+            case .expression(let interpolation):
+                let expression = interpolation.expression
+                text += self.isKnown(expression) ? self.marked(expression, depth: 0) : Self.unknown
+            }
+        }
+        return [text]
+    }
+
+    private func markedElements(of list: CELExpression) -> [String] {
+        guard self.isKnown(list), case .list(let elements) = self.context.evaluate(list, with: self.extra) else {
+            return [Self.unknown]
+        }
+        guard case .macro(let macro) = list.root.kind, macro.name == .map, macro.predicate == nil, let body = macro.body
+        else {
+            return elements.map { Self.marked($0) }
+        }
+        let variables = CELActivation(self.context.variables(of: list, with: self.extra))
+        var inspector = CELInspector(list, variables, hostFunctions: self.context.pinned.functions)
+        var texts: [String] = []
+        inspector.eachElement(of: macro) { inspector, _ in
+            texts.append(self.marked(body, depth: 0) { inspector.value(of: $0) ?? .undecided })
+        }
+        return texts
+    }
+
+    private func marked(_ expression: CELExpression, depth: Int) -> String {
+        self.marked(expression.root, depth: depth) { node in
+            self.context.evaluate(node === expression.root ? expression : expression.part(node), with: self.extra)
+        }
+    }
+
+    private func marked(_ node: CELNode, depth: Int, _ evaluate: (CELNode) -> CELValue) -> String {
+        let value = evaluate(node)
+        guard case .string(let text) = value else {
+            return Self.marked(value)
+        }
+        switch node.kind {
+        case .literal: return text
+        case .binary(.add, let left, let right):
+            return self.marked(left, depth: depth, evaluate) + self.marked(right, depth: depth, evaluate)
+        case .conditional(let condition, let yes, let no):
+            return self.marked(evaluate(condition) == .bool(true) ? yes : no, depth: depth, evaluate)
+        case .global(let name) where depth < Self.variableLimit && text.utf8.contains(UInt8(ascii: "/")):
+            let source = self.context.expressions(assignedTo: name).first { self.context.evaluate($0) == value }
+            return source.map { self.marked($0, depth: depth + 1) } ?? text
+        default: return Self.marked(value)
+        }
+    }
+
+    private static func marked(_ value: CELValue) -> String {
+        guard value.uncertainty == nil else {
+            return Self.unknown
+        }
+        let text = value.droppingLastNewline.text
+        return text.isEmpty ? Self.mark : text
+    }
+}
