@@ -200,19 +200,21 @@ extension CELType {
 
 extension Diagnostic {
     static func strangeWord(_ word: String, for field: String, among known: [String], at span: SourceSpan) -> Self {
-        let typo = DidYouMean.typo(for: word, among: known)
+        let help = "its possible values are \(known.map { "'\($0)'" }.joined(separator: ", "))"
+        let error = Self.waivableError(Code(453), "'\(field)' is never '\(word)'", at: span, help: help)
         return Self(
-            code: Code(453),
-            severity: .warning,
-            message: "'\(field)' is never '\(word)'",
+            code: error.code,
+            severity: error.severity,
+            message: error.message,
             span: span,
-            help: "its possible values are \(known.map { "'\($0)'" }.joined(separator: ", "))",
-            typo: typo
+            notes: error.notes,
+            help: help,
+            typo: DidYouMean.typo(for: word, among: known)
         )
     }
 
     static func hiddenValue(_ name: String, at span: SourceSpan) -> Self {
-        .advice(
+        .waivableError(
             Code(467),
             "this '\(name)' shadows the outer variable, which keeps its value",
             at: span,
@@ -221,7 +223,7 @@ extension Diagnostic {
     }
 
     static func notInterpolated(_ expression: String, at span: SourceSpan) -> Self {
-        .advice(
+        .waivableError(
             Code(452),
             "this is sent as literal text, not as the value of '\(expression)'",
             at: span,

@@ -67,7 +67,7 @@ struct EvidenceRules {
                 guard let late = condition.step(where: { indices[$0] ?? -1 >= index }) else {
                     return nil
                 }
-                return .advice(
+                return .waivableError(
                     Code(463),
                     "'\(step.name.value)' reads the results of '\(late)', which has not run yet",
                     at: condition.span,

@@ -21,7 +21,7 @@ enum JSONBodyRules {
         else {
             return nil
         }
-        return .advice(
+        return .waivableError(
             Diagnostic.Code(491),
             "the body is not valid JSON: \(problem)",
             at: body.span,

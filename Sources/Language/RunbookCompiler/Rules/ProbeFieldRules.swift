@@ -61,7 +61,7 @@ enum ProbeFieldRules {
             guard let question = missing.first ?? nil, !missing.contains(nil), reported.insert(question).inserted else {
                 return nil
             }
-            return .advice(
+            return .waivableError(
                 Diagnostic.Code(465),
                 "'\(selection.field)' is always unknown, because the probe does not request it",
                 at: expression.span(of: selection.fieldRange),

@@ -24,7 +24,7 @@ enum RepeatedReversalRules {
                 else {
                     return nil
                 }
-                return .advice(
+                return .waivableError(
                     Diagnostic.Code(492),
                     "the \(kind) of '\(step.name.value)' repeats the step instead of reversing it",
                     at: reversal.verbSpan,

@@ -35,7 +35,7 @@ enum RouteRules {
             return []
         }
         return [
-            .advice(
+            .waivableError(
                 Code(468),
                 "'\(step.name.value)' never times out: it fails if a step inside it times out",
                 at: route.key,

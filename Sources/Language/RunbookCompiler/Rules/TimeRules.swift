@@ -115,7 +115,7 @@ enum TimeRules {
             return []
         }
         return [
-            .advice(
+            .waivableError(
                 Code(462),
                 "'\(step.name.value)' cannot succeed: \(probing.value) probes, one every \(action.every), take "
                     + "longer than its timeout of \(timeout.value)",
