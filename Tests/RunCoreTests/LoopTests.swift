@@ -84,7 +84,9 @@ import Testing
         try run.start()
         let other = try run.begin(on: "zk2")
         #expect(try run.execute(.exited(status: 1), on: "zk1") == [])
-        #expect(try run.ended(other, .exited(status: 0)) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"])
+        #expect(
+            try run.ended(other, .exited(status: 0)) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"]
+        )
     }
 
     @Test func `the failure does not hide another command that is in doubt`() throws {

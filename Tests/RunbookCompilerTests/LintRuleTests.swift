@@ -294,7 +294,9 @@ import Testing
         expectProblems([440], in: act(command, "\n    timeout: ❶10s❶"))
         expectProblems(
             [440],
-            in: runbook("  - id: act\n    ❶run❶: { targets: \"[brokers[0]]\", service: kafka, do: stop }\n    retry: { attempts: 2 }")
+            in: runbook(
+                "  - id: act\n    ❶run❶: { targets: \"[brokers[0]]\", service: kafka, do: stop }\n    retry: { attempts: 2 }"
+            )
         )
         _ = try plan(of: act("service: kafka, do: stop"))
         _ = try plan(of: act(command, "\n    timeout: 6m"))
