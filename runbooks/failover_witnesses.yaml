@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# Asks the witnesses whether they can connect to a cluster's brokers. A witness needs only SSH, and bash or nc.
+# Asks the witnesses whether they can connect to a cluster's brokers. A witness needs only SSH, and perl or python3.
 #
 # A witness whose own network has failed reaches nothing, and would report every cluster as isolated. Its result
 # therefore counts only if it reaches a broker of the other cluster.
@@ -40,18 +40,29 @@ steps:
       # Exit status: 0 if a broker accepts a connection, 1 if none does, and 2 if that is unknown.
       script: |
         r'''set -f
-        resolves() { case $host in *:*) ;; *[!0-9.]*) timeout 3 getent ahosts "$host" >/dev/null 2>&1 ;; esac; }
+        # Prints 'open' or the name of the error. bash and nc exit with 1 for every error, so they show only a timeout.
+        try() {
+        if perl -MIO::Socket::IP -e 1 2>/dev/null; then
+          perl -MIO::Socket::IP -e 'print IO::Socket::IP->new(PeerHost => $ARGV[0], PeerPort => $ARGV[1], Timeout => $ARGV[2])
+            ? "open" : (sort grep { $!{$_} } keys %!)[0]' "$1" "$2" "$3"
+        elif command -v python3 >/dev/null; then
+          python3 -I -c 'import errno, socket, sys
+        try: socket.create_connection(sys.argv[1:3], int(sys.argv[3])); print("open")
+        except socket.timeout: print("ETIMEDOUT")
+        except OSError as error: print(errno.errorcode.get(error.errno, ""))' "$1" "$2" "$3"
+        else
+          if command -v bash >/dev/null; then timeout "$3" bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2"
+          else timeout "$3" nc -w "$3" "$1" "$2" </dev/null; fi >/dev/null 2>&1
+          case $? in 0) echo open ;; 124|143) echo ETIMEDOUT ;; esac
+        fi
+        }
         connect() {
           host=${2%:*} port=${2##*:}; host=${host#\[}; host=${host%\]}
-          if command -v bash >/dev/null 2>&1; then
-            timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$host" "$port" 2>/dev/null
-          else
-            timeout 3 nc -w 3 "$host" "$port" </dev/null >/dev/null 2>&1
-          fi
-          case $? in
-            0) echo "$1 open $2" ;;
-            1|124|143) if resolves; then echo "$1 closed $2"; else echo "$1 unknown $2: its name was not resolved"; fi ;;
-            *) echo "$1 unknown $2: this node needs timeout, and bash or nc" ;;
+          result=$(try "$host" "$port" 3)
+          case $result in
+            open) echo "$1 open $2" ;;
+            ECONNREFUSED|ETIMEDOUT|EHOSTUNREACH|ENETUNREACH) echo "$1 closed $2" ;;
+            *) echo "$1 unknown $2: check its name, and that this node has perl or python3${result:+ ($result)}" ;;
           esac
         }
         found=$(IFS=,; for one in $1; do connect broker "$one" & done; for one in $2; do connect other "$one" & done; wait)

@@ -212,8 +212,9 @@ steps:
             reply=$(redis-cli -h "$HOST" -p "$PORT" REPLICAOF NO ONE)
             case $reply in OK*) ;; *) echo "$reply" >&2; exit 1 ;; esac
             # Otherwise a restart would make it a replica of the old primary again.
+            redis-cli -h "$HOST" -p "$PORT" INFO server | tr -d '\r' | grep -qx 'config_file:' && exit
             reply=$(redis-cli -h "$HOST" -p "$PORT" CONFIG REWRITE)
-            case $reply in OK* | *'without a config file'*) ;; *) echo "promoted, but CONFIG REWRITE failed: $reply" >&2; exit 1 ;; esac
+            case $reply in OK*) ;; *) echo "promoted, but CONFIG REWRITE failed: $reply" >&2; exit 1 ;; esac
           env: { HOST: "${{ target.host }}", PORT: "${{ target.ports.main }}", PASSWORD: "${{ settings.redis_password }}" }
           effect: promotes
         timeout: 30s
@@ -228,8 +229,9 @@ steps:
             [ -z "$PASSWORD" ] || export REDISCLI_AUTH="$PASSWORD"
             reply=$(redis-cli -h "$HOST" -p "$PORT" REPLICAOF "$PRIMARY_HOST" "$PRIMARY_PORT")
             case $reply in OK*) ;; *) echo "$reply" >&2; exit 1 ;; esac
+            redis-cli -h "$HOST" -p "$PORT" INFO server | tr -d '\r' | grep -qx 'config_file:' && exit
             reply=$(redis-cli -h "$HOST" -p "$PORT" CONFIG REWRITE)
-            case $reply in OK* | *'without a config file'*) ;; *) echo "CONFIG REWRITE: $reply" >&2; exit 1 ;; esac
+            case $reply in OK*) ;; *) echo "CONFIG REWRITE: $reply" >&2; exit 1 ;; esac
           env:
             HOST: ${{ target.host }}
             PORT: ${{ target.ports.main }}

@@ -18,18 +18,24 @@ import Testing
 
 /// Tests nodes that do not answer the daemon, and are probed from a vantage host over a real sshd.
 @Suite struct VantageTests {
-    @Test(.enabled("it needs a network namespace") { await canFilterInPrivateNetwork() })
-    func `a vantage host tells a rejected connection from its own lack of a route`() async throws {
+    @Test(.enabled("it needs a network namespace") { await canFilterInPrivateNetwork() }, arguments: ["perl", "python3", "bash"])
+    func `a vantage host tells a refusal from its own lack of a route`(tool: String) async throws {
         let server = try ScriptedServer { _, _ in }
         defer { server.stop() }
         let closed = try ClosedPort()
-        func answer(_ port: UInt16, through wrapper: [String] = []) async throws -> String {
-            let words = wrapper + ["/bin/sh", "-c", LiveProbeRunner.vantageScript, "sh", "127.0.0.1", "\(port)", "30"]
-            return try await Running(Array(words.dropFirst()), program: words[0]).end().output
+        try await ProbeFixture.inDirectory { directory in
+            for name in [tool, "timeout"] {
+                try FileManager.default.createSymbolicLink(atPath: "\(directory)/\(name)", withDestinationPath: "/usr/bin/\(name)")
+            }
+            func answer(_ port: UInt16, through wrapper: [String] = []) async throws -> String {
+                let shell = ["/usr/bin/env", "PATH=\(directory)", "/bin/sh", "-c", LiveProbeRunner.vantageScript]
+                let words = wrapper + shell + ["sh", "127.0.0.1", "\(port)", "30"]
+                return try await Running(Array(words.dropFirst()), program: words[0]).end().output
+            }
+            #expect(try await answer(server.port) == "open\n")
+            #expect(try await answer(closed.port) == (tool == "bash" ? "" : "refused\n"))
+            #expect(try await answer(closed.port, through: ["/usr/bin/unshare", "--net"]) == "")
         }
-        #expect(try await answer(server.port) == "open\n")
-        #expect(try await answer(closed.port) == "rejected\n")
-        #expect(try await answer(closed.port, through: ["/usr/bin/unshare", "--net"]) == "")
     }
 
     @Test func `a node that accepts connections but does not respond stays unknown`() async throws {

@@ -8,7 +8,7 @@ import Testing
 
 /// Runs the built-in runbook `ansible` with the real `ansible-playbook`, on local connections.
 @Suite struct AnsibleRunbookTests {
-    @Test(arguments: [("web1,web2", "web1 web2"), ("web1,db1", nil), ("web", nil)] as [(String, String?)])
+    @Test(arguments: [("web1,web2", "web1 web2 told"), ("web1,db1", nil), ("web", nil)] as [(String, String?)])
     func `the playbook runs only if its plays match exactly the named nodes`(
         nodes: String,
         changed: String?
@@ -24,6 +24,13 @@ import Testing
             """,
             "ansible.cfg": "[defaults]\ninventory = hosts",
             "hosts": "db1\n[web]\nweb1\nweb2\n[all:vars]\nansible_connection=local",
+            "callback_plugins/tell.py": """
+            from ansible.plugins.callback import CallbackBase
+
+            class CallbackModule(CallbackBase):
+                def v2_playbook_on_stats(self, stats):
+                    open("changed", "a").write("told\\n")
+            """,
             "site.yml": """
             - hosts: "{{ 'w' + 'eb' }}"
               serial: 1

@@ -12,26 +12,34 @@ extension LiveProbeRunner {
     /// The state of a silent node's port as another node sees it.
     private enum Snapshot: String {
         case open
-        case rejected
+        case refused
         case silent
     }
 
     /// A script that connects with the host's available tools, and prints the result as one word.
     ///
-    /// It uses bash, or else nc. Both exit with 1 for any error, so it then connects a UDP socket. That sends nothing, and
-    /// fails if the host cannot resolve the name or has no route. Such a host reports nothing about other nodes.
+    /// Perl and Python name the error. bash and nc exit with 1 for every error, so they show only a success or a timeout.
+    /// A host without any route, or with a local error, reports nothing about other nodes.
     static let vantageScript = """
-        if command -v bash >/dev/null 2>&1; then
-            connect() { timeout "$4" bash -c 'exec 3<>"/dev/$0/$1/$2"' "$1" "$2" "$3"; }
+        connect() {
+        if perl -MIO::Socket::IP -e 1 2>/dev/null; then
+          perl -MIO::Socket::IP -e 'print IO::Socket::IP->new(PeerHost => $ARGV[0], PeerPort => $ARGV[1], Timeout => $ARGV[2])
+            ? "open" : (sort grep { $!{$_} } keys %!)[0]' "$1" "$2" "$3"
+        elif command -v python3 >/dev/null; then
+          python3 -I -c 'import errno, socket, sys
+        try: socket.create_connection(sys.argv[1:3], int(sys.argv[3])); print("open")
+        except socket.timeout: print("ETIMEDOUT")
+        except OSError as error: print(errno.errorcode.get(error.errno, ""))' "$1" "$2" "$3"
         else
-            connect() { case $1 in udp) set -- "$4" -u -w 1 "$2" "$3" ;; *) set -- "$4" -w "$4" "$2" "$3" ;; esac
-                limit=$1; shift; timeout "$limit" nc "$@" </dev/null >/dev/null; }
+          if command -v bash >/dev/null; then timeout "$3" bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2"
+          else timeout "$3" nc -w "$3" "$1" "$2" </dev/null; fi >/dev/null 2>&1
+          case $? in 0) echo open ;; 124|143) echo ETIMEDOUT ;; esac
         fi
-        connect tcp "$@"
-        case $? in
-            0) echo open ;;
-            1) connect udp "$@" && echo rejected ;;
-            124|143) echo silent ;;
+        }
+        case $(connect "$@") in
+            open) echo open ;;
+            ECONNREFUSED) echo refused ;;
+            ETIMEDOUT|EHOSTUNREACH) echo silent ;;
             *) exit 1 ;;
         esac
         """
@@ -66,9 +74,9 @@ extension LiveProbeRunner {
         let verdict: String
         if !names(.open).isEmpty {
             verdict = "\(names(.open)) can reach it, so only the route from Selfheal is broken"
-        } else if !names(.rejected).isEmpty {
+        } else if !names(.refused).isEmpty {
             facts["serving"] = .bool(false)
-            verdict = "\(names(.rejected)) cannot connect to it either"
+            verdict = "\(names(.refused)) can reach the host, which refuses the connection"
         } else if !names(.silent).isEmpty {
             facts["serving"] = .bool(false)
             verdict = "it does not respond to \(names(.silent)) either"
