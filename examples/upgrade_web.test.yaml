@@ -49,13 +49,13 @@ cases:
     people: { ada: { at_gates: { upgrade: never } } }
     expect: { outcome: failed, path: [..., "cleanup/each[0]/drain"], reason: not answered in time, ends_after: 35m }
 
-  - case: a drain that did not happen has no cleanup
-    table:
-      - row: it fails
-        commands: [{ step: drain, fails: always }]
-      - row: it hangs
-        commands: [{ step: drain, hangs: always }]
+  - case: a drain that has failed has no cleanup
+    commands: [{ step: drain, fails: always }]
     expect: { outcome: failed, commands: [{ web1: lbctl drain }] }
+
+  - case: a drain that has timed out is cleaned up
+    commands: [{ step: drain, hangs: always }]
+    expect: { outcome: failed, commands: [{ web1: lbctl drain }, { web1: lbctl undrain }] }
 
   - case: a server that stays drained stops the loop and escalates
     table:

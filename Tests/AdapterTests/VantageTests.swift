@@ -18,14 +18,20 @@ import Testing
 
 /// Tests nodes that do not answer the daemon, and are probed from a vantage host over a real sshd.
 @Suite struct VantageTests {
-    @Test(.enabled("it needs a network namespace") { await canFilterInPrivateNetwork() }, arguments: ["perl", "python3", "bash"])
+    @Test(
+        .enabled("it needs a network namespace") { await canFilterInPrivateNetwork() },
+        arguments: ["perl", "python3", "bash"]
+    )
     func `a vantage host tells a refusal from its own lack of a route`(tool: String) async throws {
         let server = try ScriptedServer { _, _ in }
         defer { server.stop() }
         let closed = try ClosedPort()
         try await ProbeFixture.inDirectory { directory in
             for name in [tool, "timeout"] {
-                try FileManager.default.createSymbolicLink(atPath: "\(directory)/\(name)", withDestinationPath: "/usr/bin/\(name)")
+                try FileManager.default.createSymbolicLink(
+                    atPath: "\(directory)/\(name)",
+                    withDestinationPath: "/usr/bin/\(name)"
+                )
             }
             func answer(_ port: UInt16, through wrapper: [String] = []) async throws -> String {
                 let shell = ["/usr/bin/env", "PATH=\(directory)", "/bin/sh", "-c", LiveProbeRunner.vantageScript]

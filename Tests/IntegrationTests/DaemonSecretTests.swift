@@ -54,9 +54,10 @@ struct DaemonSecretTests {
         let staging = try await host.project.run("run", "job", "--environment", "staging")
         #expect(staging.complaint.contains("not started with this environment") && host.ledger.count == 2, "\(staging)")
         #expect(try await host.project.run("freeze", "--reason", "audit").status == 0)
-        let failed = try await host.project.run("run", "job").output.prefix { $0 != " " }
+        let frozen = try await Running(host.project.arguments(["run", "job"])).cancelledWhenFrozen()
+        let cancelled = frozen.output.prefix { $0 != " " }
         #expect(try await host.project.run("unfreeze").status == 0)
-        let retry = try await host.project.run("retry", String(failed), "--yes")
+        let retry = try await host.project.run("retry", String(cancelled), "--yes")
         #expect(host.ledger == ["open-sesame 14", "exec", "open-sesame 14"], "\(retry)")
         for words in [["diagnose", "web1"], ["status"], ["library", "list", "--project"]] {
             let read = try await Running(host.project.arguments(words)).end()

@@ -10,7 +10,11 @@ import Testing
 @Suite(.enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "scripts/test runs it"))
 struct ScriptDefaultTests {
     private static func project(_ keys: String) throws -> Project {
-        try Project(["job.yaml": "runbook: job\nsteps: [{ run: { local: true, effect: changes, \(keys) } }]\n"])
+        try Project([
+            "selfheal.yaml":
+                "cluster: { name: demo, nodes: [{ name: web1, host: 127.0.0.1 }] }\nstore: { folder: store }",
+            "job.yaml": "runbook: job\nsteps: [{ run: { local: true, effect: changes, \(keys) } }]",
+        ])
     }
 
     @Test(arguments: [
@@ -19,7 +23,7 @@ struct ScriptDefaultTests {
     ])
     func `an inline script stops at an error or an unset variable`(script: String, goesOn: Bool) async throws {
         let run = try await Self.project("script: '\(script)'").run("run", "job.yaml")
-        #expect((run.status == 0) == goesOn && "\(run)".contains("went 2") == goesOn, "\(run)")
+        #expect(run.status == (goesOn ? 0 : 1) && "\(run)".contains("went 2") == goesOn, "\(run)")
     }
 
     @Test(arguments: ["/first:$PATH:/last", "/first:${PATH}:/last"])

@@ -117,6 +117,32 @@ import Testing
         #expect(run.finish?.outcome == outcome && !run.acts.contains { $0.target == "b1" })
     }
 
+    @Test func `a route of the loop does not handle an escalation that follows a failure`() throws {
+        let body = "{ \(Self.step("upgrade", on: "n")) }, { ensure: \"false\" }"
+        let loop = "for_each: { as: n, in: brokers, serial: 2 }, steps: [\(body)], if_failed: continue"
+        var run = try Self.started([loop, Self.step("link")])
+        try run.execute(.exited(status: 1))
+        try run.execute()
+        #expect(run.finish?.outcome == .escalated && run.acts.count == 2)
+    }
+
+    @Test func `a failure that ends with its handler counts as tolerated`() throws {
+        let body = "{ \(Self.step("unpack", on: "n")), if_failed: [{ \(Self.step("note", on: "n")) }] }"
+        let loop = "for_each: { as: n, in: ensemble, stop_after_failures: 2 }, steps: [\(body)], if_failed: continue"
+        #expect(try Self.play(loop, Self.step("link")).onFailed == ["unpack", "note"])
+    }
+
+    @Test func `the deadline stops a change that an escalation has let end`() throws {
+        let (one, other) = (Self.step("one", on: "brokers[0]"), Self.step("other", on: "brokers[1]"))
+        let branches = "a: [{ \(one), if_failed: escalate }], b: [{ \(other) }]"
+        var run = try Self.started(["parallel: { branches: { \(branches) } }"], head: "deadline: 2m")
+        try run.begin(on: "b2")
+        try run.execute(.exited(status: 1), on: "b1")
+        var restarted = run
+        #expect(try run.wake() == ["stop"])
+        #expect(try restarted.restart(after: .minutes(3)) == ["inquire other on b2", "stop"])
+    }
+
     @Test func `a later finish does not hide a failure of another iteration`() throws {
         let body = "{ \(Self.step("upgrade", on: "n")) }, { finish: { outcome: succeeded } }"
         for order in [[1, 0], [0, 1]] {

@@ -93,6 +93,13 @@ import Testing
         try run.execute(.timedOut)
         #expect(run.acts.count == 1 && run.finish?.outcome == .escalated)
         #expect(run.machine.leftovers.cleanup == ["move"])
+
+        run = try Transcript(runbook("  \(waiver)\n\(step.dropLast(2)), if_failed: { ask: [role:sre] } }"))
+        try run.start()
+        try run.execute(.timedOut)
+        try run.vote("lin", .retry)
+        try run.execute()
+        #expect(try run.execute().last?.hasPrefix("finish succeeded") == true)
     }
 
     @Test(arguments: [

@@ -100,12 +100,13 @@ import Testing
         #expect(try Self.simulate("restart", scenario).outcome == .succeeded)
     }
 
-    @Test func `blast-radius limits and a freeze refuse commands`() throws {
+    @Test func `blast-radius limits refuse commands, and a freeze pauses the run`() throws {
         let limited = try Self.simulate("start", on: "brokers", "cluster: { brokers: 3 }\nguard_rails: { per_run: 2 }")
         #expect(limited.commands.isEmpty)
         _ = try limited.entry(.note, "this run would change 3 targets")
         let frozen = try Self.simulate("start", "cluster: { brokers: 3 }\nguard_rails: { freeze_at: 10s }")
         #expect(frozen.commands.isEmpty)
         _ = try frozen.entry(.note, "run 'selfheal unfreeze' to lift the freeze")
+        _ = try frozen.entry(.gate, "paused: frozen by an operator")
     }
 }

@@ -158,7 +158,11 @@ extension PlanPreview.Step {
             let exits = [
                 ("yes", action.branches[0].next), ("no", action.otherwise), ("unknown", action.ifUnknown ?? .fail),
             ]
-            lines += exits.map { "->      \(name($0.1))  if \($0.0)" }
+            lines += exits.map { answer, destination in
+                let rollsBack = answer == "no" && action.rollsBack == true
+                return
+                    "->      \(name(destination))\(rollsBack ? ", or undoes its changes and fails" : "")  if \(answer)"
+            }
         } else if case .choose(let action) = self.state.action {
             lines += action.branches.map {
                 "->      \(name($0.next))  if \($0.when.oneLine.shortened(to: room))"

@@ -4,8 +4,6 @@
 /// A request about the engine as a whole.
 package enum DaemonRequest: Hashable, Sendable, Codable {
     /// Freezes the cluster with this name or key, or all clusters for `nil`.
-    ///
-    /// With `pauses`, a run waits at its next change instead of failing.
     case freeze(because: String, cluster: String? = nil)
     /// Lifts the freezes of all clusters: the operator's and the daemon's.
     case unfreeze

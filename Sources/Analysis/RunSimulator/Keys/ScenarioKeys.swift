@@ -183,7 +183,11 @@ extension KeyTable {
         [
             Key("per_run", .int(1...100_000), "The most targets that one run may change."),
             Key("per_failure_domain", .int(1...100_000), "The most targets in one datacenter that one run may change."),
-            Key("freeze_at", .simulatedTime, "The time at which an operator's freeze begins."),
+            Key(
+                "freeze_at",
+                .simulatedTime,
+                "The time at which an operator's freeze begins. The run then pauses at its next change."
+            ),
         ]
     )
 

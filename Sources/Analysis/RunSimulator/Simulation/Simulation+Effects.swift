@@ -55,7 +55,8 @@ extension Simulation {
         let (ticket, refusal) = self.admit(act)
         if let refusal {
             self.note(.note, step: act.step, target: act.target, "a guard rail refuses '\(act.line)': \(refusal)")
-            let report = CommandReport.refused(because: refusal)
+            let report =
+                self.freeze.map { CommandReport(deferredBy: .freeze, reason: $0.text) } ?? .refused(because: refusal)
             self.acts[act.effect] = RunningAction(
                 act: act,
                 ticket: ticket,

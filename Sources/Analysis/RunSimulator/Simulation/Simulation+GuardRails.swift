@@ -24,6 +24,14 @@ extension Simulation {
         return admission
     }
 
+    /// The scenario's freeze, once it has begun.
+    var freeze: Freeze? {
+        let since = self.scenario.guardRails.freezeAt.map { Instant(milliseconds: $0.count) }
+        return since.flatMap {
+            $0 <= self.now ? Freeze(by: "an operator", because: "set by the scenario", since: $0) : nil
+        }
+    }
+
     /// Announces an action, and returns its ticket with the reason why it is refused, if it is.
     mutating func admit(_ act: Action) -> (ticket: NodeClaims.Ticket, refusal: String?) {
         var ticket = self.records.announce(act, in: self.clusterState.inventory, at: self.now)
@@ -39,9 +47,7 @@ extension Simulation {
             limits: self.scenario.guardRails.limits,
             observations: self.observations(admission.checks(for: act, records: self.records))
         )
-        if let since = self.scenario.guardRails.freezeAt.map({ Instant(milliseconds: $0.count) }), since <= self.now {
-            evidence.freeze = Freeze(by: "an operator", because: "set by the scenario", since: since).refusal
-        }
+        evidence.freeze = self.freeze?.refusal
         evidence.connectivityProblem = self.watch?.machine.connectivityProblem
         let refusal = admission.admit(&ticket, given: evidence, records: &self.records)?.reason
         return (ticket, refusal)

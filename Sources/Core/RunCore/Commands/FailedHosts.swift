@@ -14,6 +14,10 @@ struct FailedHosts: Hashable, Sendable {
     /// The nodes that a step has passed over.
     fileprivate(set) var passedOver: Set<NodeName> = []
 
+    var isEmpty: Bool {
+        self.steps.isEmpty
+    }
+
     func contains(_ node: NodeName) -> Bool {
         !self.steps.isEmpty && self.steps[node] != nil
     }
@@ -37,7 +41,7 @@ struct FailedHosts: Hashable, Sendable {
 extension RunContext {
     /// Returns those of a step's nodes that it must pass over; `list` is the expression that has yielded them.
     func failedHosts(among nodes: [NodeName], from list: Expression?, at step: StepMachine) -> [NodeName] {
-        guard !self.failedHosts.steps.isEmpty, step.planned.containsChange else {
+        guard !self.failedHosts.isEmpty, step.planned.containsChange else {
             return []
         }
         let failed = nodes.filter { node in
@@ -66,7 +70,7 @@ extension RunContext {
         from targets: Targets?,
         changedBy step: StepMachine
     ) -> (nodes: [NodeName], completion: StepCompletion?) {
-        guard !self.failedHosts.steps.isEmpty else {
+        guard !self.failedHosts.isEmpty else {
             return (nodes, nil)
         }
         let subjects = targets == nil ? Array(self.scopes.compactMap(\.element).suffix(1)) : nodes

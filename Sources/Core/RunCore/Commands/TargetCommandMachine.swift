@@ -305,7 +305,7 @@ struct TargetCommandMachine: Hashable, Sendable {
 
     /// Marks the lane as stopping, for ``resume(_:_:)`` to act on.
     mutating func markStopping() {
-        self.isStopping = true
+        (self.isStopping, self.isSpared) = (true, false)
     }
 
     mutating func stop(_ step: StepMachine, _ context: inout RunContext) {

@@ -93,7 +93,8 @@ extension RunContext {
     }
 
     mutating func finish(_ block: @autoclosure () -> Block) {
-        guard self.work?.value.isRecording == true, case let block = block(),
+        // A retry must see a tolerated failure again, and send what its node has missed.
+        guard self.work?.value.isRecording == true, self.failedHosts.isEmpty, case let block = block(),
             let place = self.work?.value.place(of: block.key)
         else {
             return

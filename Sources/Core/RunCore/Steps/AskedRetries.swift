@@ -42,6 +42,10 @@ struct AskedRetries: Hashable, Sendable {
             all.unverified.removeAll { $0 == index }
             all.unverified += isUnverified && !result.isSuccessfulResult ? [index] : []
         }
+        let completed = all.results.enumerated().filter { $1.isSuccessfulResult || all.unverified.contains($0) }.map(
+            \.element.resultTarget
+        )
+        all.cutOff.removeAll(where: completed.contains)
         return all
     }
 
@@ -92,6 +96,10 @@ extension StepCompletion {
 }
 
 extension CELValue {
+    fileprivate var resultTarget: NodeName? {
+        if case .record(let result) = self { result["target"].flatMap { NodeValue.name(in: $0) } } else { nil }
+    }
+
     fileprivate var isSuccessfulResult: Bool {
         if case .record(let result) = self { result["succeeded"] == .bool(true) } else { false }
     }

@@ -157,6 +157,9 @@ struct CleanupMachine: Hashable, Sendable {
         guard let ending = self.ending, context.rollbackCauses.includes(ending) else {
             return nil
         }
+        if case .finished(let finish) = ending, finish.rollsBack, context.wasCancelled, !context.isRollingBack {
+            return nil
+        }
         let later = context.undoable.filter { self.isLater($0, than: cleanup) }
         guard let next = later.last, next.stopCause == nil else {
             return nil

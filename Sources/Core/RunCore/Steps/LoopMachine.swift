@@ -175,7 +175,9 @@ struct LoopMachine: Hashable, Sendable {
         case .finished(let finish):
             let hasFailed = self.hasFailedTooOften(action)
             self.outcomes[index] = hasFailed && finish.outcome.isEarly ? .failed : .succeeded
-            if !hasFailed, self.finish.map({ !$0.outcome.isEarly && finish.outcome.isEarly }) ?? true {
+            // A route of the loop may handle a failure, but never an escalation.
+            let isOutranked = hasFailed && (!finish.outcome.isEarly || step.planned.state.routes.failed == .fail)
+            if !isOutranked, self.finish.map({ !$0.outcome.isEarly && finish.outcome.isEarly }) ?? true {
                 self.finish = finish
             }
         case .failed(let key, let outcome, let reason):
@@ -353,6 +355,9 @@ extension LoopMachine {
         fingerprint.mix(self.finish?.outcome.rawValue ?? "")
         if self.finish?.rollsBack == true {
             fingerprint.mix("rolls back")
+        }
+        for node in self.passedOver {
+            fingerprint.mix(node.text)
         }
         let hasSiblings = self.serial.resolved(of: self.elements.count) > 1
         for position in self.running.indices {

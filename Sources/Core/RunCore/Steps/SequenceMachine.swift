@@ -24,6 +24,14 @@ struct SequenceMachine: Hashable, Sendable {
         case cancelled
     }
 
+    private struct Failure: Hashable, Sendable {
+        let key: StepKey
+        let outcome: Outcome
+        let reason: String
+        /// The nodes on which a change has failed, if a loop tolerates that.
+        let hosts: [NodeName]
+    }
+
     private let region: RegionID
     /// The prefix of its step keys.
     private let prefix: String
@@ -39,7 +47,7 @@ struct SequenceMachine: Hashable, Sendable {
     /// Set once a step with a cleanup has taken effect.
     private var cleanup: CopyOnWriteBox<CleanupMachine>?
     /// The failure that a route is handling, if the list has a handler that ends by failing it.
-    private var handled: CopyOnWriteBox<Ending>?
+    private var handled: CopyOnWriteBox<Failure>?
     /// The loop that goes on after a failure of this list, because of its `stop_after_failures`.
     var tolerantLoop: StepName?
 
@@ -199,10 +207,11 @@ struct SequenceMachine: Hashable, Sendable {
                 context.reason = planned.state.reason(ofFailure: done)
                 self.keep(done, of: step, leadingTo: destination, &context)
             } else if destination == .fail, let failure = self.handled?.value {
-                if case .failed(let key, _, let reason) = failure {
-                    (context.failedStep, context.reason) = (key.text, reason)
+                (context.failedStep, context.reason) = (failure.key.text, failure.reason)
+                if let loop = self.tolerantLoop {
+                    context.failedHosts.add(failure.hosts, failedAt: loop)
                 }
-                return failure
+                return .failed(failure.key, failure.outcome, reason: failure.reason)
             }
             switch self.enterState(destination, from: (step.key, done), &context) {
             case .left(let next): completion = next
@@ -219,15 +228,16 @@ struct SequenceMachine: Hashable, Sendable {
         leadingTo destination: Destination,
         _ context: inout RunContext
     ) {
-        guard destination == .fail else {
-            if context.pinned.listsFailedByHandlers.contains(self.region) {
-                self.handled = CopyOnWriteBox(.failed(step.key, done.outcome, reason: context.reason))
-            }
-            return
-        }
+        var hosts: [NodeName] = []
         if let loop = self.tolerantLoop, step.planned.containsChange, [.failed, .timedOut].contains(done.outcome) {
-            let element = context.scopes.last?.element.map { [$0] } ?? []
-            context.failedHosts.add(done.failedHosts.isEmpty ? element : done.failedHosts, failedAt: loop)
+            hosts = done.failedHosts.isEmpty ? context.scopes.last?.element.map { [$0] } ?? [] : done.failedHosts
+            context.failedHosts.add(destination == .fail ? hosts : [], failedAt: loop)
+        }
+        if destination != .fail, destination != step.planned.state.routes.succeeded,
+            context.pinned.listsFailedByHandlers.contains(self.region)
+        {
+            let failure = Failure(key: step.key, outcome: done.outcome, reason: context.reason, hosts: hosts)
+            self.handled = CopyOnWriteBox(failure)
         }
     }
 
@@ -482,8 +492,9 @@ extension SequenceMachine {
         self.scope.mix(into: &fingerprint, live: live)
         self.step?.mix(into: &fingerprint, view, live, context) ?? fingerprint.mix(0)
         self.retries?.value.mix(into: &fingerprint, live)
-        if case .failed(let key, let outcome, let reason)? = self.handled?.value {
-            fingerprint.mix("\(outcome.rawValue) \(view.readsReason ? "\(key) \(reason)" : "")")
+        if let failure = self.handled?.value {
+            fingerprint.mix("\(failure.outcome.rawValue) \(failure.hosts)")
+            fingerprint.mix(view.readsReason ? "\(failure.key) \(failure.reason)" : "")
         }
         self.cleanup?.value.mix(into: &fingerprint, view, live, context)
     }

@@ -177,10 +177,11 @@ struct StepMachine: Hashable, Sendable {
         guard self.stopping == nil else {
             // A cancel overrides a deadline that is being enforced.
             self.stopping = outcome == .cancelled ? stop : self.stopping
+            if !context.sparesChanges, self.hasSparedCommand {
+                return self.moveNested(.stop, &context)
+            }
             switch self.phase {
             case .looping, .branching, .calling: return context.isCancelling ? self.moveNested(.stop, &context) : nil
-            case .commanding(let command) where context.isCancelling && command.hasSparedCommand:
-                return self.moveNested(.stop, &context)
             case .paused, .guarding, .preparing, .probing, .watching, .commanding, .asking, .notifying, .pausing, .over:
                 return nil
             }
@@ -200,6 +201,17 @@ struct StepMachine: Hashable, Sendable {
         case .paused, .guarding, .preparing, .probing, .watching, .pausing, .over:
             return stop.completion
         }
+    }
+
+    /// Whether a command inside it was left to end when it was stopped.
+    private var hasSparedCommand: Bool {
+        var isSpared = false
+        self.visit { step in
+            if case .commanding(let command) = step.phase, command.hasSparedCommand {
+                isSpared = true
+            }
+        }
+        return isSpared
     }
 
     /// Marks the step as stopping, for ``resume(_:)`` to act on.

@@ -124,7 +124,13 @@ struct UndoRules {
             let mayBeUnknown = action.branches.contains {
                 !$0.when.cel.freeNames.allSatisfy(["parameters", "settings"].contains)
             }
-            if action.form == .ensure, action.rollsBack != true, escalates(action.otherwise) {
+            // Without a step to undo, a false `ensure` starts neither the rollback nor the steps after it.
+            let rollsBack =
+                action.rollsBack == true
+                && self.plan.states.contains {
+                    $0.state.step == change && self.plan.holds(in: $0.state) { $0.undo != nil }
+                }
+            if action.form == .ensure, !rollsBack, escalates(action.otherwise) {
                 report("a false 'ensure'", at: step.verbSpan, fix: "write 'else: fail' and 'if_unknown: fail'")
             }
             if mayBeUnknown, escalates(action.ifUnknown), let span = syntax.ifUnknown?.span {

@@ -113,7 +113,7 @@ steps:
     run:
       targets: chosen
       script: |
-        set -u
+        set -u +e
         umask 077
         folder="$HOME/.selfheal/evidence/$RUN"
         mkdir -p "$folder" || exit 1

@@ -146,7 +146,7 @@ steps:
     run:
       targets: "steps.which_are_missed.results.filter(r, !r.serving).map(r, r.target)"
       script: |
-        set -u
+        set -u +e
         umask 077
         folder="$HOME/.selfheal/evidence/$RUN"
         mkdir -p "$folder" || exit 1
