@@ -26,7 +26,7 @@ import Testing
         #expect(act.checkTime == .minutes(key.hasPrefix("timeout") ? 5 : 1))
     }
 
-    @Test(arguments: [("deadline: 3h", 1), (Self.job, 180)])
+    @Test(arguments: [("deadline: 3h", 1), (Self.job, 180)] as [(String, Int64)])
     func `a read gets only the deadline of a job`(head: String, minutes: Int64) throws {
         var run = try Transcript(runbook("  - \(Self.command.replacing("changes", with: "reads"))", head: head))
         try run.start()
