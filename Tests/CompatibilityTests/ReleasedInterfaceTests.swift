@@ -96,10 +96,20 @@ import Testing
         for name in self.outdatedTests {
             try FileManager.default.removeItem(atPath: "\(directory)/\(name)")
         }
+        func upgrade(_ name: String, _ edit: (String) -> String) throws {
+            let path = "\(directory)/\(name).yaml"
+            try edit(String(contentsOfFile: path, encoding: .utf8)).write(toFile: path, atomically: true, encoding: .utf8)
+        }
         // This script empties a client's file if it cannot read it, so a copy needs the upgrade step for RB0472.
-        let path = "\(directory)/failover_clients.yaml"
-        let corrected = try String(contentsOfFile: path, encoding: .utf8).replacing(" | awk 1;", with: ";")
-        try corrected.write(toFile: path, atomically: true, encoding: .utf8)
+        try upgrade("failover_clients") { $0.replacing(" | awk 1;", with: ";") }
+        // The tests of these steps rely on the minute, so a copy needs the upgrade step for timeouts.
+        for name in ["multi_dc_failover", "multi_dc_failback", "failover_switch"] {
+            try upgrade(name) { text in
+                text.replacing(/(?m)^( *)- id: (?:take_lock|record|release_lock|write_key)$/) {
+                    "\($0.0)\n\($0.1)  timeout: 1m"
+                }
+            }
+        }
         let outcome = try await Selfheal.run(command, directory)
         #expect(outcome.status == 0, "\(outcome.output.suffix(3_000))\(outcome.complaint.suffix(3_000))")
     }

@@ -51,7 +51,7 @@ import Testing
         #expect(try !Self.changes(after: "{ \(gate) }", head: "if_failed: change"))
         #expect(try !Self.changes(after: "\(Self.read), { \(gate) }", head: "if_failed: [{ pause: 1s, next: change }]"))
         #expect(try !Self.changes(after: "\(Self.group(Self.read, "if_failed: change")), { \(gate) }"))
-        let unknown = "{ ensure: 'steps.change.results[0].succeeded' }"
+        let unknown = "{ ensure: 'int(run.id) > 0' }"
         #expect(try !Self.changes(after: "\(unknown), { \(gate) }", head: "if_unknown: change"))
     }
 

@@ -72,7 +72,8 @@ import Testing
         ["primary", "primary\n", "primary\r\n"]
     )
     func `a comparison ignores one last newline`(condition: String, output: String) throws {
-        let steps = "  - set: { kept: out }\n  - set: { copy: kept }\n  - ensure: >-\n      \(condition)"
+        let waiver = "  # selfheal: allow RB0482 because texts are compared\n"
+        let steps = "  - set: { kept: out }\n  - set: { copy: kept }\n\(waiver)  - ensure: >-\n      \(condition)"
         #expect(try Self.run(steps, after: Self.printed(output)).finish?.outcome == .succeeded)
     }
 

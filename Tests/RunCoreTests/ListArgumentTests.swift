@@ -13,7 +13,8 @@ import Testing
 
     private func started(_ value: String, files: [String] = ["a b", "", "*"]) throws -> Transcript {
         let step = "  - run: { targets: ensemble, command: [purge, \"${{ \(value) }}\", last], effect: changes }"
-        var run = try Transcript(runbook(step, head: Self.head), parameters: ["files": .strings(files)])
+        let waiver = " # selfheal: allow RB0480 because one row passes a list as a text"
+        var run = try Transcript(runbook(step + waiver, head: Self.head), parameters: ["files": .strings(files)])
         try run.start()
         return run
     }

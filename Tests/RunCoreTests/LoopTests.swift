@@ -79,14 +79,13 @@ import Testing
         #expect(try run.execute(.exited(status: 2)) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"])
     }
 
-    @Test func `a running change ends after the failure that ends the loop`() throws {
+    @Test func `an iteration with a change ends after the failure that ends the loop`() throws {
         var run = try Transcript(Self.text(", serial: 2"))
         try run.start()
         let other = try run.begin(on: "zk2")
         #expect(try run.execute(.exited(status: 1), on: "zk1") == [])
-        #expect(
-            try run.ended(other, .exited(status: 0)) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"]
-        )
+        #expect(try run.ended(other, .exited(status: 0)) == ["probe tcp client on zk2"])
+        #expect(try run.probed([:]) == ["finish failed: zk1 (1 of 3), step 'start': exit status 1"])
     }
 
     @Test func `the failure does not hide another command that is in doubt`() throws {

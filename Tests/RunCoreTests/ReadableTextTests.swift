@@ -51,7 +51,7 @@ import Testing
         ("cel.bind(first, ensemble[0], !first.serving)", "zk1: serving"),
         ("cel.bind(all_run, ensemble.all(n, n.serving), all_run)", "all_run = false"),
         (
-            "cel.bind(b, ensemble[0].name, cel.bind(gone, ensemble.filter(n, n.mode == 'x').map(n, n.name), b in gone))",
+            "cel.bind(b, ensemble[0].name, cel.bind(gone, ensemble.filter(n, n.mode == 'observer').map(n, n.name), b in gone))",
             "b = zk1; gone = []"
         ),
         (

@@ -335,7 +335,8 @@ import Testing
     }
 
     @Test func `KRaft controllers have a quorum and data`() throws {
-        let steps = "  - { id: ask, \(Self.gate) }\n  - { id: wipe, \(Self.act("controllers", "wipes")) }"
+        let waiver = "# selfheal: allow RB0425 because the verifier must find it"
+        let steps = "  - { id: ask, \(Self.gate) }\n  - { id: wipe, \(Self.act("controllers", "wipes")) } \(waiver)"
         let text = Prover.runbook(steps, head: "  controllers: { role: kraft_controller }")
         let report = try Prover(nodes: ["controllers": 3], begin: ["ensemble": [.up]]).report(on: text)
         #expect(report.violated == [Property.quorumIsNotBrokenByUs.text, Property.noDataIsLostByUs.text])

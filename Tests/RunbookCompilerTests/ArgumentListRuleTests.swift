@@ -54,7 +54,6 @@ import Testing
             452,
             "this is sent as literal text, not as the value of 'run.elapsed'",
             help: "write ${{ run.elapsed }}",
-            severity: .warning,
             in: runbook("  - id: tell\n    notify: { channels: [c], message: \"${{ run.id }}: ❶\(text)❶.\" }")
         )
     }
@@ -90,14 +89,12 @@ import Testing
             453,
             "'mode' is never 'laeder'",
             help: "did you mean 'leader'?",
-            severity: .warning,
             in: Self.decide("steps.look.results.exists(r, r.mode == '❶laeder❶')" + Self.read)
         )
         expectProblem(
             453,
             "'pace' is never 'gentle'",
             help: "its possible values are 'slow', 'fast'",
-            severity: .warning,
             in: Self.decide("parameters.pace != '❶gentle❶'")
         )
     }

@@ -27,9 +27,10 @@ extension LiveProbeRunner {
             ? "open" : (sort grep { $!{$_} } keys %!)[0]' "$1" "$2" "$3"
         elif command -v python3 >/dev/null; then
           python3 -I -c 'import errno, socket, sys
-        try: socket.create_connection(sys.argv[1:3], int(sys.argv[3])); print("open")
-        except socket.timeout: print("ETIMEDOUT")
-        except OSError as error: print(errno.errorcode.get(error.errno, ""))' "$1" "$2" "$3"
+        try: socket.create_connection(sys.argv[1:3], int(sys.argv[3])); result = "open"
+        except socket.timeout: result = "ETIMEDOUT"
+        except OSError as error: result = errno.errorcode.get(error.errno, "")
+        sys.stdout.write(result)' "$1" "$2" "$3"
         else
           if command -v bash >/dev/null; then timeout "$3" bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2"
           else timeout "$3" nc -w "$3" "$1" "$2" </dev/null; fi >/dev/null 2>&1
