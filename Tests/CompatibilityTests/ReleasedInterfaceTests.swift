@@ -98,7 +98,11 @@ import Testing
         }
         func upgrade(_ name: String, _ edit: (String) -> String) throws {
             let path = "\(directory)/\(name).yaml"
-            try edit(String(contentsOfFile: path, encoding: .utf8)).write(toFile: path, atomically: true, encoding: .utf8)
+            try edit(String(contentsOfFile: path, encoding: .utf8)).write(
+                toFile: path,
+                atomically: true,
+                encoding: .utf8
+            )
         }
         // This script empties a client's file if it cannot read it, so a copy needs the upgrade step for RB0472.
         try upgrade("failover_clients") { $0.replacing(" | awk 1;", with: ";") }

@@ -24,13 +24,6 @@ import Testing
             """,
             "ansible.cfg": "[defaults]\ninventory = hosts",
             "hosts": "db1\n[web]\nweb1\nweb2\n[all:vars]\nansible_connection=local",
-            "callback_plugins/tell.py": """
-            from ansible.plugins.callback import CallbackBase
-
-            class CallbackModule(CallbackBase):
-                def v2_playbook_on_stats(self, stats):
-                    open("changed", "a").write("told\\n")
-            """,
             "site.yml": """
             - hosts: "{{ 'w' + 'eb' }}"
               serial: 1
@@ -38,6 +31,14 @@ import Testing
               tasks: [{ raw: "echo {{ inventory_hostname }} >>{{ playbook_dir }}/changed", tags: [always] }]
             """,
         ])
+        let callback = """
+            from ansible.plugins.callback import CallbackBase
+
+            class CallbackModule(CallbackBase):
+                def v2_playbook_on_stats(self, stats):
+                    open("changed", "a").write("told\\n")
+            """
+        _ = try Selfheal.write(callback, "tell.py", in: "\(project.directory)/callback_plugins")
         let playbook = "playbook=\(project.directory)/site.yml"
         let run = try await project.run("run", "builtin:ansible", "--param", playbook, "--param", "nodes=\(nodes)")
         func text(_ name: String) -> String? {

@@ -54,7 +54,7 @@ import Testing
         let plan = try Self.plan(
             """
               - id: wait
-                wait: { targets: ensemble, zookeeper: { ask: [srvr] }, until: "result.mode == 'nothing'", every: 1m }
+                wait: { targets: ensemble, zookeeper: { ask: [srvr] }, until: "result.mode == 'observer'", every: 1m }
                 timeout: 2d
             """
         )

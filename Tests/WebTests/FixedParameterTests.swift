@@ -25,7 +25,9 @@ import Testing
     }
 
     @Test func `no caller can override a fixed parameter`() async throws {
-        let site = try Site(Self.sections)
+        setenv("FIXED_WHO", "site", 1)
+        defer { unsetenv("FIXED_WHO") }
+        let site = try Site(Self.sections.replacing("who: site", with: "who: \"${FIXED_WHO}\""))
         let alone = try await site.project.run("run", "greet.yaml", "--param", "who=me")
         #expect(alone.status == 2 && alone.complaint.contains(Self.refusal), "\(alone)")
         let daemon = try await site.serve()
@@ -38,10 +40,9 @@ import Testing
         #expect(
             try await site.page("/runbooks/greet/start", ["key": "k", "value.who": "me"], as: visitor).status == 400
         )
-        // This client's configuration fixes nothing, so only the daemon can refuse.
-        _ = try Selfheal.write("cluster: { name: shop }", "other.yaml", in: site.project.directory)
-        let words = ["run", "\(site.project.directory)/greet.yaml", "--param", "who=me"]
-        let socket = try await Selfheal.run(words + ["--config", "\(site.project.directory)/other.yaml"])
+        // This client reads the fixed value as its own, so only the daemon can refuse.
+        let words = site.project.arguments(["run", "greet.yaml", "--param", "who=me"])
+        let socket = try await Running(words, environment: ["FIXED_WHO": "me"]).end()
         #expect(socket.status == 2 && socket.complaint.contains(Self.refusal), "\(socket)")
         #expect(try await site.call("/runs", as: token).json["runs"] == [])
 

@@ -44,7 +44,10 @@ import Testing
         #expect(greeted.status == 0 && greeted.complaint.contains("│ hello $(id)"), "\(greeted)")
         #expect(try await site.remote("freeze", "--reason", "release", as: sre).status == 0)
         #expect(try await site.call("/freezes", as: sre).json[0]?["by"] == "lin")
-        #expect(try await site.remote("run", "greet", as: starter).status == 1)
+        let frozen = try await site.call("/runbooks/greet/start", [:], as: starter).json["run"]?.stringValue
+        try await daemon.writes("paused: frozen by lin")
+        #expect(try await site.remote("cancel", try #require(frozen), as: sre).status == 0)
+        try await daemon.writes("ended as cancelled")
         #expect(try await site.remote("unfreeze", as: sre).status == 0)
         let waiting = try await site.runAtGate().run
 
@@ -53,13 +56,13 @@ import Testing
             return ((page["runs"]?.arrayValue ?? []).map { $0["outcome"] ?? $0["state"] }, page["next"]?.stringValue)
         }
         let page = try await listed("limit=2")
-        #expect(page.states == ["waiting_for_approval", "failed"])
+        #expect(page.states == ["waiting_for_approval", "cancelled"])
         #expect(try await listed("limit=2&before=\(try #require(page.next))") == (["succeeded"], nil))
         #expect(try await listed("state=unfinished").states == ["waiting_for_approval"])
-        #expect(try await listed("state=failed&runbook=greet&cluster=shop").states == ["failed"])
+        #expect(try await listed("state=cancelled&runbook=greet&cluster=shop").states == ["cancelled"])
 
         #expect(try await site.remote("cancel", waiting, "--reason", "not now", as: sre).status == 0)
-        try await daemon.writes("ended as cancelled")
+        try await daemon.writes("ended as cancelled", times: 2)
         #expect(try await site.remote("show", as: sre).output.contains("cancelled by lin: not now"))
         #expect(try await site.remote("runs", as: sre).output.split(separator: "\n").count == 4)
         #expect(try await site.remote("why", as: sre).status == 0)

@@ -39,7 +39,7 @@ class Containers(HostCase):
             self.host.run("podman", "run", "--detach", *words)
             wait_until("it handles SIGTERM", lambda: "ready" in self.host.run("podman", "logs", "tidy"))
 
-        for own, command in ((3600, "podman stop tidy"), (0, "podman stop -t 48 tidy")):
+        for own, command in ((3600, "podman stop tidy"), (0, "podman stop -t 240 tidy")):
             create(own)
             self.assertNotIn("kill", self.do("stop"))
             self.assertIn("clean", self.host.run("podman", "logs", "tidy"))

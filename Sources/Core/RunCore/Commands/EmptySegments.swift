@@ -89,7 +89,9 @@ struct EmptySegments {
         func isInName(_ character: Character?) -> Bool {
             character.map { $0.isLetter || $0.isNumber || $0 == "_" } ?? false
         }
-        let code = script.trimmingPrefix("set -eu; ").split(separator: "\n").filter { $0.drop(while: \.isWhitespace).first != "#" }
+        let code = script.trimmingPrefix("set -eu; ").split(separator: "\n").filter {
+            $0.drop(while: \.isWhitespace).first != "#"
+        }
         let parts = code.joined(separator: "\n").split(separator: "$\(name)", omittingEmptySubsequences: false)
         let plain = "${\(name)}"
         let text = parts.dropFirst().reduce(into: String(parts[0])) { text, rest in
