@@ -17,7 +17,9 @@ package struct RequestRecord: Sendable {
     /// The time of its first reading that no `ensure` repeats after a delay.
     private var readAt: Instant?
 
-    /// `requestedAt` is when the run was stored. Its first event comes later, so a newer request can begin first.
+    /// Reads the journal of a run that was stored at `requestedAt`.
+    ///
+    /// Its first event comes later, so a newer request can begin first.
     package init(of journal: RunJournal, requestedAt: Instant) {
         let binding = journal.binding
         self.locks = Set(binding.locks.map(\.name))
