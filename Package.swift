@@ -151,11 +151,11 @@ let package = Package(
         module("Core/KafkaSurvey", ["RunPlan", "RunVocabulary"]),
         module("Core/KafkaAssessment", ["RunPlan", "RunVocabulary"]),
         module("Core/Outbox", ["RunVocabulary"]),
-        module("Core/RunPlan", ["CELExpressions", "RunVocabulary"]),
+        module("Core/RunPlan", ["CELExpressions", "RunVocabulary", "ShellSyntax"]),
         module("Core/Escalations", ["RunPlan", "RunVocabulary"]),
         module("Core/RunActions", ["CELExpressions", "RunPlan", "RunVocabulary"]),
         module("Core/WatchSettings", ["CronCalendar", "KeyTables", "RunPlan", "RunVocabulary"]),
-        module("Core/RunCore", ["CELExpressions", "RunActions", "RunPlan", "RunVocabulary"]),
+        module("Core/RunCore", ["CELExpressions", "RunActions", "RunPlan", "RunVocabulary", "ShellSyntax"]),
         module(
             "Core/ProblemTracking",
             ["Escalations", "Outbox", "RunActions", "RunCore", "RunPlan", "RunVocabulary", "WatchSettings"]

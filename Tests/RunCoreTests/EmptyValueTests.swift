@@ -53,7 +53,8 @@ import Testing
 
     @Test(arguments: [
         (#"script: 'purge "/a/$N"'"#, true), (#"script: 'echo "N=$N"; purge "/a/$N"'"#, true),
-        (#"script: 'purge "${N}"/*'"#, true),
+        (#"script: 'purge "${N}"/*'"#, true), (#"script: 'purge "/a/$N" # unless [ -z $N ]'"#, true),
+        (#"script: "purge '/a/$N'""#, false), (#"script: ': "${N:?}"; purge "/a/$N"'"#, false),
         (#"command: [sh, -c, 'purge "/a/$N" && sync']"#, true), (#"script: 'purge "$N" "/a/$NX"'"#, false),
         (#"script: '[ -z "$N" ] || purge "/a/$N"'"#, false), (#"script: 'N=${N:-old}; purge "/a/$N"'"#, false),
         (#"script: 'purge "${N:-}/b"'"#, false), (##"script: "# purges /a/$N\npurge""##, false),

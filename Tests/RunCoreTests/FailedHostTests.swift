@@ -126,6 +126,15 @@ import Testing
         #expect(run.finish?.outcome == .escalated && run.acts.count == 2)
     }
 
+    @Test(arguments: [("changes", ["unpack"]), ("reads", ["unpack", "link"])])
+    func `a nested step counts only if the one that failed is a change`(effect: String, sent: [String]) throws {
+        let inner =
+            "{ \(Self.step("unpack", on: "n").replacing("changes", with: effect)) }, { \(Self.step("next", on: "n")) }"
+        let body = "{ for_each: { as: number, in: '[1]' }, steps: [\(inner)] }"
+        let loop = "for_each: { as: n, in: ensemble, stop_after_failures: 2 }, steps: [\(body)], if_failed: continue"
+        #expect(try Self.play(loop, Self.step("link")).onFailed == sent)
+    }
+
     @Test func `a failure that ends with its handler counts as tolerated`() throws {
         let body = "{ \(Self.step("unpack", on: "n")), if_failed: [{ \(Self.step("note", on: "n")) }] }"
         let loop = "for_each: { as: n, in: ensemble, stop_after_failures: 2 }, steps: [\(body)], if_failed: continue"

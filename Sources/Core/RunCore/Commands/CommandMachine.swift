@@ -161,8 +161,10 @@ struct CommandMachine: Hashable, Sendable {
                     context.log(self.lanes[index], of: step)
                 }
                 let completion = self.completion(step, context)
-                if completion.outcome == .succeeded {
-                    context.failedHosts.add(completion.failedHosts, failedAt: step.planned.state.step)
+                let failed = self.lanes.indices.filter { [.failed, .timedOut].contains(self.lanes[$0].outcome) }
+                if step.planned.isMutating, !failed.isEmpty {
+                    let targets = failed.map { self.lanes[$0].target }
+                    context.record(failuresOf: step, on: targets, areTolerated: completion.outcome == .succeeded)
                 }
                 return completion
             }
@@ -245,12 +247,8 @@ struct CommandMachine: Hashable, Sendable {
             self.lanes[$0].wasDone && self.lanes[$0].outcome != .succeeded
         }
         for index in self.lanes.indices where step.planned.isMutating && self.lanes[index].isFailure {
-            let (target, outcome) = (self.lanes[index].target, self.lanes[index].outcome)
-            if let target, outcome == .failed || outcome == .timedOut {
-                completion.failedHosts.append(target)
-            }
-            if self.lanes[index].wasCutOff, !self.lanes[index].wasDone, outcome != .inDoubt {
-                completion.cutOff.append(target)
+            if self.lanes[index].wasCutOff, !self.lanes[index].wasDone, self.lanes[index].outcome != .inDoubt {
+                completion.cutOff.append(self.lanes[index].target)
             }
         }
         return completion

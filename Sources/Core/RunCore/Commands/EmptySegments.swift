@@ -4,6 +4,7 @@
 import CELExpressions
 import RunPlan
 import RunVocabulary
+import ShellSyntax
 
 /// Finds the paths of a change in which a value leaves a segment empty, as in `releases/${{ name }}`.
 ///
@@ -51,13 +52,18 @@ struct EmptySegments {
         var variables = Array(zip(environment.map(\.name), marked.dropFirst(words.count).map { $0.joined() }))
         if script != nil {
             arguments.insert("", at: 0)
-        } else if let option = arguments.dropLast().firstIndex(where: Self.introducesProgram) {
-            script = arguments[option + 1]
-            arguments.removeFirst(option + 2)
+        } else if let index = ShellCall(arguments: arguments).shellProgram?.index {
+            script = arguments[index]
+            arguments.removeFirst(index + 1)
         }
+        guard let script, ShellInterpreter(of: script) != nil else {
+            return nil
+        }
+        let calls = ShellScript(script).calls
         variables += arguments.enumerated().map { (String($0), $1) }
-        for (name, value) in variables where value.utf8.contains(0) {
-            if let script, Self.hasEmptySegment(in: Self.expanding(name, to: value, in: script)) {
+        for (name, value) in variables where value.utf8.contains(0) && !calls.contains(where: { $0.handles(name) }) {
+            let words = calls.lazy.flatMap { $0.written + $0.redirections.map(\.target) }
+            if words.contains(where: { Self.hasEmptySegment(in: Self.expanding(name, to: value, in: $0)) }) {
                 return "'$\(name)' is empty, and leaves a segment of a path in the script empty"
             }
         }
@@ -77,39 +83,15 @@ struct EmptySegments {
         }
     }
 
-    /// Whether an argument is a shell's `-c`, alone or after other letters.
-    private static func introducesProgram(_ argument: String) -> Bool {
-        argument.hasPrefix("-") && argument.hasSuffix("c") && argument.dropFirst().allSatisfy(\.isLetter)
-    }
-
-    /// Returns a script without comments and double quotes, and with a value in the place of `$NAME` and `${NAME}`.
-    ///
-    /// A script that tests the variable or assigns it handles the empty value itself, and is not changed.
-    private static func expanding(_ name: String, to value: String, in script: String) -> String {
-        func isInName(_ character: Character?) -> Bool {
-            character.map { $0.isLetter || $0.isNumber || $0 == "_" } ?? false
-        }
-        let code = script.trimmingPrefix("set -eu; ").split(separator: "\n").filter {
-            $0.drop(while: \.isWhitespace).first != "#"
-        }
-        let parts = code.joined(separator: "\n").split(separator: "$\(name)", omittingEmptySubsequences: false)
-        let plain = "${\(name)}"
-        let text = parts.dropFirst().reduce(into: String(parts[0])) { text, rest in
-            text += (isInName(rest.first) ? "$\(name)" : plain) + String(rest)
-        }
-        .replacing("\"", with: "")
-        let tests = [
-            "[ -n \(plain)", "[ -z \(plain)", "test -n \(plain)", "test -z \(plain)", "${\(name):?", "${\(name):=",
-        ]
-        let isAssigned = text.ranges(of: "\(name)=").contains { Self.endsBeforeCommand(text[..<$0.lowerBound]) }
-        return isAssigned || tests.contains(where: { text.contains($0) }) ? "" : text.replacing(plain, with: value)
-    }
-
-    /// Whether a word after this part of a script can be an assignment, unlike that in `echo NAME=$NAME`.
-    private static func endsBeforeCommand(_ text: Substring) -> Bool {
-        let command = text.split(omittingEmptySubsequences: false) { "\n;&|({".contains($0) }.last ?? ""
-        let keywords: Set<Substring> = ["then", "else", "do", "export", "local"]
-        return command.split(whereSeparator: \.isWhitespace).allSatisfy { keywords.contains($0) }
+    /// Returns a word with a value in the place of `$NAME` and `${NAME}`.
+    private static func expanding(_ name: String, to value: String, in word: ShellWord) -> String {
+        word.parts.map { part in
+            switch part {
+            case .text(let text, _): text
+            case .variable(name, _): value
+            case .variable, .computed, .output: Self.unknown
+            }
+        }.joined()
     }
 
     // MARK: Marks
@@ -178,5 +160,25 @@ struct EmptySegments {
         }
         let text = value.droppingLastNewline.text
         return text.isEmpty ? Self.mark : text
+    }
+}
+
+extension ShellCall {
+    /// Whether it assigns or tests the variable, so that the script deals with an empty value itself.
+    fileprivate func handles(_ name: String) -> Bool {
+        let declares = ["export", "local", "readonly"].contains(self.program)
+        let assignments = declares ? self.written[...] : self.written.prefix { $0.assignedName != nil }
+        let isTest = ["[", "[[", "test"].contains(self.program)
+        let isTested = zip(self.written, self.written.dropFirst()).contains { option, word in
+            isTest && ["-n", "-z"].contains(option.text) && ["$\(name)", "${\(name)}"].contains(word.text)
+        }
+        return isTested || assignments.contains { $0.assignedName == name }
+            || self.written.flatMap(\.parts).contains { part in
+                if case .computed(let text) = part {
+                    text.hasPrefix("${\(name):?") || text.hasPrefix("${\(name):=")
+                } else {
+                    false
+                }
+            }
     }
 }

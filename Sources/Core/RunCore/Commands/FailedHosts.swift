@@ -14,6 +14,9 @@ struct FailedHosts: Hashable, Sendable {
     /// The nodes that a step has passed over.
     fileprivate(set) var passedOver: Set<NodeName> = []
 
+    /// The changes that have failed in the running iterations of loops with `stop_after_failures`, and their nodes.
+    fileprivate var inIterations: [StepKey: [NodeName]] = [:]
+
     var isEmpty: Bool {
         self.steps.isEmpty
     }
@@ -22,15 +25,18 @@ struct FailedHosts: Hashable, Sendable {
         !self.steps.isEmpty && self.steps[node] != nil
     }
 
-    mutating func add(_ nodes: [NodeName], failedAt step: StepName) {
+    fileprivate mutating func add(_ nodes: [NodeName], failedAt step: StepName) {
         for node in nodes {
             self.steps[node] = step
         }
     }
 
     func mix(into fingerprint: inout StateFingerprint) {
-        guard !self.steps.isEmpty else {
+        guard !self.steps.isEmpty || !self.inIterations.isEmpty else {
             return
+        }
+        for text in self.inIterations.map({ "\($0.key) failed on \($0.value)" }).sorted() {
+            fingerprint.mix(text)
         }
         for (node, step) in self.steps.sorted(by: { $0.key < $1.key }) {
             fingerprint.mix("\(node) failed at \(step)")
@@ -39,6 +45,29 @@ struct FailedHosts: Hashable, Sendable {
 }
 
 extension RunContext {
+    /// Records the nodes on which a change has failed or timed out; `nil` stands for the node of its loop.
+    mutating func record(failuresOf step: StepMachine, on targets: [NodeName?], areTolerated: Bool) {
+        guard areTolerated || self.scopes.contains(where: \.toleratesFailure) else {
+            return
+        }
+        let nodes = targets.compactMap { $0 ?? self.scopes.compactMap(\.element).last }
+        if areTolerated {
+            self.failedHosts.add(nodes, failedAt: step.planned.state.step)
+        } else {
+            self.failedHosts.inIterations[step.key] = nodes
+        }
+    }
+
+    /// Ends an iteration of a loop with `stop_after_failures`; only the changes inside the step that has failed it count.
+    mutating func endTolerantIteration(_ index: Int, of loop: StepMachine, failedAt failed: StepKey?) {
+        for (key, nodes) in self.failedHosts.inIterations where key.isIn("\(loop.key)[\(index)]/") {
+            self.failedHosts.inIterations[key] = nil
+            if let failed, key.isWithin(failed) {
+                self.failedHosts.add(nodes, failedAt: loop.planned.state.step)
+            }
+        }
+    }
+
     /// Returns those of a step's nodes that it must pass over; `list` is the expression that has yielded them.
     func failedHosts(among nodes: [NodeName], from list: Expression?, at step: StepMachine) -> [NodeName] {
         guard !self.failedHosts.isEmpty, step.planned.containsChange else {

@@ -18,6 +18,8 @@ struct Scope: Hashable, Sendable {
     var element: NodeName?
     /// Whether the loop has selected that node although an earlier change has failed on it.
     var isForFailedHost = false
+    /// Whether the loop goes on after a failure of this iteration, because of its `stop_after_failures`.
+    var toleratesFailure = false
     /// Set at the root of a called runbook, where name lookup stops.
     var frame: CopyOnWriteBox<Frame>?
 

@@ -4,6 +4,7 @@
 import RunActions
 import RunPlan
 import RunVocabulary
+import ShellSyntax
 
 /// A step that starts or restarts something, as far as the plan shows it before the step is reached.
 struct DeclaredStart: Hashable, Sendable {
@@ -44,7 +45,7 @@ extension Action {
             || self.target.flatMap { inventory[$0]?.pod?.command(.restart) } == words
     }
 
-    /// Whether it is this command, or a script that has it as an unindented line, with or without sudo.
+    /// Whether it is this command, or a script that runs it unconditionally, with or without sudo.
     func runs(_ command: [String]) -> Bool {
         func bare(_ words: [String]) -> String {
             words.drop(while: ["sudo", "-n"].contains).joined(separator: " ")
@@ -52,9 +53,11 @@ extension Action {
         switch self.command {
         case .arguments(let words): return bare(words) == bare(command)
         case .script(let text, _):
-            // The compiler puts the shell's options before an inline script.
-            return text.trimmingPrefix("set -eu; ").split(whereSeparator: \.isNewline).contains { line in
-                bare(line.split(separator: " ", omittingEmptySubsequences: false).map(String.init)) == bare(command)
+            let pipelines = ShellScript(text).pipelines
+            return pipelines.indices.contains { index in
+                let isAlone = pipelines[max(index - 1, 0)...index].allSatisfy { $0.separator == .sequence }
+                return isAlone && !pipelines[index].isNegated && pipelines[index].commands.count == 1
+                    && bare(pipelines[index].commands[0].words.map(\.text)) == bare(command)
             }
         case .request: return false
         }

@@ -167,6 +167,10 @@ struct LoopMachine: Hashable, Sendable {
         guard case .forEach(let action) = step.planned.state.action else {
             return
         }
+        if action.stopAfterFailures > 1 {
+            let failed: StepKey? = if case .failed(let key, _, _) = ending { key } else { nil }
+            context.endTolerantIteration(index, of: step, failedAt: failed)
+        }
         switch ending {
         case .completed:
             self.outcomes[index] = .succeeded
@@ -234,9 +238,9 @@ struct LoopMachine: Hashable, Sendable {
                 variables: variables,
                 width: self.elements.count,
                 element: node,
-                isForFailedHost: node.map(context.failedHosts.contains) ?? false
+                isForFailedHost: node.map(context.failedHosts.contains) ?? false,
+                toleratesFailure: action.stopAfterFailures > 1
             )
-            sequence.tolerantLoop = action.stopAfterFailures > 1 ? step.planned.state.step : nil
             let changes = context.changeCount
             if let ending = sequence.enter(&context) {
                 self.end(index, ending, step, &context)

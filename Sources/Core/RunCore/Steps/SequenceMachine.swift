@@ -28,8 +28,6 @@ struct SequenceMachine: Hashable, Sendable {
         let key: StepKey
         let outcome: Outcome
         let reason: String
-        /// The nodes on which a change has failed, if a loop tolerates that.
-        let hosts: [NodeName]
     }
 
     private let region: RegionID
@@ -48,8 +46,6 @@ struct SequenceMachine: Hashable, Sendable {
     private var cleanup: CopyOnWriteBox<CleanupMachine>?
     /// The failure that a route is handling, if the list has a handler that ends by failing it.
     private var handled: CopyOnWriteBox<Failure>?
-    /// The loop that goes on after a failure of this list, because of its `stop_after_failures`.
-    var tolerantLoop: StepName?
 
     init(
         region: RegionID,
@@ -58,13 +54,15 @@ struct SequenceMachine: Hashable, Sendable {
         variables: NamedValues = [:],
         width: Int = 1,
         element: NodeName? = nil,
-        isForFailedHost: Bool = false
+        isForFailedHost: Bool = false,
+        toleratesFailure: Bool = false
     ) {
         self.region = region
         self.prefix = prefix
         self.name = name
         self.scope = Scope(variables: variables, width: width)
         (self.scope.element, self.scope.isForFailedHost) = (element, isForFailedHost)
+        self.scope.toleratesFailure = toleratesFailure
     }
 
     /// Its step results, for the scopes of later regions.
@@ -205,12 +203,13 @@ struct SequenceMachine: Hashable, Sendable {
             if done.outcome != .succeeded, done.outcome != .skipped, !self.isHarmless(destination, after: planned) {
                 context.failedStep = step.key.text
                 context.reason = planned.state.reason(ofFailure: done)
-                self.keep(done, of: step, leadingTo: destination, &context)
+                if destination != .fail, destination != planned.state.routes.succeeded,
+                    context.pinned.listsFailedByHandlers.contains(self.region)
+                {
+                    self.handled = CopyOnWriteBox(Failure(key: step.key, outcome: done.outcome, reason: context.reason))
+                }
             } else if destination == .fail, let failure = self.handled?.value {
                 (context.failedStep, context.reason) = (failure.key.text, failure.reason)
-                if let loop = self.tolerantLoop {
-                    context.failedHosts.add(failure.hosts, failedAt: loop)
-                }
                 return .failed(failure.key, failure.outcome, reason: failure.reason)
             }
             switch self.enterState(destination, from: (step.key, done), &context) {
@@ -219,26 +218,6 @@ struct SequenceMachine: Hashable, Sendable {
             }
         }
         return nil
-    }
-
-    /// Keeps a failure for the end of its handler, or its nodes for the loop that tolerates it.
-    private mutating func keep(
-        _ done: StepCompletion,
-        of step: StepMachine,
-        leadingTo destination: Destination,
-        _ context: inout RunContext
-    ) {
-        var hosts: [NodeName] = []
-        if let loop = self.tolerantLoop, step.planned.containsChange, [.failed, .timedOut].contains(done.outcome) {
-            hosts = done.failedHosts.isEmpty ? context.scopes.last?.element.map { [$0] } ?? [] : done.failedHosts
-            context.failedHosts.add(destination == .fail ? hosts : [], failedAt: loop)
-        }
-        if destination != .fail, destination != step.planned.state.routes.succeeded,
-            context.pinned.listsFailedByHandlers.contains(self.region)
-        {
-            let failure = Failure(key: step.key, outcome: done.outcome, reason: context.reason, hosts: hosts)
-            self.handled = CopyOnWriteBox(failure)
-        }
     }
 
     /// Completes a result with those of earlier attempts, and returns whether an operator is now asked about it.
@@ -446,8 +425,6 @@ struct StepCompletion: Hashable, Sendable {
     var unverified: [Int] = []
     /// The targets of a change that a timeout or a cancellation has stopped.
     var cutOff: [NodeName?] = []
-    /// The targets on which a change has failed or timed out.
-    var failedHosts: [NodeName] = []
     var items: [CELValue] = []
     var branches: [BranchRecord] = []
     var values: NamedValues = [:]
@@ -493,7 +470,7 @@ extension SequenceMachine {
         self.step?.mix(into: &fingerprint, view, live, context) ?? fingerprint.mix(0)
         self.retries?.value.mix(into: &fingerprint, live)
         if let failure = self.handled?.value {
-            fingerprint.mix("\(failure.outcome.rawValue) \(failure.hosts)")
+            fingerprint.mix(failure.outcome.rawValue)
             fingerprint.mix(view.readsReason ? "\(failure.key) \(failure.reason)" : "")
         }
         self.cleanup?.value.mix(into: &fingerprint, view, live, context)

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunVocabulary
+import ShellSyntax
 
 extension PlanState {
     /// Whether its command makes a running service read its files again: a restart, a reload or a SIGHUP.
@@ -9,13 +10,14 @@ extension PlanState {
         guard case .run(let action) = self.action, action.file == nil, action.effect.isMutating else {
             return false
         }
-        let text: String =
-            switch action.command {
-            case .service(_, let verb): verb.rawValue
-            case .command(let words): words.map(\.text).joined(separator: " ")
-            case .script(let text, _): text
-            }
-        return action.fullEffect == .restarts || ReloadForms.occur(in: text)
+        guard action.fullEffect != .restarts else {
+            return true
+        }
+        return switch action.command {
+        case .service(_, let verb): verb == .reload
+        case .command(let words): ReloadForms.occur(in: ShellCall(arguments: words.map(\.text)))
+        case .script(let text, _): ReloadForms.occur(in: ShellScript(text))
+        }
     }
 
     /// Whether it starts, drains or returns a node, which is as safe outside a stop or a drain as inside.
@@ -26,12 +28,12 @@ extension PlanState {
 
 /// The usual ways to write a reload.
 private enum ReloadForms {
-    private static let verbs: Set<Substring> = [
+    private static let verbs: Set<String> = [
         "reload", "--reload", "force-reload", "reload-or-restart", "try-reload-or-restart", "reload-or-try-restart",
-        "restart", "try-restart", "condrestart", "reconfigure", "pg_reload_conf", "HUP", "-HUP", "SIGHUP", "-SIGHUP",
+        "restart", "try-restart", "condrestart", "reconfigure", "HUP", "-HUP", "SIGHUP", "-SIGHUP",
     ]
     /// The arguments that mean a reload only to some programs.
-    private static let arguments: [(programs: Set<Substring>, words: Set<Substring>)] = [
+    private static let arguments: [(programs: Set<String>, words: Set<String>)] = [
         (["kill", "pkill", "killall"], ["-1", "-hup", "USR2", "-USR2", "SIGUSR2", "-SIGUSR2"]),
         (["apachectl", "apache2ctl", "apache2", "httpd"], ["graceful"]),
         (["haproxy"], ["-sf"]),
@@ -39,25 +41,35 @@ private enum ReloadForms {
         (["supervisorctl"], ["update"]),
     ]
 
-    static func occur(in script: String) -> Bool {
-        script.split(whereSeparator: \.isNewline).contains { line in
-            let code = line.split(whereSeparator: \.isWhitespace).prefix { !$0.hasPrefix("#") }.joined(separator: " ")
-            return code.split { ";&".contains($0) }.contains(where: self.isReload)
+    private static let printers: Set<String> = ["echo", "printf", "logger"]
+
+    static func occur(in script: ShellScript) -> Bool {
+        script.calls.contains(where: self.isReload) || self.isPiped(in: script)
+    }
+
+    static func occur(in call: ShellCall) -> Bool {
+        call.shellProgram.map { self.occur(in: ShellScript(call.written[$0.index].text)) }
+            ?? call.withNested.contains(where: self.isReload)
+    }
+
+    /// Text is a command only if it is piped into a program, such as HAProxy's socket.
+    private static func isPiped(in script: ShellScript) -> Bool {
+        script.allPipelines.flatMap { $0.commands.dropLast().map(ShellCall.init) }.contains { call in
+            call.program.map(self.printers.contains) == true
+                && call.arguments.flatMap { $0.split(separator: " ") }.contains { self.verbs.contains(String($0)) }
         }
     }
 
-    private static func isReload(_ command: Substring) -> Bool {
-        let words = command.replacing("--signal=", with: "").split { " |()'\"".contains($0) }
-        let names = words.map { $0.split(separator: "/").last ?? $0 }
-        guard let program = names.first(where: { !["sudo", "sh", "bash"].contains($0) && !$0.hasPrefix("-") }) else {
+    private static func isReload(_ call: ShellCall) -> Bool {
+        guard let program = call.program, !self.printers.contains(program) else {
             return false
         }
-        // Text is a command only if it is piped into a program, such as HAProxy's socket.
-        guard !["echo", "printf", "logger"].contains(program) || command.contains("|") else {
-            return false
-        }
-        let isScript = !program.contains("=") && program.split { "-_.".contains($0) }.contains("reload")
-        return isScript || words.contains { self.verbs.contains($0) || $0.hasSuffix("/reload") }
+        let words = call.arguments.map { String($0.trimmingPrefix("--signal=")) }
+        let file = call.isShell && call.shellProgram == nil ? words.first { !$0.hasPrefix("-") } : nil
+        let names = ([program] + words).map(ShellCall.program)
+        return (file.map(ShellCall.program) ?? program).split { "-_.".contains($0) }.contains("reload")
+            || words.contains { self.verbs.contains($0) || $0.hasSuffix("/reload") }
+            || call.shellProgram == nil && words.contains { $0.firstRange(of: "pg_reload_conf(") != nil }
             || self.arguments.contains { !$0.programs.isDisjoint(with: names) && !$0.words.isDisjoint(with: words) }
     }
 }

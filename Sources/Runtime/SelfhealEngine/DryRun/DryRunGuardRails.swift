@@ -123,9 +123,10 @@ struct DryRunGuardRails {
         // After an assumed start the probes would show too few nodes, and could cause a refusal that the real run would
         // not meet.
         let observations = self.hasStarted ? nil : await self.probes.run(checks)
-        var evidence = Admission.Evidence(now: self.now, limits: self.settings.touch, observations: observations)
+        let evidence = Admission.Evidence(now: self.now, limits: self.settings.touch, observations: observations)
         let homes = self.clusters.homes(changedBy: act, in: self.admission.inventory)
-        evidence.freeze = self.freezes.freeze(of: homes)?.refusal
+        // A freeze only delays the command, so the other rules still judge it.
+        let pause = self.freezes.freeze(of: homes).map { "wait for '\($0.remedy)' (\($0.text))" }
 
         let refusal = self.admission.admit(&ticket, given: evidence, records: &self.records)
         if refusal?.isQuestion == true {
@@ -141,6 +142,6 @@ struct DryRunGuardRails {
         self.hasTakenDown = self.hasTakenDown || act.effectClass.takesDown
         self.hasStarted = self.hasStarted || act.effectClass == .starts
         self.hasRestarted = self.hasRestarted || act.effectClass == .restarts
-        return refusal.map { .asks($0.forecast) } ?? (isDetermined ? .admitted : .undetermined)
+        return (refusal?.forecast ?? pause).map { .asks($0) } ?? (isDetermined ? .admitted : .undetermined)
     }
 }

@@ -5,6 +5,7 @@ import Glibc
 import RunActions
 import RunPlan
 import RunVocabulary
+import ShellSyntax
 
 /// The directory, the program, the systemd unit and the sudo rule that a command needs in order to start.
 struct StartConditions {
@@ -94,7 +95,8 @@ struct StartConditions {
         }
         return switch act.command {
         case .arguments(let words): Array(words.dropFirst())
-        case .script(let text, _): text.split { $0.isWhitespace || ";>\"'".contains($0) }.map(String.init)
+        case .script(let text, _):
+            ShellScript(text).calls.flatMap { $0.written + $0.redirections.map(\.target) }.map(\.text)
         default: []
         }
     }
