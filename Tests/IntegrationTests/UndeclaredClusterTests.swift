@@ -68,7 +68,7 @@ import Testing
     @Test func `a job without targets runs unless a declared cluster is frozen`() async throws {
         #expect(try await self.project.run("freeze", "--cluster", "west", "--reason", "audit").status == 0)
         let preview = try await self.project.run("run", "job.yaml", "--dry-run")
-        #expect("\(preview)".contains("would wait for 'selfheal unfreeze"), "\(preview)")
+        #expect(preview.status == 0 && preview.output.contains("'selfheal unfreeze --cluster west'"), "\(preview)")
         let frozen = try await Running(self.project.arguments(["run", "job.yaml"])).cancelledWhenFrozen()
         #expect(try self.marks().isEmpty && frozen.status != 0, "\(frozen)")
         #expect(try await self.project.run("unfreeze", "--cluster", "west").status == 0)

@@ -23,7 +23,7 @@ import Testing
 
     @Test(arguments: [
         "systemctl daemon-reload", "cp a /etc/reload.conf", "ln -s a b # reload later", "echo needs a reload", "ls -1",
-        "apt-get update", "deploy --no-reload", "git commit -m 'fix the restart'",
+        "apt-get update", "deploy --no-reload", #"git commit -m "fix the restart""#,
     ])
     func `other commands are no reload`(script: String) throws {
         #expect(try !Self.reloads(script))
