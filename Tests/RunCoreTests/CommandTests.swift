@@ -263,6 +263,19 @@ import Testing
         #expect(run.openLines == ["act start zookeeper on zk1 #2"])
     }
 
+    @Test(arguments: [("", 1), (", repeat: safe", 2)])
+    func `a command that may have completed is resent only if that is safe`(policy: String, sendings: Int) throws {
+        let command = "run: { targets: \"[ensemble[0]]\", command: [add, \"10\"], effect: changes\(policy) }"
+        var run = try self.run(
+            "\(command)\n    timeout: 1m\n    \(Self.verify)\n    retry: { attempts: 2, initial: 1s }"
+        )
+        try run.start()
+        try run.execute(.inDoubt(reason: "the host restarted", mayStillRun: false))
+        try self.healthCheck(&run, serving(down: ["zk1"]))
+        #expect(run.acts.count == sendings)
+        #expect(run.left.contains { $0.hasSuffix("is not retried without 'repeat: safe'") } == (sendings == 1))
+    }
+
     // A second attempt could overlap with the first.
     @Test(arguments: ["", "\n    repeat: safe"])
     func `a command that may still run stays in doubt however often verification fails`(

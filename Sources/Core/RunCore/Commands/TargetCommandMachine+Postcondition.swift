@@ -135,23 +135,30 @@ extension TargetCommandMachine {
         }
         guard let doubt = proof.doubt else {
             let reason = "done, but not verified: \(proof.last)"
-            if step.planned.mayBeResent {
-                self.fail(.timedOut, reason: reason, step, &context)
-            } else {
-                let why =
-                    step.planned.state.retry == nil
-                    ? ""
-                    : "; a completed command is not retried without 'repeat: safe'"
-                self.finish(.timedOut, reason: reason + why, step, &context)
-            }
-            return
+            return self.failUnverified(.timedOut, reason: reason, of: "a completed command", step, &context)
         }
         if proof.isKnown, !doubt.mayStillRun {
-            self.fail(.failed, reason: "\(doubt.reason); it did not happen: \(proof.last)", step, &context)
+            let reason = "\(doubt.reason); it did not happen: \(proof.last)"
+            self.failUnverified(.failed, reason: reason, of: "a command that may have completed", step, &context)
         } else {
             let rest = doubt.mayStillRun ? "\(proof.last), and it may still run" : proof.last
             self.undecided(proof.act, doubt.with(rest), step, &context)
         }
+    }
+
+    /// Fails an attempt that may have run to its end, and so is retried only if it is safe to repeat.
+    private mutating func failUnverified(
+        _ outcome: Outcome,
+        reason: String,
+        of command: String,
+        _ step: StepMachine,
+        _ context: inout RunContext
+    ) {
+        guard !step.planned.mayBeResent else {
+            return self.fail(outcome, reason: reason, step, &context)
+        }
+        let why = step.planned.state.retry == nil ? "" : "; \(command) is not retried without 'repeat: safe'"
+        self.finish(outcome, reason: reason + why, step, &context)
     }
 }
 
