@@ -121,7 +121,7 @@ import Testing
         #expect(run.left.contains { $0.hasPrefix("all_three in_doubt: branch 'zk2': ") }, "\(run.left)")
     }
 
-    @Test func `a finish in one branch ends the run, once the others are stopped`() throws {
+    @Test func `a finish in one branch ends the run, once the running changes have ended`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -141,8 +141,9 @@ import Testing
         )
         try run.start()
         let act = try run.begin(on: "zk1")
-        #expect(try run.probed([:]) == ["stop"])
-        #expect(try run.ended(act, .stopped) == ["finish not_needed: all is well"])
+        #expect(try run.probed([:]) == [])
+        #expect(try run.ended(act, .exited(status: 0)) == ["finish not_needed: all is well"])
+        #expect(run.acts.count == 1)
     }
 
     @Test func `cancel stops every branch`() throws {

@@ -14,7 +14,7 @@ import RunVocabulary
 /// ```
 ///
 /// A failed branch does not stop the others, because half a branch may be worse than none. They are stopped when enough
-/// branches have succeeded, or when one finishes the run. If that is a failure, their running changes end first.
+/// branches have succeeded, or when one finishes the run. After a `finish`, their running changes end first.
 struct ParallelMachine: Hashable, Sendable {
     private struct Running: Hashable, Sendable {
         let index: Int
@@ -137,7 +137,7 @@ struct ParallelMachine: Hashable, Sendable {
             self.isDecided = true
             let around = context.sparesChanges
             defer { context.sparesChanges = around }
-            context.sparesChanges = self.finish?.outcome.isEarly == true
+            context.sparesChanges = self.finish != nil
             self.moveAll(.cancel, action, &context)
         }
         return self.running.isEmpty ? self.completion(action) : nil
