@@ -60,6 +60,24 @@ import Testing
         #expect(!check.contains("Too slow") || run.finish?.reason == "Too slow")
     }
 
+    @Test(arguments: [RunOutcome.failed, .escalated], ["END", "for_each: { as: n, in: brokers }, steps: [{ END }]"])
+    func `a finish rolls back only if it fails`(outcome: RunOutcome, place: String) throws {
+        let end = place.replacing("END", with: "finish: { outcome: \(outcome.rawValue), message: Too slow }")
+        var run = try Self.started("\(Self.local("write")), \(Self.undo)", end, head: "on_failure: undo")
+        while run.finish == nil {
+            try run.execute()
+        }
+        #expect(run.acts.map(\.summary) == (outcome == .failed ? ["write", "revert"] : ["write"]))
+        #expect(run.finish?.outcome == outcome && run.finish?.reason == "Too slow")
+    }
+
+    @Test func `a failing finish before the first change does not start on_failure`() throws {
+        let head = "on_failure: { undo: true, steps: [{ \(Self.local("mend")) }] }"
+        let end = "when: size(none) == 0, finish: { outcome: failed }"
+        let run = try Self.started(end, "\(Self.local("write")), \(Self.undo)", head: head)
+        #expect(run.acts.isEmpty && run.finish?.outcome == .failed)
+    }
+
     @Test func `a false ensure before the first change does not start on_failure`() throws {
         let head = "on_failure: { undo: true, steps: [{ \(Self.local("mend")) }] }"
         let run = try Self.started("ensure: \"size(none) > 0\"", "\(Self.local("write")), \(Self.undo)", head: head)

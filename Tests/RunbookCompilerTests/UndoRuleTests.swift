@@ -22,7 +22,7 @@ import Testing
     @Test(arguments: [
         "\(test), if_failed: escalate", "\(test), if_timed_out: { escalate: Slow }", "ensure: \(condition)",
         "ensure: \(condition), else: fail", "if: \(condition), then: [{ pause: 1s }]",
-        "\(test), if_failed: [{ finish: { outcome: failed } }]",
+        "\(test), if_failed: [{ finish: { outcome: escalated } }]",
         "for_each: { as: node, in: web }, steps: [{ ensure: node.serving }]",
         "title: Check, if_failed: escalate, steps: [{ \(test) }, { pause: 1s }]",
     ])
@@ -43,7 +43,7 @@ import Testing
 
     @Test(arguments: [
         test, "\(test), if_failed: continue", "ensure: \(condition), else: fail, if_unknown: fail",
-        "finish: { outcome: succeeded }",
+        "finish: { outcome: succeeded }", "\(test), if_failed: [{ finish: { outcome: failed } }]",
     ])
     func `failures and successes are not reported`(step: String) throws {
         #expect(try Self.lines(Self.write, step) == [])

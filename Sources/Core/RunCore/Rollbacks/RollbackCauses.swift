@@ -45,7 +45,7 @@ struct RollbackCauses: OptionSet, Hashable, Sendable {
                 guard case .finish(let ending, _) = next.action, next.when == nil else {
                     return false
                 }
-                return ending.isEarly && self.contains(.escalation)
+                return next.rollsBack == true || ending.isEarly && self.contains(.escalation)
             }
         }
         if let outcome {

@@ -10,7 +10,7 @@ struct Finish: Hashable, Sendable {
     /// The step's message, which may be empty.
     let reason: String
     let severity: Severity?
-    /// Whether it follows a false `ensure` in a runbook with `on_failure: undo`.
+    /// Whether it fails, or follows a false `ensure`, in a runbook with `on_failure: undo`.
     var rollsBack = false
 }
 

@@ -293,6 +293,7 @@ struct RunbookMachine: Hashable, Sendable {
             return self.endCancelled(&context)
         case .finished(let finish) where !self.isCancelled && self.rollsBack(after: finish, context):
             self.verdict = finish.outcome == .escalated && !finish.rollsBack ? .escalated : .failed
+            self.finish = finish.rollsBack && finish.outcome == .failed ? finish : self.finish
             context.reason = finish.outcome.isEarly && !finish.reason.isEmpty ? finish.reason : context.reason
             return self.enterUndoing(&context)
         case .completed:
@@ -321,7 +322,7 @@ struct RunbookMachine: Hashable, Sendable {
         }
     }
 
-    /// A false `ensure` that finds nothing to undo is a precondition, after which `on_failure` must not run.
+    /// A false `ensure` or a failing `finish` that finds nothing to undo is a precondition, after which `on_failure` must not run.
     private func rollsBack(after finish: Finish, _ context: RunContext) -> Bool {
         self.hasBegunRollback || finish.rollsBack && context.undoable.contains { $0.key.isIn(self.prefix) }
     }

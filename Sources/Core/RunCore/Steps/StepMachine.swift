@@ -385,7 +385,8 @@ struct StepMachine: Hashable, Sendable {
             completion.finish = Finish(
                 outcome: outcome,
                 reason: completion.reason ?? "",
-                severity: self.planned.state.severity
+                severity: self.planned.state.severity,
+                rollsBack: self.planned.state.rollsBack == true
             )
             return completion
         }

@@ -55,6 +55,8 @@ package struct PlanState: Hashable, Sendable, Codable {
     package var origin: Origin?
     /// The severity with which a `finish` is reported, or `nil` for that of its outcome.
     package var severity: Severity?
+    /// `true` for a `finish` that undoes the earlier steps; otherwise `nil`.
+    package var rollsBack: Bool?
 
     package init(step: StepName, place: Place, action: PlanAction, routes: Routes) {
         self.step = step
@@ -87,6 +89,7 @@ package struct PlanState: Hashable, Sendable, Codable {
         case phases = "phases"
         case origin = "origin"
         case severity = "severity"
+        case rollsBack = "rollsBack"
     }
 }
 

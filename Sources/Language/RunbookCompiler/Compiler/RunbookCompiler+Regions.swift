@@ -133,6 +133,7 @@ extension RunbookCompiler {
         state.phases = step.phases.isEmpty ? nil : step.phases
         state.origin = step.origin
         state.severity = self.severity(of: step)
+        state.rollsBack = self.rollsBack(step, state.action) ? true : nil
         state.when = when
         state.require = step.require.flatMap { self.expression($0, expecting: .bool, in: scope.types) }
         state.deadline = step.deadline?.value
@@ -156,6 +157,15 @@ extension RunbookCompiler {
         state.undo = state.undo ?? self.impliedUndo(of: state)
         self.checkKeys(step)
         return state
+    }
+
+    /// Whether it is a failing `finish` among the main steps of a runbook with `on_failure: undo`.
+    private func rollsBack(_ step: StepSyntax, _ action: PlanAction) -> Bool {
+        guard case .finish(.failed, _) = action, let handler = self.syntax.onFailure, handler.undoes else {
+            return false
+        }
+        let endings = (handler.steps ?? []) + (self.syntax.finally ?? [])
+        return !endings.contains { $0.span.contains(step.span) }
     }
 
     private mutating func severity(of step: StepSyntax) -> Severity? {

@@ -25,7 +25,10 @@ struct UndoRules {
         }
         var search = Self(plan: rules.plan, lists: lists)
         let exposed = search.check(Plan.main, after: nil)
-        let canFail = exposed.contains { ($0.failureDestinations + $0.normalDestinations).contains(.fail) }
+        let canFail = exposed.contains { state in
+            (state.failureDestinations + state.normalDestinations).contains(.fail)
+                || rules.plan.holds(in: state) { $0.rollsBack == true }
+        }
         guard rules.plan.undoesOnFailure == true, let key = rules.syntax.onFailure?.undoKey, search.found.isEmpty,
             !exposed.isEmpty, !canFail
         else {
@@ -94,6 +97,10 @@ struct UndoRules {
         func escalates(_ destination: Destination?) -> Bool {
             if case .state(let next)? = destination { list.states[next].origin == .implied } else { false }
         }
+        // Without a step to undo, neither the rollback nor the steps after it start.
+        var hasUndo: Bool {
+            self.plan.states.contains { $0.state.step == change && self.plan.holds(in: $0.state) { $0.undo != nil } }
+        }
         func report(_ ending: String, at span: SourceSpan, fix: String) {
             guard self.reported.insert(span.start.offset).inserted else { return }
             self.found.append(
@@ -113,7 +120,7 @@ struct UndoRules {
             report("this escalation", at: route.key, fix: "write '\(route.keyName): fail'")
         }
         if case .finish = state.action {
-            if state.origin != .implied, !state.endsWell, self.repairs {
+            if state.origin != .implied, !state.endsWell, self.repairs, state.rollsBack != true || !hasUndo {
                 report(
                     "this 'finish'",
                     at: step.name.span,
@@ -124,13 +131,7 @@ struct UndoRules {
             let mayBeUnknown = action.branches.contains {
                 !$0.when.cel.freeNames.allSatisfy(["parameters", "settings"].contains)
             }
-            // Without a step to undo, a false `ensure` starts neither the rollback nor the steps after it.
-            let rollsBack =
-                action.rollsBack == true
-                && self.plan.states.contains {
-                    $0.state.step == change && self.plan.holds(in: $0.state) { $0.undo != nil }
-                }
-            if action.form == .ensure, !rollsBack, escalates(action.otherwise) {
+            if action.form == .ensure, action.rollsBack != true || !hasUndo, escalates(action.otherwise) {
                 report("a false 'ensure'", at: step.verbSpan, fix: "write 'else: fail' and 'if_unknown: fail'")
             }
             if mayBeUnknown, escalates(action.ifUnknown), let span = syntax.ifUnknown?.span {
