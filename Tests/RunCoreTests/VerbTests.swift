@@ -318,7 +318,7 @@ import Testing
         #expect(lines.first?.hasPrefix("finish escalated: route the condition could not") == true, "\(lines)")
     }
 
-    @Test func `an unknown condition without if_unknown takes otherwise`() throws {
+    @Test func `an unknown condition without if_unknown escalates`() throws {
         let text = Self.choice.replacing("- if_unknown: unclear", with: "")
             .replacing("when: steps.look.results.exists(r, r.serving)", with: "when: 1 > 2 || run.reason == 'unclear'")
             .replacing("partial", with: "unclear")
@@ -326,6 +326,6 @@ import Testing
         var run = try Transcript(runbook(text))
         try run.start()
         let lines = try run.probed(serving("zk1", "zk2"))
-        #expect(lines.first?.hasPrefix("finish failed: the condition could not") == true, "\(lines)")
+        #expect(lines.first?.hasPrefix("finish escalated: the condition could not") == true, "\(lines)")
     }
 }

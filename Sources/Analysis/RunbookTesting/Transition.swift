@@ -254,7 +254,10 @@ extension ChooseAction {
         if let index = self.branches.firstIndex(where: { chosen == $0.reason }) {
             return .branch(index + 1)
         }
-        return chosen == ChooseAction.otherwiseReason || self.ifUnknown == nil ? .otherwise : .ifUnknown
+        guard chosen != ChooseAction.otherwiseReason else {
+            return .otherwise
+        }
+        return self.ifUnknown == nil ? nil : .ifUnknown
     }
 }
 

@@ -173,7 +173,7 @@ struct StaticPaths {
             switch self.value(of: branch.when.cel, scope) {
             case .bool(true): return next + [branch.next]
             case .bool(false): break
-            default: next += [branch.next, action.ifUnknown ?? action.otherwise]
+            default: next += [branch.next, action.ifUnknown ?? .fail]
             }
         }
         return next + [action.otherwise]

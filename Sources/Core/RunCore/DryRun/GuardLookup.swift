@@ -122,7 +122,7 @@ extension RunContext {
         else {
             return
         }
-        let failsIfUnknown = !self.continues(at: action.ifUnknown ?? action.otherwise, after: step)
+        let failsIfUnknown = !self.continues(at: action.ifUnknown ?? .fail, after: step)
         var assumption = Assumption(step: step.key, kind: .check("the run does not take the failing branch"))
         assumption.guardLookup = GuardLookup(self, failure: .init(value: failsIfTrue, includesUnknown: failsIfUnknown))
         let placed = DryRunState.Placed(position: self.effectCount, assumption: assumption)

@@ -59,7 +59,7 @@ extension RunContext {
             case .fails: continue
             case .unknown(let reason) where self.isUndecided(because: reason): open.append(branch)
             case .unknown:
-                last = action.ifUnknown ?? action.otherwise
+                last = action.ifUnknown ?? .fail
                 break search
             case .holds:
                 last = branch.next

@@ -189,11 +189,14 @@ extension StepMachine {
             case .fails: continue
             case .unknown(let reason):
                 // Stop here, because a later true branch might not be the first true one.
-                completion.next = action.ifUnknown ?? action.otherwise
+                completion.next = action.ifUnknown
                 completion.reason = context.explanation(ofUnknown: branch.when, because: reason)
                 context.reason = completion.reason ?? ""
                 context.failedStep = self.key.text
                 context.note(.chose(self.key, branch: context.reason))
+                if action.ifUnknown == nil {
+                    completion.finish = Finish(outcome: .escalated, reason: context.reason, severity: nil)
+                }
             }
             return completion
         }

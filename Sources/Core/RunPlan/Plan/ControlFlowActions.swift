@@ -38,7 +38,7 @@ package struct ChooseAction: Hashable, Sendable, Codable {
     package var form: Form?
     package var branches: [Branch]
     package var otherwise: Destination
-    /// The destination for an unknown condition, which defaults to `otherwise`.
+    /// The destination for an unknown condition; without one, a `choose` escalates.
     package var ifUnknown: Destination?
     /// `true` if the ending after a false `ensure` undoes the earlier steps; otherwise `nil`.
     package var rollsBack: Bool?
