@@ -28,12 +28,17 @@ import Testing
     @Test(arguments: [
         ("http://h/x?a=$V&dry=1", "INC#42", "http://h/x?a=INC%2342&dry=1"),
         ("http://h/x?a=$V", "b&dry=0 +é 5%", "http://h/x?a=b%26dry=0%20%2B%C3%A9%205%25"),
-        ("http://h/x?a=$V", "b%20c+d", "http://h/x?a=b%20c+d"),
+        ("http://h/x?a=$V", "b%20c+d", "http://h/x?a=b%2520c%2Bd"),
+        ("http://h/x?a=${{ settings.s }}", "b%20c+d", "http://h/x?a=b%20c+d"),
+        ("http://h/x?$V", "a=b%20c", "http://h/x?a=b%20c"),
         ("http://h/x?a=$V", "b%20c&d=e", "http://h/x?a=b%2520c%26d=e"),
         ("http://h/x?$V", "a=1&b=2", "http://h/x?a=1&b=2"),
         ("http://h/x?$V=1", "a=1&b", "http://h/x?a%3D1%26b=1"),
         ("http://h/topics/$V/delete", "a/b?c#d", "http://h/topics/a%2Fb%3Fc%23d/delete"),
-        ("http://h/topics/$V", "a%2Fb", "http://h/topics/a%2Fb"),
+        ("http://h/topics/$V", "a%2Fb", "http://h/topics/a%252Fb"),
+        ("http://h/topics/${{ settings.s }}", "a%2Fb", "http://h/topics/a%2Fb"),
+        ("http://h/topics/${{ settings.s }}", "5% a", "http://h/topics/5%25%20a"),
+        ("http://h/$V", "topics/a%2Fb", "http://h/topics/a%2Fb"),
         ("http://h/kv/${{ settings.s }}", "", "http://h/kv/"), ("http://h/x$V?a=$V", "", "http://h/x?a="),
         ("http://h/$V", "api/status", "http://h/api/status"),
         ("http://ada:$V@h/", "p@ss/w", "http://ada:p%40ss%2Fw@h/"),
@@ -54,7 +59,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("http://h/topics/$V/delete", "..", "another path"), ("http://h/topics/$V", "%2e%2E", "another path"),
+        ("http://h/topics/$V/delete", "..", "another path"), ("http://h/$V", "%2e%2E", "another path"),
         ("http://h/$V", "a/../b", "another path"), ("http://h/topics/$V", "", "another path"),
         ("$V/x?dry=1", "http://h/#", "cut off"),
         ("http://$V/x", "h/y?", "cut off"), ("http://h/x?a=1$V", "&dry=1", "more of the query"),

@@ -6,8 +6,8 @@ import RunPlan
 
 /// Builds a URL in which each inserted value stays one value, and cannot remove or add other parts.
 ///
-/// The text before a value decides whether it is a base address, a host, a path segment or a query value. A value that
-/// is already percent-encoded is not encoded again.
+/// The text before a value decides whether it is a base address, a host, a path segment or a query value. Only the
+/// configuration's values, a whole path and whole parameters may already be percent-encoded.
 struct URLText {
     enum Piece {
         case literal(String)
@@ -49,8 +49,12 @@ struct URLText {
         default: break
         }
         // The origin takes a search of the plan, and matters only for these values.
-        let isSpecial = value.text.isEmpty || value.text.utf8.contains { "/?&#".utf8.contains($0) }
+        let isSpecial = Self.mayBeAddress(value.text) || value.text.utf8.contains(UInt8(ascii: "%"))
         return [.value(value.text, isConfigured: isSpecial && isConfigured(expression))]
+    }
+
+    private static func mayBeAddress(_ value: String) -> Bool {
+        value.isEmpty || value.utf8.contains { "/?&#".utf8.contains($0) }
     }
 
     static func joining(_ pieces: [Piece], isPath: Bool) throws(RenderingError) -> String {
@@ -92,10 +96,11 @@ struct URLText {
             return try self.inQuery(value, isConfigured: isConfigured, before: rest)
         }
         if !hasPath, !self.text.isEmpty, rest.prefix(while: { !"/?#".contains($0) }).contains("@") {
-            return Self.escaped(ReferenceText.marking(value, as: .value), keeping: Self.inUserInfo)
+            let marked = ReferenceText.marking(value, as: .value)
+            return Self.escaped(marked, keeping: Self.inUserInfo, mayBeEncoded: isConfigured)
         }
         let continuesBase = self.isBase && (value.hasPrefix("/") || value.hasPrefix("?"))
-        guard hasPath, !continuesBase, !isConfigured else {
+        guard hasPath, !continuesBase, !(isConfigured && Self.mayBeAddress(value)) else {
             return try self.asAddress(value, before: rest)
         }
         if value.hasPrefix("?"), value.contains("="), !self.shape.hasSuffix("/") {
@@ -104,7 +109,8 @@ struct URLText {
         let isWholePath =
             self.shape.hasSuffix("/") && self.shape.count { $0 == "/" } == 1 && rest.prefix { $0 != "?" }.isEmpty
         let marked = ReferenceText.marking(value, as: rest.prefix { $0 != "?" }.isEmpty ? .endOfPath : .value)
-        let encoded = Self.escaped(marked, keeping: Self.inSegment + (isWholePath ? "/" : ""))
+        let kept = Self.inSegment + (isWholePath ? "/" : "")
+        let encoded = Self.escaped(marked, keeping: kept, mayBeEncoded: isConfigured || isWholePath)
         let segment =
             self.shape.reversed().prefix { $0 != "/" }.reversed() + encoded + rest.prefix { !"/?#".contains($0) }
         let names = String(segment).lowercased().replacing("%2e", with: ".").split(separator: "/")
@@ -121,14 +127,15 @@ struct URLText {
         let atName = (self.shape.hasSuffix("?") || self.shape.hasSuffix("&")) && !rest.hasPrefix("=")
         let addsPair = value.hasPrefix("&") && value.contains("=") && !self.shape.hasSuffix("=")
         if atName && value.contains("=") || addsPair && isConfigured {
-            return Self.escaped(value, keeping: Self.inQueryValue + "&+")
+            return Self.escaped(value, keeping: Self.inQueryValue + "&+", mayBeEncoded: true)
         }
         guard !addsPair else {
             throw Self.ambiguity(of: value)
         }
         // A secret in the place of a name, such as a signed query, has whole parameters.
         let marked = atName ? value : ReferenceText.marking(value, as: .value)
-        return Self.escaped(marked, keeping: atName || rest.hasPrefix("=") ? "" : Self.inQueryValue)
+        let kept = atName || rest.hasPrefix("=") ? "" : Self.inQueryValue
+        return Self.escaped(marked, keeping: kept, mayBeEncoded: isConfigured)
     }
 
     /// Inserts a value that may have several parts of the URL: a base address, a host or a path with its query.
@@ -147,8 +154,8 @@ struct URLText {
     }
 
     /// Percent-encodes a value, except for its references to secrets.
-    private static func escaped(_ value: String, keeping kept: String) -> String {
-        let isEncoded = WebURL.isEncoded(value, keeping: kept)
+    private static func escaped(_ value: String, keeping kept: String, mayBeEncoded: Bool) -> String {
+        let isEncoded = mayBeEncoded && WebURL.isEncoded(value, keeping: kept)
         var encoded = ""
         var rest = value[...]
         while let character = rest.first {
