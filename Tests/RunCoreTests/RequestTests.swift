@@ -41,6 +41,24 @@ import Testing
         #expect(lines == ["tell oncall: 201 7 {\"tasks\": [{\"id\": 7}]}"])
     }
 
+    @Test(arguments: [
+        ("application/json", #"{"a": "$V"}"#, #"{"a": "x\", \"b\": \"\\"}"#),
+        ("", #" ["\"$V", ${{ toJSON([1]) }}]"#, #" ["\"x\", \"b\": \"\\", [1]]"#),
+        ("text/plain", #"{"a": "$V"}"#, #"{"a": "x", "b": "\"}"#), ("", #"a="$V""#, #"a="x", "b": "\""#),
+    ])
+    func `a value stays inside its string of a JSON body`(type: String, body: String, sent: String) throws {
+        let headers = type.isEmpty ? "" : "headers: { Content-Type: \(type) }, "
+        let keys = "method: PUT, effect: changes, \(headers)body: '\(body.replacing("$V", with: "${{ parameters.v }}"))'"
+        let text = runbook("  - request: { url: 'http://h/', \(keys) }", head: "parameters: { v: { type: string } }")
+        var run = try Transcript(text, parameters: ["v": .string(#"x", "b": "\"#)])
+        try run.start()
+        guard case .request(let request) = try #require(run.acts.first).command else {
+            Issue.record("no request is sent")
+            return
+        }
+        #expect(request.body?.value == sent)
+    }
+
     @Test(arguments: [(200, true), (204, true), (299, true), (302, false), (404, false), (500, false)])
     func `a 2xx status is success by default`(status: Int, isFine: Bool) throws {
         var run = try Self.run("method: POST, effect: changes")

@@ -113,6 +113,36 @@ import Testing
         #expect(self.mask.mask("a \(CommandReport.gap) z") == "a \(CommandReport.gap) z")
     }
 
+    @Test func `a secret stays inside its string of a JSON body`() throws {
+        var configured = ConfiguredSecrets()
+        let key = configured.add("c\\d", named: "key")
+        let pieces: [Action.Variable.Piece] = [
+            .literal(#"{"a": ""#), .secret(name: "token"), .literal(#"", "b": "<\#(key)"}"#),
+        ]
+        let body = Action.Variable(name: "body", value: "", pieces: pieces)
+        let act = Action(
+            effect: EffectID("e"),
+            step: StepKey("put"),
+            target: nil,
+            attempt: 1,
+            command: .request(Action.Request(method: "PUT", url: "http://h/", headers: [], body: body, expected: [])),
+            summary: "PUT",
+            effectClass: .changes,
+            repeating: .never,
+            timeout: .seconds(1),
+            setting: Action.Setting(),
+            outputLimit: 100,
+            expected: nil,
+            requestedAt: Instant(milliseconds: 0)
+        )
+        let sent = try RunSecrets(["token": Secret("a\"b")], configured: configured).reveal(act)
+        guard case .request(let request) = sent.command else {
+            Issue.record("no request is sent")
+            return
+        }
+        #expect(request.body?.value == #"{"a": "a\"b", "b": "<c\\d"}"#)
+    }
+
     @Test func `probe results of any shape are masked`() {
         let secret = Self.secret
         let book = RunSecrets(["token": Secret(secret)])

@@ -68,7 +68,8 @@ package struct RunSecrets: Sendable {
         case .request(var request):
             request.url = try self.reveal(text: request.url)
             request.headers = try request.headers.map(self.reveal(variable:))
-            request.body = try request.body.map(self.reveal(variable:))
+            let text = BodyText(headers: request.headers.map { ($0.name, $0.value) })
+            request.body = try request.body.map { (body) throws(Missing) in try self.reveal(body, in: text) }
             act.command = .request(request)
         }
         return act
@@ -84,15 +85,28 @@ package struct RunSecrets: Sendable {
     }
 
     private func reveal(variable: Action.Variable) throws(Missing) -> Action.Variable {
-        var value = ""
+        try self.reveal(variable, in: nil)
+    }
+
+    private func reveal(_ variable: Action.Variable, in body: BodyText?) throws(Missing) -> Action.Variable {
+        var (value, body) = ("", body)
         for piece in variable.pieces.isEmpty ? [.literal(variable.value)] : variable.pieces {
             switch piece {
-            case .literal(let text): value += try self.reveal(text: text)
+            case .literal(let text):
+                for part in ReferenceText.parts(of: text) {
+                    let revealed = try self.reveal(text: part.text)
+                    if part.isReference {
+                        value += body?.inserting(revealed) ?? revealed
+                    } else {
+                        body?.pass(revealed)
+                        value += revealed
+                    }
+                }
             case .secret(let name):
                 guard let secret = self.parameters[name] else {
                     throw Missing(message: "the secret '\(name)' is not available to this engine")
                 }
-                value += secret.reveal()
+                value += body?.inserting(secret.reveal()) ?? secret.reveal()
             }
         }
         return Action.Variable(name: variable.name, value: value)

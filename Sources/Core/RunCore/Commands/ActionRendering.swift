@@ -48,7 +48,8 @@ package enum ActionRendering {
         }
         var body: Action.Variable?
         if let template = action.body {
-            guard let variable = context.variable("body", template) else {
+            let text = BodyText(headers: headers.map { ($0.name, $0.value) })
+            guard let variable = context.variable("body", template, in: text) else {
                 return .refused(context.undetermined("the body", in: [template]))
             }
             body = variable
@@ -139,15 +140,16 @@ extension RunContext {
         _ name: String,
         _ template: Template,
         with extra: NamedValues = [:],
-        as role: TextRole = .plain
+        as role: TextRole = .plain,
+        in body: BodyText? = nil
     ) -> Action.Variable? {
-        guard var variable = self.render(name, template, with: extra, as: role) else {
+        guard var variable = self.render(name, template, with: extra, as: role, in: body) else {
             return nil
         }
         guard ReferenceText.occurs(in: variable.value) else {
             return variable
         }
-        let sealed = self.sealing.render(name, template, with: extra, as: role)
+        let sealed = self.sealing.render(name, template, with: extra, as: role, in: body)
         variable.value = ReferenceText.outgoing(variable.value, sealed: sealed?.value)
         for case (let index, .literal(let text)) in variable.pieces.enumerated() {
             let copy: String? = if case .literal(let copy)? = sealed?.pieces[index] { copy } else { nil }
@@ -160,14 +162,17 @@ extension RunContext {
         _ name: String,
         _ template: Template,
         with extra: NamedValues,
-        as role: TextRole
+        as role: TextRole,
+        in body: BodyText?
     ) -> Action.Variable? {
+        var body = body
         var pieces: [Action.Variable.Piece] = []
         var shown = ""
         var hasSecret = false
         for part in template.cel.parts {
             switch part {
             case .literal(let literal):
+                body?.pass(literal)
                 pieces.append(.literal(literal))
                 shown += literal
             case .expression(let interpolation):
@@ -187,8 +192,9 @@ extension RunContext {
                 if role == .argument {
                     value = self.trimmingOutputs(in: value, of: interpolation.expression, with: extra)
                 }
-                pieces.append(.literal(value.text))
-                shown += value.text
+                let text = body?.inserting(value.text) ?? value.text
+                pieces.append(.literal(text))
+                shown += text
             }
         }
         return Action.Variable(name: name, value: shown, pieces: hasSecret ? pieces : [])

@@ -109,11 +109,12 @@ struct PreviewRendering {
             Action.Variable(name: named.name, value: self.text(of: named.value, on: target))
         }
         if case .request(let request) = state.action {
+            let headers = request.headers.map(variable)
             let shown = Action.Request(
                 method: request.method,
                 url: self.url(of: request.url),
-                headers: request.headers.map(variable),
-                body: request.body.map { variable(NamedTemplate(name: "body", value: $0)) },
+                headers: headers,
+                body: request.body.map { Action.Variable(name: "body", value: self.body(of: $0, with: headers)) },
                 expected: request.expected
             )
             return PlanPreview.CommandPreview(target: nil, command: .request(shown), setting: Action.Setting())
@@ -163,6 +164,19 @@ struct PreviewRendering {
             case .literal(let literal): text += literal
             case .expression(let interpolation):
                 text += WebURL.inserting(self.text(of: interpolation.expression, with: extra), after: text)
+            }
+        }
+    }
+
+    private func body(of template: Template, with headers: [Action.Variable]) -> String {
+        var body = BodyText(headers: headers.map { ($0.name, $0.value) })
+        return template.cel.parts.reduce(into: "") { text, part in
+            switch part {
+            case .literal(let literal):
+                body.pass(literal)
+                text += literal
+            case .expression(let interpolation):
+                text += body.inserting(self.text(of: interpolation.expression, with: [:]))
             }
         }
     }

@@ -98,6 +98,22 @@ package enum ReferenceText {
         return text[end...].first == ">" ? text[...end] : nil
     }
 
+    /// Splits a text into its references and the text between them.
+    package static func parts(of text: String) -> [(text: String, isReference: Bool)] {
+        guard self.occurs(in: text) else {
+            return [(text, false)]
+        }
+        var parts: [(text: String, isReference: Bool)] = []
+        var rest = text[...]
+        while !rest.isEmpty {
+            let reference = self.reference(atStartOf: rest)
+            let end = reference?.endIndex ?? rest.dropFirst().firstIndex(of: "<") ?? rest.endIndex
+            parts.append((String(rest[..<end]), reference != nil))
+            rest = rest[end...]
+        }
+        return parts
+    }
+
     static func reference(to name: String) -> String {
         "\(self.prefix)\(name)>"
     }
