@@ -64,11 +64,11 @@ struct TeamProjectTests {
         ("run: { targets: web, script_file: a.sh, files: [.env], effect: reads }", true),
         ("file: { targets: web, path: /a, content_file: app.env }", false),
     ])
-    func `check warns of sending the project's own environment`(step: String, isOwn: Bool) async throws {
+    func `check refuses to send the project's own environment`(step: String, isOwn: Bool) async throws {
         let job = "runbook: job\n\(Self.head)steps: [{ \(step) }]"
         let project = try Project(["job.yaml": job, "a.sh": "true", ".env": "A=1", "app.env": "A=1"])
         let check = try await project.run("check", "job.yaml")
-        #expect(check.status == 0 && "\(check)".contains("RB0477") == isOwn, "\(check)")
+        #expect((check.status != 0) == isOwn && "\(check)".contains("RB0477") == isOwn, "\(check)")
     }
 
     @Test func `a script that was saved on Windows runs`() async throws {

@@ -138,4 +138,14 @@ import Testing
         let waived = runbook("  # selfheal: allow RB0425 because the ensemble is retired\n" + step)
         #expect(CheckedRunbook(path: "job.yaml", text: waived).plan != nil)
     }
+
+    @Test(arguments: ["", "# selfheal: allow RB0477 because it has no secret\n"])
+    func `the project's own environment is sent only with a waiver`(comment: String) {
+        var loader = RunbookLoader { SourceFile(path: $0, text: "A=1") }
+        loader.isOwnEnvironment = { _, _ in true }
+        let text = "runbook: job\nsteps:\n\(comment)  - run: { local: true, script_file: .env, effect: reads }\n"
+        let checked = CheckedRunbook(path: "job.yaml", text: text, loader: loader)
+        #expect(Self.findings(checked) == (comment.isEmpty ? ["error 477"] : []))
+        #expect((checked.plan == nil) == comment.isEmpty)
+    }
 }

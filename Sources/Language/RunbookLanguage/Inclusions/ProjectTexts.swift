@@ -75,7 +75,7 @@ struct ProjectTexts {
             } else if text.unicodeScalars.contains(where: { $0 == "\u{FFFD}" || $0 == "\0" }) {
                 (problem, help) = ("it is not UTF-8 text", "let a command download it on the host")
             } else {
-                self.warnOfEnvironment(name, at: path)
+                self.refuseOwnEnvironment(name, at: path)
                 return text
             }
         }
@@ -90,16 +90,15 @@ struct ProjectTexts {
         )
     }
 
-    private mutating func warnOfEnvironment(_ name: YAMLScalar, at path: String) {
+    private mutating func refuseOwnEnvironment(_ name: YAMLScalar, at path: String) {
         guard self.loader.isOwnEnvironment(path, self.path) else {
             return
         }
         self.diagnostics.append(
-            Diagnostic(
-                code: Diagnostic.Code(477),
-                severity: .warning,
-                message: "the step sends '\(name.text.printable)', which holds Selfheal's own environment and secrets",
-                span: name.span,
+            .waivableError(
+                Diagnostic.Code(477),
+                "the step sends '\(name.text.printable)', which holds Selfheal's own environment and secrets",
+                at: name.span,
                 help: "give the host a file of its own, and pass a secret with a setting or a secret parameter"
             )
         )
