@@ -85,6 +85,16 @@ import Testing
         #expect(Self.findings(Self.check("command: [\(shell), 'rm -f \"$1\"', sh, '${{ run.requested_by }}']")) == [])
     }
 
+    @Test(arguments: [
+        ("ssh, db, 'touch VALUE'", true), ("sudo, ssh, -p, '22', db, touch, 'VALUE'", true),
+        ("ssh, db, sh, -c, 'touch \"$1\"', sh, 'VALUE'", true), ("ssh, -l, 'VALUE', 'VALUE', uptime", false),
+        ("ssh, db, 'VALUE'", false), ("ssh, db, touch, '${{ run.id }}'", false),
+    ])
+    func `a value inside the remote command of ssh is an error`(words: String, isError: Bool) {
+        let checked = Self.check("command: [\(words.replacing("VALUE", with: "${{ run.requested_by }}"))]")
+        #expect(Self.findings(checked) == (isError ? ["error 473"] : []))
+    }
+
     // MARK: Waivers
 
     private static let mistakes: [(UInt16, String)] = [

@@ -36,7 +36,6 @@ private struct CallCollector {
         case input
     }
 
-    private static let ssh = ShellPrefix(letters: "BbcDEeFIiJLlmOopQRSWw")
     private static let xargs = ShellPrefix(
         letters: "adEILnPs",
         names: ["arg-file", "delimiter", "max-args", "max-procs"]
@@ -105,9 +104,7 @@ private struct CallCollector {
         }
         let arguments = call.words.dropFirst()
         switch call.program {
-        case "ssh":
-            // Options may also follow the host.
-            return Self.ssh.command(in: arguments).flatMap { Self.ssh.command(in: $0.dropFirst()) }.map(code)
+        case "ssh": return call.remoteCommand.map(code)
         case "eval": return arguments.isEmpty ? nil : code(arguments)
         case "watch": return Self.watch.command(in: arguments).map(code)
         case "trap": return code(arguments.drop { $0.text == "--" }.prefix(1))

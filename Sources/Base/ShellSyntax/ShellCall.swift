@@ -23,6 +23,8 @@ package struct ShellCall {
     /// The programs whose option `-c` takes a text for a shell.
     private static let shellStarters: Set<String> = ["su", "runuser", "flock"]
 
+    private static let ssh = ShellPrefix(letters: "BbcDEeFIiJLlmOopQRSWw")
+
     package init(_ words: [ShellWord]) {
         self.written = words
         self.words = ShellPrefix.strip(words)
@@ -58,6 +60,15 @@ package struct ShellCall {
     package var arguments: [String] { self.words.dropFirst().map(\.text) }
 
     package var isShell: Bool { self.program.map(Self.shells.contains) ?? false }
+
+    /// The words of ``written`` that `ssh` joins into a text for the shell of another host.
+    package var remoteCommand: ArraySlice<ShellWord>? {
+        guard self.program == "ssh" else {
+            return nil
+        }
+        // Options may also follow the host.
+        return Self.ssh.command(in: self.words.dropFirst()).flatMap { Self.ssh.command(in: $0.dropFirst()) }
+    }
 
     /// The index in ``written`` of the text that it passes to a shell with `-c`, and the options of that shell.
     package var shellProgram: (index: Int, options: ShellOptions)? {

@@ -16,15 +16,15 @@ enum ShellRules {
         if let unreadable = self.unreadable(shell, act.commands) {
             return [unreadable]
         }
+        var found: [Diagnostic] = []
+        if case .command(let words)? = act.syntax.command {
+            found = self.values(in: words, parameters)
+        }
         guard let shell else {
-            return self.failingKill(
+            return found + self.failingKill(
                 at: act.commands.first.flatMap { $0.known?.endsSessions == true ? $0.span : nil },
                 in: act
             )
-        }
-        var found: [Diagnostic] = []
-        if case .command(let words)? = act.syntax.command, let program = StepShell.program(in: words)?.program {
-            found = self.values(in: program, parameters)
         }
         found += found.isEmpty ? self.ignoredErrors(in: shell, of: act, isRead: isRead) : []
         // Outside an inline script, all findings have the same line.
@@ -41,8 +41,7 @@ enum ShellRules {
 
     static func check(_ regions: [RuleRegion], parameters: [ParameterSyntax]) -> [Diagnostic] {
         regions.flatMap(\.probing).flatMap(\.probedCommands).flatMap { words -> [Diagnostic] in
-            let values = StepShell.program(in: words).map { self.values(in: $0.program, parameters) } ?? []
-            return self.unreadable(nil, RunSyntax.commands(in: words)).map { [$0] } ?? values
+            self.unreadable(nil, RunSyntax.commands(in: words)).map { [$0] } ?? self.values(in: words, parameters)
         }
     }
 
@@ -112,26 +111,35 @@ enum ShellRules {
 
     // MARK: Values
 
-    /// Reports the first value in a shell's program whose type allows spaces or quotes.
-    private static func values(in program: TemplateSyntax, _ parameters: [ParameterSyntax]) -> [Diagnostic] {
+    /// Reports the first value that a command passes to a shell as code, with `-c` or through `ssh`.
+    private static func values(in words: [TemplateSyntax], _ parameters: [ParameterSyntax]) -> [Diagnostic] {
+        guard words.contains(where: { $0.text.holds("${{") }) else {
+            return []
+        }
+        if let remote = ShellCall(arguments: words.map(\.text)).remoteCommand {
+            let help = "'ssh' joins its arguments; make the host a target of the step, or pass the value in 'stdin'"
+            return self.values(inProgram: Array(words[remote.indices]), parameters, help: help)
+        }
+        let help = "pass it in 'env' and write \"$NAME\", or as an argument: [sh, -c, 'touch \"$1\"', sh, \"${{ … }}\"]"
+        return StepShell.program(in: words).map { self.values(inProgram: [$0.program], parameters, help: help) } ?? []
+    }
+
+    /// Reports the first value whose type allows spaces or quotes.
+    private static func values(
+        inProgram words: [TemplateSyntax],
+        _ parameters: [ParameterSyntax],
+        help: String
+    ) -> [Diagnostic] {
         let plain = parameters.filter { [.int, .bool, .duration, .choice].contains($0.kind?.value) }
         let names = Set(plain.map { "parameters.\($0.name.value)" } + ["run.id"])
         // A program that is one value is meant to be code.
-        guard let template = program.cel, template.soleExpression == nil,
-            let value = template.interpolations.first(where: {
-                !names.contains($0.expression.text.filter { $0 != " " })
-            })
-        else {
-            return []
+        for word in words where words.count > 1 || word.cel?.soleExpression == nil {
+            let value = word.cel?.interpolations.first { !names.contains($0.expression.text.filter { $0 != " " }) }
+            if let value {
+                let message = "the shell parses this value, so a space splits it and a ';' runs a command"
+                return [.waivableError(Diagnostic.Code(473), message, at: word.span(of: value.range), help: help)]
+            }
         }
-        return [
-            .waivableError(
-                Diagnostic.Code(473),
-                "the shell parses this value, so a space splits it and a ';' runs a command",
-                at: program.span(of: value.range),
-                help:
-                    "pass it in 'env' and write \"$NAME\", or as an argument: [sh, -c, 'touch \"$1\"', sh, \"${{ … }}\"]"
-            )
-        ]
+        return []
     }
 }
