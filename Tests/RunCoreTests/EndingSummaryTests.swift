@@ -10,7 +10,8 @@ import RunVocabulary
 import Testing
 
 @Suite struct EndingSummaryTests {
-    private static let rotate = "id: rotate, run: { targets: ensemble, command: [rotate], effect: changes }"
+    private static let rotate =
+        "id: rotate, run: { targets: ensemble, command: [rotate], effect: changes, batch: { max_failures: 0 } }"
 
     /// Returns the report of a run whose second command fails.
     private static func report(_ steps: String) throws -> String {

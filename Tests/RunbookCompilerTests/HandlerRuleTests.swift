@@ -91,4 +91,12 @@ import Testing
         let step = "run: { command: [rotate], effect: changes, targets: chosen }, if_failed: continue"
         #expect(Self.codes("set: { chosen: \"\(value)\" }", step) == (isReported ? [409] : []))
     }
+
+    @Test(arguments: [("web", "changes", true), ("web", "reads", false), ("web.filter(n, n.serving)", "changes", false)])
+    func `continue is an error for a change of a whole selection`(targets: String, effect: String, isError: Bool) {
+        let step = "{ run: { targets: '\(targets)', command: [rotate], effect: \(effect) }, if_failed: continue }"
+        let text = "runbook: job\ntargets: { web: { role: web } }\nsteps: [\(step)]"
+        let checked = CheckedRunbook(path: "job.yaml", text: text)
+        #expect(checked.diagnostics.map(\.code.number) == [409] && (checked.plan == nil) == isError)
+    }
 }

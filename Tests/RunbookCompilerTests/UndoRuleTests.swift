@@ -38,7 +38,8 @@ import Testing
     }
 
     @Test func `an undo that no failure reaches is reported`() throws {
-        #expect(try Self.lines("title: All, if_failed: continue, steps: [{ \(Self.write) }]") == [6])
+        let write = Self.write.replacing("targets: web", with: "targets: 'web[0]'")
+        #expect(try Self.lines("title: All, if_failed: continue, steps: [{ \(write) }]") == [6])
     }
 
     @Test(arguments: [

@@ -33,7 +33,9 @@ struct HandlerRules {
             ? otherwise : "write '\(route.keyName): fail' and move the handler to the steps of 'on_failure'"
     }
 
-    /// Warns about `continue` on a step that stops at its first failed node.
+    /// Reports `continue` on a step that stops at its first failed node.
+    ///
+    /// That is an error for a change of a whole selection. Another list may have only one node.
     private func untriedTargets(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
         let (step, state) = (region.steps[index], region.states[index])
         guard
@@ -44,6 +46,7 @@ struct HandlerRules {
             return []
         }
         let (all, first): (String, String)
+        let list: CELExpression
         switch (step.verb, state.action) {
         case (.run(let syntax), .run(let action)):
             let batch = action.batch
@@ -55,6 +58,7 @@ struct HandlerRules {
                 return []
             }
             (all, first) = ("'batch: { keep_going: true }'", "'batch: { max_failures: 0 }'")
+            list = nodes.cel
         case (.forEach(let syntax), .forEach(let action)):
             guard self.mayBeSeveral(action.elements.cel), syntax.keepGoing == nil, syntax.stopAfterFailures == nil,
                 syntax.serial?.value != .percent(100), self.rules.plan.holds(in: state, \.makesChange)
@@ -62,6 +66,7 @@ struct HandlerRules {
                 return []
             }
             (all, first) = ("'keep_going: true'", "'stop_after_failures: 1'")
+            list = action.elements.cel
         default: return []
         }
         let isRoll = self.rules.plan.holds(in: state) { $0.action.effect?.takesDown == true }
@@ -69,13 +74,16 @@ struct HandlerRules {
             isRoll
             ? "to end the run there, write '\(route.keyName): fail'"
             : "to try them all, add \(all) to '\(step.verb.word)'"
+        let message =
+            "'\(step.name.value)' stops at its first failure, and the run continues without trying the remaining nodes"
+        let (span, help) = (route.isInherited ? step.verbSpan : route.key, "\(fix); to leave them out, add \(first)")
+        let isCertain =
+            self.rules.syntax.selections.contains { $0.name.value == list.text }
+            && self.rules.plan.holds(in: state, \.makesChange)
         return [
-            .advice(
-                Code(409),
-                "'\(step.name.value)' stops at its first failure, and the run continues without trying the remaining nodes",
-                at: route.isInherited ? step.verbSpan : route.key,
-                help: "\(fix); to leave them out, add \(first)"
-            )
+            isCertain
+                ? .waivableError(Code(409), message, at: span, help: help)
+                : .advice(Code(409), message, at: span, help: help)
         ]
     }
 
