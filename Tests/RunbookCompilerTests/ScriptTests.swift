@@ -158,4 +158,20 @@ import Testing
         #expect(Self.findings(checked) == (comment.isEmpty ? ["error 477"] : []))
         #expect((checked.plan == nil) == comment.isEmpty)
     }
+
+    @Test(arguments: [
+        (425, "run: { targets: ensemble, command: [wipe], effect: wipes }"),
+        (425, "for_each: { as: n, in: ensemble }, steps: [run: { targets: n, command: [wipe], effect: wipes }]"),
+        (409, "run: { targets: ensemble, command: [rotate], effect: changes }, if_failed: continue"),
+        (468, "for_each: { as: n, in: ensemble }, steps: [pause: 1s], if_timed_out: escalate"),
+    ])
+    func `the errors about a called runbook's steps refuse its caller`(code: Int, step: String) {
+        let file = "runbook: called\ntargets: { ensemble: { role: zookeeper } }\nsteps: [{ \(step) }]\n"
+        let checked = CheckedRunbook(
+            path: "caller.yaml",
+            text: "runbook: caller\nsteps: [call: { runbook: called }]\n",
+            loader: RunbookLoader { SourceFile(path: $0, text: file) }
+        )
+        #expect(Self.findings(checked).contains("error \(code)") && checked.plan == nil)
+    }
 }

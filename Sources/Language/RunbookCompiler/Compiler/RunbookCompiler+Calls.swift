@@ -103,7 +103,7 @@ extension RunbookCompiler {
         let steps = inner.environment.steps
         defer { steps.releaseScopes() }
         inner.callers = self.callers + [path]
-        inner.hooks = hooks
+        (inner.hooks, inner.configuredRoles) = (hooks, self.configuredRoles)
         (inner.isInEnding, inner.callersJobDeadline) = (self.isInEnding, self.jobDeadline)
         inner.outerDeadline = self.outerDeadline
         inner.callersReportTo = self.callersReportTo.union(self.syntax.reportTo.map(\.value))

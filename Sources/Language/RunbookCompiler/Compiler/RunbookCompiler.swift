@@ -205,7 +205,7 @@ package struct RunbookCompiler {
             }
             self.lint(on: plan)
         } else if !self.diagnostics.hasFatalErrors {
-            self.diagnostics += self.lintRules(for: plan).diagnosticsAsCalled()
+            self.diagnostics += self.lintRules(for: plan).diagnosticsAsCalled(main: main)
         }
         return (plan, regions)
     }

@@ -157,11 +157,16 @@ struct LintRules {
         return all.filter { advice in !wrong.contains { $0.span.contains(advice.span) } }
     }
 
-    /// Returns the findings about the text of its commands, which hold wherever a called runbook runs.
-    func diagnosticsAsCalled() -> [Diagnostic] {
-        let regions = Array(self.lists.values)
-        let ofActs = regions.flatMap(\.acts).flatMap(self.aboutText(of:))
-        return ofActs + ArgumentListRules.check(regions) + ShellRules.check(regions, parameters: self.syntax.parameters)
+    /// Applies the rules that can find an error, which holds wherever a called runbook runs.
+    func diagnosticsAsCalled(main: RegionID) -> [Diagnostic] {
+        let all = self.lists.sorted { $0.key.index < $1.key.index }.map(\.value)
+        var found = all.flatMap(\.acts).flatMap(self.aboutText(of:)) + ArgumentListRules.check(all)
+        found += self.aboutShells(in: all) + JSONBodyRules.check(all)
+        let regions = self.regions(main: main)
+        found += QuorumRules.check(regions, self) + EvidenceRules(self).check(regions) + RouteRules.check(regions)
+        found += HandlerRules(self).check(regions) + regions.flatMap(RepeatedReversalRules.check)
+        found += regions.flatMap { region in region.waits.flatMap { TimeRules.holdExceedsTimeout(region, $0) } }
+        return found + (self.asked.map { ProbeFieldRules.check(regions, $0) } ?? [])
     }
 
     private func aboutText(of act: RuleRegion.Action) -> [Diagnostic] {
@@ -193,8 +198,8 @@ struct LintRules {
     }
 
     /// The lists of steps, loops included, outermost first.
-    private func regions() -> [RuleRegion] {
-        var regions = self.regions(Plan.main, self.syntax.steps, in: nil)
+    private func regions(main: RegionID = Plan.main) -> [RuleRegion] {
+        var regions = self.regions(main, self.syntax.steps, in: nil)
         let handlers = regions.count
         if let steps = self.syntax.onFailure?.steps, let id = self.plan.onFailure {
             regions += self.regions(id, steps, in: nil)

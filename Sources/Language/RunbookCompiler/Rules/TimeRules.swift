@@ -103,7 +103,7 @@ enum TimeRules {
     }
 
     /// Warns about a wait whose condition must hold for longer than its timeout.
-    private static func holdExceedsTimeout(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
+    static func holdExceedsTimeout(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
         let step = region.steps[index]
         guard case .wait(let syntax) = step.verb, let probing = syntax.consecutive,
             case .wait(let action) = region.states[index].action,
