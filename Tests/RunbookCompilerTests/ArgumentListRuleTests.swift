@@ -117,4 +117,15 @@ import Testing
     func `a possible value is not reported`(condition: String) throws {
         _ = try plan(of: Self.decide(condition + Self.read))
     }
+
+    @Test(arguments: [
+        ("has_quorum(ensemble.filter(n, n.serving))", true),
+        ("quorum(steps.look.results.filter(r, r.problem == '').map(r, r.target)) > 0", true),
+        ("size(ensemble.filter(n, n.serving)) >= quorum(ensemble)", false),
+        ("has_quorum(ensemble.filter(n, n.datacenter == 'north').sortBy(n, n.serving))", false),
+    ])
+    func `a quorum of the healthy members is an error`(condition: String, isError: Bool) {
+        let checked = CheckedRunbook(path: "job.yaml", text: Self.decide(condition))
+        #expect(checked.diagnostics.filter { $0.severity == .error }.map(\.code.number) == (isError ? [497] : []))
+    }
 }

@@ -442,6 +442,7 @@ package struct RunbookCompiler {
         if problems.isEmpty {
             self.checkWords(cel, scope) { syntax.span(of: $0) }
             self.checkTextOrder(cel, scope) { syntax.span(of: $0) }
+            self.checkQuorums(cel) { syntax.span(of: $0) }
             self.collectZones(of: cel) { syntax.span(of: $0) }
         }
         if !scope.hasSymptoms, let call = Expression(cel, place: Place(syntax.span)).symptomCall {
