@@ -119,7 +119,8 @@ import Testing
 
     @Test func `a route of the loop does not handle an escalation that follows a failure`() throws {
         let body = "{ \(Self.step("upgrade", on: "n")) }, { ensure: \"false\" }"
-        let loop = "for_each: { as: n, in: brokers, serial: 2, stop_after_failures: 1 }, steps: [\(body)], if_failed: continue"
+        let loop =
+            "for_each: { as: n, in: brokers, serial: 2, stop_after_failures: 1 }, steps: [\(body)], if_failed: continue"
         var run = try Self.started([loop, Self.step("link")])
         try run.execute(.exited(status: 1))
         try run.execute()

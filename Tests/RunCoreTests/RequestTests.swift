@@ -48,7 +48,8 @@ import Testing
     ])
     func `a value stays inside its string of a JSON body`(type: String, body: String, sent: String) throws {
         let headers = type.isEmpty ? "" : "headers: { Content-Type: \(type) }, "
-        let keys = "method: PUT, effect: changes, \(headers)body: '\(body.replacing("$V", with: "${{ parameters.v }}"))'"
+        let keys =
+            "method: PUT, effect: changes, \(headers)body: '\(body.replacing("$V", with: "${{ parameters.v }}"))'"
         let text = runbook("  - request: { url: 'http://h/', \(keys) }", head: "parameters: { v: { type: string } }")
         var run = try Transcript(text, parameters: ["v": .string(#"x", "b": "\"#)])
         try run.start()

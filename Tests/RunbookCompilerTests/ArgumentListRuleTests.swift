@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunbookCompiler
 import RunbookSource
 import TestSupport
 import Testing

@@ -92,7 +92,9 @@ import Testing
         #expect(Self.codes("set: { chosen: \"\(value)\" }", step) == (isReported ? [409] : []))
     }
 
-    @Test(arguments: [("web", "changes", true), ("web", "reads", false), ("web.filter(n, n.serving)", "changes", false)])
+    @Test(arguments: [
+        ("web", "changes", true), ("web", "reads", false), ("web.filter(n, n.serving)", "changes", false),
+    ])
     func `continue is an error for a change of a whole selection`(targets: String, effect: String, isError: Bool) {
         let step = "{ run: { targets: '\(targets)', command: [rotate], effect: \(effect) }, if_failed: continue }"
         let text = "runbook: job\ntargets: { web: { role: web } }\nsteps: [\(step)]"

@@ -82,7 +82,8 @@ struct GeneratedRunbook {
             ]
         case 3: return self.stopped([Self.step("copy", "moves_data"), Self.step("switch")], "move")
         case 4:
-            return self.stopped([Self.step("wipe", "wipes", self.draw(2) == 0 ? ", if_failed: continue" : "")], "wipe")
+            let wipe = Self.step("wipe", "wipes", self.draw(2) == 0 ? ", if_failed: continue" : "")
+            return self.stopped([wipe.replacing("wipes }", with: "wipes, batch: { max_failures: 0 } }")], "wipe")
         case 5:
             return [
                 Self.step("mkdir", "changes", Self.reversal("cleanup", "rmdir")), Self.step("download"),

@@ -200,7 +200,9 @@ package struct RunbookCompiler {
         if role == .main {
             self.checkCallsNamedCleanup(in: plan)
             self.checkLocksOfCalls(in: plan)
-            if !plan.triggers.isEmpty || plan.alerts != nil, !self.diagnostics.hasFatalErrors, !self.earlier.hasFatalErrors {
+            if !plan.triggers.isEmpty || plan.alerts != nil, !self.diagnostics.hasFatalErrors,
+                !self.earlier.hasFatalErrors
+            {
                 self.checkParametersAreGiven(plan)
             }
             self.lint(on: plan)

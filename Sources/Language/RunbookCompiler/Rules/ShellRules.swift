@@ -21,10 +21,11 @@ enum ShellRules {
             found = self.values(in: words, parameters)
         }
         guard let shell else {
-            return found + self.failingKill(
-                at: act.commands.first.flatMap { $0.known?.endsSessions == true ? $0.span : nil },
-                in: act
-            )
+            return found
+                + self.failingKill(
+                    at: act.commands.first.flatMap { $0.known?.endsSessions == true ? $0.span : nil },
+                    in: act
+                )
         }
         found += found.isEmpty ? self.ignoredErrors(in: shell, of: act, isRead: isRead) : []
         // Outside an inline script, all findings have the same line.
