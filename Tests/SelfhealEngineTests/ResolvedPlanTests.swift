@@ -146,4 +146,18 @@ import Testing
         #expect(without.first?.place?.line == 6)
         #expect(mismatches(try self.settled("clusters: { mirror: { id: a } }").2) == [])
     }
+
+    @Test func `a called runbook gets its configured defaults`() throws {
+        let caller = "runbook: outer\nsteps: [{ id: a, call: { runbook: mend.yaml } }]"
+        let plan = try PlanFixture.plan(caller, calling: ["mend.yaml": Self.text])
+        let text = "cluster: { nodes: [{ host: a }] }\ndefaults: { mend: { rounds: 4 } }\n"
+        let document = YAMLDocument.parse(MarkedSource(path: "selfheal.yaml", text).file, features: .configuration)
+        let loaded = SelfhealConfiguration.load(document, environment: [:], baseDirectory: "/etc")
+        let resolved = ResolvedPlan(plan, by: try #require(loaded.configuration))
+        let parameters = resolved.plan.states.flatMap { _, state -> [PlanParameter] in
+            if case .call(let call) = state.action { call.parameters } else { [] }
+        }
+        #expect(resolved.diagnostics == [])
+        #expect(parameters.map(\.defaultValue) == [.int(4)])
+    }
 }

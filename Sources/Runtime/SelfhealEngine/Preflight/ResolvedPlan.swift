@@ -43,20 +43,9 @@ package struct ResolvedPlan: Sendable {
                 diagnostics.append(.unreadSetting(setting.name, runbook: plan.runbook, known: open))
             }
         }
-        diagnostics += Self.give(
-            configuration.defaults,
-            configuration.secrets,
-            to: &settled.parameters,
-            of: plan.runbook
-        )
-        if !configuration.fixedParameters.isEmpty {
+        for given in [configuration.defaults, configuration.fixedParameters] where !given.isEmpty {
             settled.changeParameters { runbook, parameters in
-                let found = Self.give(
-                    configuration.fixedParameters,
-                    configuration.secrets,
-                    to: &parameters,
-                    of: runbook
-                )
+                let found = Self.give(given, configuration.secrets, to: &parameters, of: runbook)
                 diagnostics += found.filter { !diagnostics.contains($0) }
             }
         }
