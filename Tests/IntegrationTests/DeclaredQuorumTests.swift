@@ -117,7 +117,20 @@ import Testing
         return try await Self.run("simulate", "roll.yaml", "--scenario", "scenario.yaml", "--verbose", files: files)
     }
 
-    @Test(arguments: [(twoAtOnce, true, 1), (twoAtOnce, false, 0), (oneAtATime, true, 0)])
+    @Test(arguments: [("", 0), (assumption, 1)])
+    func `a runbook's own quorum is protected, also when it is called`(head: String, status: Int32) async throws {
+        let files = [
+            "roll.yaml": Self.runbook(Self.twoAtOnce, head: head),
+            "outer.yaml": "runbook: outer\nsteps: [{ id: inner, call: { runbook: roll.yaml } }]",
+            "scenario.yaml": "scenario: one\n" + Self.cluster(quorum: false),
+        ]
+        for file in ["roll.yaml", "outer.yaml"] {
+            let outcome = try await Self.run("simulate", file, "--scenario", "scenario.yaml", "--verbose", files: files)
+            #expect(outcome.status == status && outcome.output.contains("no quorum") == (status == 1), "\(outcome)")
+        }
+    }
+
+    @Test(arguments: [(twoAtOnce, true, 1), (twoAtOnce, false, 1), (oneAtATime, true, 0)])
     func `simulate and test refuse to restart two of three`(steps: String, quorum: Bool, status: Int32) async throws {
         let simulation = try await Self.simulate(steps, in: Self.cluster(quorum: quorum))
         #expect(simulation.status == status, "\(simulation)")

@@ -72,6 +72,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         self.parameters = parameters
         self.secrets = secrets
         self.inventory = inventory
+        self.inventory.roles = plan.roles(configured: inventory.roles)
         self.requestedBy = requestedBy
         self.requesterMayApprove = requesterMayApprove
     }

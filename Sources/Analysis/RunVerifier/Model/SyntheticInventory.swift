@@ -60,7 +60,7 @@ package enum SyntheticInventory {
                 }
                 continue
             }
-            let usual = self.sizes[role] ?? (plan.assumptions?.quorums?.contains(role) ?? false ? self.quorumSize : 1)
+            let usual = self.sizes[role] ?? (plan.assumedQuorums.contains(role) ? self.quorumSize : 1)
             // Labels single out members of a cluster that exists, instead of enlarging it.
             let isPart = !labels.isEmpty && usual > 1 && !alike.isEmpty
             let isSingledOut = plan.singlesOut(selection)
@@ -93,7 +93,7 @@ package enum SyntheticInventory {
             nodes: self.applying(kafka, to: nodes),
             services: self.services(of: plan)
         )
-        inventory.roles = self.roles(of: plan, configured: [])
+        inventory.roles = plan.roles(configured: nil)
         inventory.originals = []
         return inventory.withPlaceholderClusters(of: plan)
     }
@@ -116,17 +116,6 @@ package enum SyntheticInventory {
             node.cluster = first.cluster
             nodes.append(node)
         }
-    }
-
-    /// The configured roles, with those that the runbook assumes to be quorums; `nil` if there are none.
-    private static func roles(of plan: Plan, configured: [RoleTraits]) -> [RoleTraits]? {
-        let assumed = (plan.assumptions?.quorums ?? []).filter { RoleTraits.builtIn(named: $0) == nil }
-        let quorums = assumed.map { name in
-            let known = configured.first { $0.name == name }
-            return RoleTraits(name: name, service: known?.service, monitor: known?.monitor, hasQuorum: true)
-        }
-        let all = configured.filter { !assumed.contains($0.name) } + quorums
-        return all.isEmpty ? nil : all.sorted { $0.name < $1.name }
     }
 
     /// The configured nodes that the runbook selects, with their labels and ports.
@@ -169,7 +158,7 @@ package enum SyntheticInventory {
             services: self.services(of: plan)
         )
         inventory.clusters = configured.clusters
-        inventory.roles = self.roles(of: plan, configured: configured.roles ?? [])
+        inventory.roles = plan.roles(configured: configured.roles)
         inventory.home = configured.home
         // The model tells Kafka clusters apart by their datacenters.
         inventory.nodes = inventory.nodes.map { node in
@@ -186,7 +175,7 @@ package enum SyntheticInventory {
                 nodes: [],
                 services: inventory.services
             )
-            (modelled.home, modelled.roles) = (member.home, self.roles(of: plan, configured: member.roles ?? []))
+            (modelled.home, modelled.roles) = (member.home, plan.roles(configured: member.roles))
             return modelled
         }
         inventory.originals = [configured]

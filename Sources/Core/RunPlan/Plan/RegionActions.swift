@@ -118,6 +118,8 @@ package struct CallAction: Hashable, Sendable, Codable {
     package var leftStopped: [String]?
     /// The steps that the called runbook declares as its `rollback`.
     package var rollback: [String]?
+    /// The roles that the called runbook declares as `quorums`.
+    package var quorums: [String]?
 
     package init(
         runbook: String,
@@ -148,6 +150,7 @@ package struct CallAction: Hashable, Sendable, Codable {
         case outputs = "outputs"
         case leftStopped = "leftStopped"
         case rollback = "rollback"
+        case quorums = "quorums"
     }
 }
 

@@ -57,6 +57,7 @@ extension RunbookCompiler {
         action.outputs = called.outputs
         action.leftStopped = called.plan.assumptions?.leftStopped
         action.rollback = called.plan.assumptions?.rollback
+        action.quorums = called.plan.assumptions?.quorums
         return .call(action)
     }
 

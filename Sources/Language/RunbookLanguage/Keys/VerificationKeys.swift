@@ -36,7 +36,7 @@ extension KeyTable {
             Key(
                 "quorums",
                 .texts,
-                "The roles that 'check' and 'verify' treat as quorums. The guard rails read only the configuration's 'roles'."
+                "The roles that are quorums in this runbook and its callers, also if the configuration's 'roles' do not say so."
             ),
             Key(
                 "summarized",
