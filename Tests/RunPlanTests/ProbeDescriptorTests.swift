@@ -55,4 +55,12 @@ import Testing
             #expect(!values.isEmpty || field.type != .int && field.type != .double, "\(field.name)")
         }
     }
+
+    @Test(arguments: [Int64(-1), 0])
+    func `an expired certificate leaves the health unknown`(days: Int64) throws {
+        var facts: [String: Fact] = ["answered": .bool(true), "days_left": .int(days), "problem": .string("")]
+        let health = try #require(ProbeDescriptor.tls.health).evaluate(&facts)
+        #expect(health == (days < 0 ? nil : Fact.bool(true)))
+        #expect((facts["problem"]?.text.contains("has expired") == true) == (days < 0))
+    }
 }

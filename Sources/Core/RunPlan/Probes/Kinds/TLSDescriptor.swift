@@ -24,7 +24,15 @@ extension ProbeDescriptor {
             ProbeField("protocol", .string, "The TLS version.", isScriptable: false),
             .latency, .problem,
         ],
-        health: ProbeHealthRule("the port speaks TLS") { $0["answered"] },
+        health: ProbeHealthRule("the port speaks TLS, and its certificate has not expired") { facts in
+            guard case .int(let days) = facts["days_left"], days < 0 else {
+                return facts["answered"]
+            }
+            // A restart does not renew a certificate, so the node must not count as down.
+            facts["problem"] = .string("its certificate has expired; renew it, or decide with 'healthy'")
+            facts.setFailure(.refused)
+            return nil
+        },
         samples: ProbeSamples(
             subject: .composed("the address with its port, or the port of the targets") { $0.address ?? $0.port ?? "" },
             results: [["trusted": .bool(true), "days_left": .int(90), "names": .strings([])]],
