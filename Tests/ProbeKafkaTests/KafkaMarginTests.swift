@@ -44,4 +44,18 @@ import Testing
         #expect(try await self.kept(by: 1, inSync: [1, 2]) == 1)
         #expect(try await self.kept(by: 3, inSync: [1, 2]) == 0)
     }
+
+    @Test(arguments: [([1, 2, 3], 0), ([1, 2], 1)] as [([Int32], Int)])
+    func `a broker that cannot be identified may be needed by any partition`(inSync: [Int32], kept: Int) async throws {
+        // The cluster does not list broker 4, so its address gives no id.
+        let stage = try ScriptedBroker(Self.scene(inSync: inSync), brokers: [1, 2, 3, 4])
+        defer { stage.stop() }
+        let probe = KafkaProbe(
+            endpoint: KafkaEndpoint(address: "127.0.0.1", port: stage.port(4)),
+            brokerID: nil,
+            timeout: .seconds(120),
+            now: 1_790_000_000_000
+        )
+        #expect(await probe.partitionsKept(using: try SocketProber()) == kept)
+    }
 }

@@ -139,9 +139,10 @@ extension Rules {
             guard let count, count > 0 else {
                 return nil
             }
+            let advice = broker.id == nil ? "; if it is not in sync for them, give its 'id' in the configuration" : ""
             return
                 "without \(broker.name), \(count.counted("partition")) would have too few in-sync replicas to "
-                + "accept writes (min.insync.replicas)"
+                + "accept writes (min.insync.replicas)\(advice)"
         }
     }
 }
