@@ -47,7 +47,7 @@ struct ExecTests {
         }
 
         func exec(_ options: String, _ command: [String], as token: String) async throws -> Selfheal.Outcome {
-            let words = self.words("\(options) --server \(self.server)", command)
+            let words = "exec \(options) --server \(self.server) --".split(separator: " ").map(String.init) + command
             return try await Selfheal.run(words, environment: ["SELFHEAL_TOKEN": token])
         }
 
@@ -201,8 +201,8 @@ struct ExecTests {
             let failed = try await fleet.exec("--role web --effect changes", ["sh", "-c", script])
             #expect(failed.status == 1 && fleet.marks == 1, "\(failed)")
             _ = try Selfheal.write("", "repaired", in: directory)
-            let words = fleet.project.arguments(["retry", String(failed.output.prefix { $0 != " " }), "--yes"])
-            let remote = words + (hasDaemon ? ["--server", fleet.server] : [])
+            let words = ["retry", String(failed.output.prefix { $0 != " " }), "--yes"]
+            let remote = hasDaemon ? words + ["--server", fleet.server] : fleet.project.arguments(words)
             if hasDaemon {
                 let refused = try await Selfheal.run(remote, environment: ["SELFHEAL_TOKEN": wild])
                 #expect(refused.status == 1 && refused.complaint.contains("'start:@exec'"), "\(refused)")

@@ -54,11 +54,13 @@ extension IntegrationTests {
                 #expect(runs.status == 0 && runs.output.ranges(of: " job ").count == 1, "\(runs)")
             }
             let server = "http://127.0.0.1:\(listener.port)"
-            let remote = try await Selfheal.run(
-                ["run", "job", "--environment", "staging", "--server", server],
-                environment: ["SELFHEAL_TOKEN": "none"]
-            )
-            #expect(remote.status == 2 && remote.complaint.contains("--environment does not work"), "\(remote)")
+            for site in [["--environment", "staging"], ["--config", "staging.yaml"], ["--set", "cluster.name=a"]] {
+                let remote = try await Selfheal.run(
+                    ["run", "job", "--server", server] + site,
+                    environment: ["SELFHEAL_TOKEN": "none"]
+                )
+                #expect(remote.status == 2 && remote.complaint.contains("\(site[0]) does not work"), "\(remote)")
+            }
         }
 
         @Test func `a name that is not UTF-8 is not passed on`() async throws {

@@ -102,7 +102,7 @@ struct Exec: AsyncParsableCommand {
         (order.timeout, order.force) = (self.timeout, self.force)
         (order.skipHeld, order.exclude) = (self.leftOut.skipHeld, self.leftOut.exclude)
         if let client = try self.remote.client() {
-            try self.configuration.refuseEnvironmentForServer()
+            try self.configuration.refuseSiteForServer()
             return try await client.exec(order)
         }
         if let configuration = self.configuration.loadForOtherUsersEngine() {

@@ -60,7 +60,7 @@ struct RetryCommand: AsyncParsableCommand {
 
     func run() async throws {
         if let client = try self.remote.client() {
-            try self.configuration.refuseEnvironmentForServer()
+            try self.configuration.refuseSiteForServer()
             guard self.file == nil else {
                 throw ValidationError("--file works only on the daemon's machine")
             }

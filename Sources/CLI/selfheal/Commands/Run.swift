@@ -92,7 +92,7 @@ struct Run: AsyncParsableCommand {
 
     func run() async throws {
         if let client = try self.remote.client() {
-            try self.configuration.refuseEnvironmentForServer()
+            try self.configuration.refuseSiteForServer()
             guard !self.runReads, self.parameterFiles.isEmpty else {
                 throw ValidationError("--run-reads and --param-file work only on the daemon's machine")
             }

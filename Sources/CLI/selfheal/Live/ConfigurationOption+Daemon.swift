@@ -85,10 +85,16 @@ extension ConfigurationOption {
         return "\(subject) the configuration \(daemon.path), and this command uses \(self.setup.path)".printable
     }
 
-    /// Refuses `--environment` for a daemon on another machine, which would ignore it.
-    func refuseEnvironmentForServer() throws {
-        guard self.overlay == nil else {
-            throw ValidationError("--environment does not work with a server; use that environment's own --server")
+    /// Refuses the options that name a site for a daemon on another machine, which would ignore them.
+    func refuseSiteForServer() throws {
+        let given = [
+            ("--environment", self.overlay != nil), ("--config", self.path != nil), ("--set", !self.settings.isEmpty),
+        ]
+        if let (option, _) = given.first(where: \.1) {
+            throw ValidationError(
+                "\(option) does not work with a server, which uses its own configuration; "
+                    + "remove it and name that site's --server, or remove --server and SELFHEAL_SERVER"
+            )
         }
     }
 
