@@ -63,6 +63,20 @@ extension IntegrationTests {
             }
         }
 
+        @Test func `a run for staging does not reach the nodes at the top level`() async throws {
+            let project = try Project([
+                "selfheal.yaml": """
+                cluster: { nodes: [{ name: live1, host: 127.0.0.1 }] }
+                staging: { cluster: { nodes: [{ name: stage1, host: 127.0.0.2 }] } }
+                """,
+                "job.yaml": "runbook: job\nsteps: [{ run: { local: true, command: [\"true\"], effect: reads } }]",
+            ])
+            let refused = try await project.run("run", "job.yaml", "--environment", "staging")
+            #expect(refused.status == 1 && refused.complaint.contains("error[RB0597]"), "\(refused)")
+            #expect(try await project.run("config", "check").status == 1)
+            #expect(try await project.run("run", "job.yaml").status == 0)
+        }
+
         @Test func `a name that is not UTF-8 is not passed on`() async throws {
             let project = try Project([
                 "selfheal.yaml": "cluster: { name: shop }",

@@ -158,6 +158,20 @@ import WatchSettings
         #expect(loaded.result.environment == "production")
     }
 
+    @Test(arguments: [("", ["RB0597 selfheal.yaml:3"]), ("{ name: live1 }, ", [])] as [(String, [String])])
+    func `an environment that adds nodes must name an inherited one`(named: String, found: [String]) {
+        let text = """
+            cluster: { nodes: [{ name: live1, host: live1 }] }
+            environments:
+              staging: { cluster: { nodes: [\(named){ name: stage1, host: stage1 }] } }
+            """
+        var loaded = Loaded(text, overlay: "staging").result
+        #expect(Loaded(text, overlay: "staging").found == found)
+        #expect(loaded.configuration?.inventory.nodes.count == 2)
+        loaded.refuseInheritedNodes()
+        #expect((loaded.configuration == nil) == !found.isEmpty)
+    }
+
     @Test func `an inline environment can change and remove nodes by name`() throws {
         let loaded = Loaded(Self.base, files: Self.production, overlay: "staging")
         #expect(loaded.diagnostics == [])

@@ -40,6 +40,7 @@ struct ConfigCheck: ParsableCommand {
         let read = try self.files.loadFiles(leavingOutIncompleteChannels: true)
         var loaded = WatchRules.withRunbooksChecked(WatchRules.withMaintenanceChecked(read))
         let others = try self.addErrorsOfOtherEnvironments(to: &loaded)
+        loaded.refuseInheritedNodes()
         guard let file = loaded.files.first else {
             throw ExitCode.weFailed
         }

@@ -25,7 +25,8 @@ extension ConfigurationOption {
     ///
     /// An incomplete configuration serves only to reach that daemon.
     func loadForRun() async throws -> (configuration: SelfhealConfiguration, isComplete: Bool) {
-        let loaded = try self.loadFiles()
+        var loaded = try self.loadFiles()
+        loaded.refuseInheritedNodes()
         if loaded.lacksValues, let partial = loaded.partial, StoreState(configuration: partial).engine != nil,
             self.layers.settings.allSatisfy({ $0.hasPrefix("store.") }),
             let daemon = try? await DaemonSetup(ofStoreOf: partial)

@@ -11,6 +11,18 @@ extension Diagnostic {
         return self.error(560, "'\(path)' cannot be read: \(reason)", at: span, help: help)
     }
 
+    static func inheritedNodes(_ first: String, count: Int, in environment: String, at span: SourceSpan) -> Self {
+        let more = count > 1 ? " and \(count - 1) more" : ""
+        return Self(
+            code: Code(597),
+            severity: .warning,
+            message: "the environment '\(environment)' has its own nodes, and also inherits '\(first)'\(more)",
+            span: span,
+            help: "move the inherited nodes into their own environment; to share them, add '{ name: \(first) }' to "
+                + "this list"
+        )
+    }
+
     package static func includeCycle(_ chain: [String], at span: SourceSpan) -> Self {
         self.error(
             561,

@@ -69,7 +69,13 @@ struct ConfigurationLayers {
             return root
         }
         var tree = self.flatten(root, chain: [self.path(of: main)])
+        let base = tree
         self.applyEnvironment(to: &tree, main)
+        if let environment = self.environment {
+            for diagnostic in InheritedNodes.diagnostics(of: environment, base: base, merged: tree) {
+                self.sink.report(diagnostic)
+            }
+        }
         let settings = SettingArguments(self.sources.settings, self.sink)
         if let file = settings.file {
             self.files.append(file)

@@ -95,7 +95,7 @@ struct LayerMerge {
 
     // MARK: Named lists
 
-    private static func name(of node: YAMLNode) -> String? {
+    static func name(of node: YAMLNode) -> String? {
         ["name", "node_id", "host"].lazy.compactMap { node[$0]?.scalar?.text }.first
     }
 
