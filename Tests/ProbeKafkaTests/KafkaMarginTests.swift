@@ -47,12 +47,11 @@ import Testing
 
     @Test(arguments: [([1, 2, 3], 0), ([1, 2], 1)] as [([Int32], Int)])
     func `a broker that cannot be identified may be needed by any partition`(inSync: [Int32], kept: Int) async throws {
-        // The cluster does not list broker 4, so its address gives no id.
-        let stage = try ScriptedBroker(Self.scene(inSync: inSync), brokers: [1, 2, 3, 4])
+        // The cluster lists its brokers under another address, so this one gives no id.
+        let stage = try ScriptedBroker(Self.scene(inSync: inSync), brokers: [1, 2, 3])
         defer { stage.stop() }
         let probe = KafkaProbe(
-            endpoint: KafkaEndpoint(address: "127.0.0.1", port: stage.port(4)),
-            brokerID: nil,
+            endpoint: KafkaEndpoint(address: "localhost", port: stage.port(3)),
             timeout: .seconds(120),
             now: 1_790_000_000_000
         )

@@ -36,7 +36,7 @@ extension LoadedConfiguration {
     package mutating func refuseInheritedNodes() {
         for index in self.diagnostics.indices where self.diagnostics[index].code == Diagnostic.Code(597) {
             self.diagnostics[index].severity = .error
-            self.configuration = nil
+            (self.configuration, self.partial) = (nil, nil)
         }
     }
 }
