@@ -106,18 +106,18 @@ import Testing
         #expect(outcome.complaint.contains("is incomplete") && self.read("received") == nil, "\(outcome)")
     }
 
-    @Test func `a text in which a secret was masked reaches a command only on purpose`() async throws {
+    @Test func `a text in which a secret was masked reaches no command`() async throws {
         defer { self.web.stop() }
         let file = try Selfheal.write("tulip-harbor-91", "password", in: self.project.directory)
         let source = "run: { targets: web, script: 'printf password=; cat DIR/password', effect: reads }"
-        for (suffix, received) in [("", nil), (".replace('<secret>', 'hidden')", "password=hidden")] {
+        for suffix in ["", ".replace('<secret>', 'hidden')"] {
             let steps = Self.handOver("steps.read.results[0].stdout\(suffix)", from: source)
             let outcome = try await self.run(
                 "parameters: { key: { type: secret } }\n\(steps)",
                 ["--param", "key=${file:\(file)}"]
             )
-            #expect(self.read("received") == received, "\(outcome)")
-            #expect(outcome.complaint.contains("a secret in the text was masked") == (received == nil))
+            #expect(self.read("received") == nil, "\(outcome)")
+            #expect(outcome.complaint.contains("had a secret, which was masked"), "\(outcome)")
         }
     }
 

@@ -51,6 +51,34 @@ import Testing
         #expect(try RunEvent(event.record) == event)
     }
 
+    @Test(arguments: [
+        ("out.contains('db')", false), ("steps.read.outputs.password != ''", false),
+        ("steps.read.outputs.host == 'db'", true),
+    ])
+    func `of masked output, only the other values are known`(condition: String, isKnown: Bool) throws {
+        var report = Self.printed("host=db\npassword=abc\n")
+        report.replaceOutput(masked: "host=db\npassword=***\n", errors: "")
+        let outputs = ", outputs: { host: { type: string }, password: { type: string } }"
+        let run = try Self.run("  - ensure: \(condition)", after: report, outputs: outputs)
+        #expect(run.finish?.outcome == (isKnown ? RunOutcome.succeeded : .escalated))
+        #expect(run.finish?.reason.contains("had a secret, which was masked") == !isKnown)
+        let event = RunEvent.ended("e", report, at: run.now)
+        #expect(try RunEvent(event.record) == event)
+    }
+
+    @Test(arguments: [("state == 'up'", RunOutcome.succeeded), ("key != ''", .escalated)])
+    func `of a masked body, only the other JSON values are known`(test: String, outcome: RunOutcome) throws {
+        let steps = """
+              - { id: look, probe: { targets: "[brokers[0]]", http: { port: broker, path: /state } } }
+              - ensure: steps.look.results[0].json.\(test)
+            """
+        var run = try Transcript(runbook(steps))
+        try run.start()
+        let body = Fact.string(#"{"state": "up", "key": "<secret>"}"#)
+        try run.probed(["b1": ["body": body, OutputText.maskedFact: .strings(["body"])]])
+        #expect(run.finish?.outcome == outcome)
+    }
+
     @Test func `a probe's text that is not UTF-8 is unknown`() throws {
         let steps = """
               - { id: look, probe: { targets: "[brokers[0]]", ssh: { command: [ls] } } }

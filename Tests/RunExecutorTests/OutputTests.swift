@@ -86,7 +86,10 @@ import Testing
         life.hosts.end("act", with: [.exited(status: status)])
         _ = try await life.run()
         #expect(
-            life.journal.holds { if case .ended(_, let end, _) = $0 { end.standardError == stored } else { false } }
+            life.journal.holds { event in
+                guard case .ended(_, let end, _) = event else { return false }
+                return end.standardError == stored && end.masked == (status == 0 ? nil : ["stderr"])
+            }
         )
     }
 }

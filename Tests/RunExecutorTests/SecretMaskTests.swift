@@ -162,7 +162,7 @@ import Testing
             "body": .string("a <secret> z"), "names": .strings(["n1", "<secret>"]), "status": .int(200),
             "values": .samples([Fact.Sample(labels: ["key": "<secret>"], value: 1)]),
             "problem": .unknown("it said <secret>"), "cut": .string(long + "<secret>"),
-            "mode": .string(String(secret.prefix(5))),
+            "mode": .string(String(secret.prefix(5))), "masked": .strings(["body"]),
         ]
         #expect(book.mask(reports) == [ProbeReport(target: "n1", facts: expected)])
         #expect(RunSecrets().mask(reports) == reports)
@@ -172,7 +172,7 @@ import Testing
     func `a JSON-escaped secret is masked`(body: String) {
         let book = RunSecrets(["token": Secret(#"open"sés/ame"#)])
         let masked = book.mask([ProbeReport(target: nil, facts: ["body": .string(body)])])
-        #expect(masked.first?.facts == ["body": .string("<secret>")])
+        #expect(masked.first?.facts == ["body": .string("<secret>"), "masked": .strings(["body"])])
     }
 
     @Test func `a partial secret next to a gap is masked in streamed output too`() {
@@ -240,5 +240,6 @@ import Testing
             isOutputCut: true
         )
         #expect(book.mask(response: report).standardOutput == "a <secret>")
+        #expect(book.mask(response: report).masked == ["stdout"])
     }
 }

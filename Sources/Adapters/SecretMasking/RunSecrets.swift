@@ -163,8 +163,7 @@ package struct RunSecrets: Sendable {
             self.mask.mask(text, isCut: report.isOutputCut, mayBeKilled: mayBeKilled)
         }
         var result = report
-        result.standardOutput = masked(report.standardOutput)
-        result.standardError = masked(report.standardError)
+        result.replaceOutput(masked: masked(report.standardOutput), errors: masked(report.standardError))
         result.headers = report.headers?.map { self.mask.mask($0) }
         switch report.ending {
         case .notSent(let reason): result.ending = .notSent(reason: self.mask.mask(reason))
@@ -184,7 +183,12 @@ package struct RunSecrets: Sendable {
             return reports
         }
         return reports.map { report in
-            ProbeReport(target: report.target, facts: report.facts.mapValues { self.mask($0) })
+            var facts = report.facts.mapValues { self.mask($0) }
+            let changed = OutputText.fields.filter { facts[$0] != report.facts[$0] }
+            if !changed.isEmpty {
+                facts[OutputText.maskedFact] = .strings(changed.sorted())
+            }
+            return ProbeReport(target: report.target, facts: facts)
         }
     }
 

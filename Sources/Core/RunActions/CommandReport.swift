@@ -33,6 +33,8 @@ package struct CommandReport: Hashable, Sendable {
     package var isOutputCut: Bool
     /// The names of the streams, `stdout` and `stderr`, whose bytes were not UTF-8; `nil` if there are none.
     package var nonUTF8: [String]?
+    /// The names of the streams in which a secret was masked; `nil` if there are none.
+    package var masked: [String]?
     /// The size of both streams as they were printed, if they were cut and that is known.
     package var printedBytes: Int?
     /// The headers of a response, as ``ResponseHeaders`` writes them; `nil` if they are unknown.
@@ -89,6 +91,14 @@ extension CommandReport {
     package init(deferredBy cause: PauseCause, reason: String) {
         self.init(.notSent(reason: reason))
         self.deferredBy = cause
+    }
+
+    /// Replaces both streams with their masked forms, and records which of them have changed.
+    package mutating func replaceOutput(masked output: String, errors: String) {
+        let changes = [("stdout", output != self.standardOutput), ("stderr", errors != self.standardError)]
+        let names = changes.filter { name, isChanged in isChanged || self.masked?.contains(name) == true }.map(\.0)
+        self.masked = names.isEmpty ? nil : names
+        (self.standardOutput, self.standardError) = (output, errors)
     }
 
     package var isDeferred: Bool {

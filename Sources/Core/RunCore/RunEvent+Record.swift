@@ -335,6 +335,9 @@ extension CommandReport {
         if let streams = self.nonUTF8 {
             writer.field("not_utf8", JSON.array(streams.map { .string($0) }))
         }
+        if let streams = self.masked {
+            writer.field("masked", JSON.array(streams.map { .string($0) }))
+        }
         if let size = self.printedBytes {
             writer.field("printed_bytes", size)
         }
@@ -389,6 +392,7 @@ extension CommandReport {
             headers: reader.body["headers"]?.arrayValue?.compactMap(\.stringValue)
         )
         self.nonUTF8 = reader.body["not_utf8"]?.arrayValue?.compactMap(\.stringValue)
+        self.masked = reader.body["masked"]?.arrayValue?.compactMap(\.stringValue)
         self.remark = reader.optionalText("remark")
         self.printedBytes = reader.body["printed_bytes"] == nil ? nil : try reader.number("printed_bytes")
         self.fingerprints = reader.body["fingerprints"]?.members.map { members in

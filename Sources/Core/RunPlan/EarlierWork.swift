@@ -130,6 +130,8 @@ package struct EarlierWork: Hashable, Sendable, Codable {
         package var isCut: Bool
         /// The names of the streams whose bytes were not UTF-8.
         package var nonUTF8: [String]?
+        /// The names of the streams in which a secret was masked.
+        package var masked: [String]?
         package var headers: [String]?
 
         package init(status: Int, standardOutput: String, standardError: String, isCut: Bool, headers: [String]?) {
@@ -146,6 +148,7 @@ package struct EarlierWork: Hashable, Sendable, Codable {
             case standardError = "stderr"
             case isCut = "cut"
             case nonUTF8 = "not_utf8"
+            case masked = "masked"
             case headers = "headers"
         }
     }

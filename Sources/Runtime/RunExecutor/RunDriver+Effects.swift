@@ -110,10 +110,10 @@ extension CommandReport {
             return self
         }
         var report = self
-        if self.standardError.isEmpty {
-            report.standardOutput = self.standardOutput.maskingCredentials
-        }
-        report.standardError = self.standardError.maskingCredentials
+        report.replaceOutput(
+            masked: self.standardError.isEmpty ? self.standardOutput.maskingCredentials : self.standardOutput,
+            errors: self.standardError.maskingCredentials
+        )
         return report
     }
 }

@@ -44,10 +44,11 @@ extension TargetCommandMachine {
             json = CELValue(parsed)
         }
         var text = isAnswered ? CELValue.string(body) : status
-        let flaw = self.report?.value.incompleteness(ofErrors: false, "the response of '\(step)'")
+        let flaw = self.report?.value.flaw(ofErrors: false, "the response of '\(step)'")
+        let maskedBody = self.report?.value.maskedOutput
         if let reason = flaw {
             text = .unknown(CELUnknown(reason))
-            json = isAnswered ? text : json
+            json = isAnswered ? maskedBody.flatMap(MaskedText.document) ?? text : json
         }
         var headers =
             self.report?.value.headers.map(ResponseHeaders.value(of:))
@@ -68,22 +69,25 @@ extension TargetCommandMachine {
         guard self.report?.value.isOutputCut == true || isAnswered && flaw != nil else {
             return .record(CELRecord(ResultTypes.request.name, fields: fields))
         }
-        return .record(CELRecord(ResultTypes.request.name, source: ResponseFields(fields, body: body)))
+        let source = ResponseFields(fields, body: body, isOnlyMasked: maskedBody != nil)
+        return .record(CELRecord(ResultTypes.request.name, source: source))
     }
 }
 
-/// The fields of a response whose body was cut or is not UTF-8.
+/// The fields of a response whose body was cut, masked or not UTF-8.
 final class ResponseFields: PartialTextSource {
     private let fields: [CELRecord.Field]
     private let body: String
+    private let isOnlyMasked: Bool
 
-    init(_ fields: [CELRecord.Field], body: String) {
+    init(_ fields: [CELRecord.Field], body: String, isOnlyMasked: Bool) {
         self.fields = fields
         self.body = body
+        self.isOnlyMasked = isOnlyMasked
     }
 
     func adding(_ field: CELRecord.Field) -> ResponseFields {
-        ResponseFields(self.fields + [field], body: self.body)
+        ResponseFields(self.fields + [field], body: self.body, isOnlyMasked: self.isOnlyMasked)
     }
 
     var names: [String] {
@@ -96,5 +100,9 @@ final class ResponseFields: PartialTextSource {
 
     func keptText(of field: String) -> String? {
         field == "body" ? self.body : nil
+    }
+
+    func maskedText(of field: String) -> String? {
+        self.isOnlyMasked ? self.keptText(of: field) : nil
     }
 }

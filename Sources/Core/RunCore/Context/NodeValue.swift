@@ -311,8 +311,18 @@ final class ResultFields: PartialTextSource {
         }
     }
 
+    func maskedText(of field: String) -> String? {
+        switch self.said {
+        case .facts: self.flaw(ofText: field) == MaskedText.flaw ? self.keptText(of: field) : nil
+        case .command(let result): field == "stdout" ? result.report?.value.maskedOutput : nil
+        }
+    }
+
     /// Returns a field's value, which for `json` and `headers` is derived from the stored facts.
     private func known(_ field: String) -> CELValue? {
+        if field == "json", let document = self.maskedText(of: "body").flatMap(MaskedText.document) {
+            return document
+        }
         let source = field == "json" ? "body" : field
         if let flaw = self.flaw(ofText: source) {
             let place = self.who.map { " from \($0)" } ?? ""
@@ -337,6 +347,9 @@ final class ResultFields: PartialTextSource {
         }
         if case .strings(let fields)? = facts[OutputText.nonUTF8Fact], fields.contains(field) {
             return CommandReport.nonUTF8Flaw
+        }
+        if case .strings(let fields)? = facts[OutputText.maskedFact], fields.contains(field) {
+            return MaskedText.flaw
         }
         return nil
     }
@@ -381,7 +394,7 @@ struct CommandResult {
         }
         let subject = "the \(field.rawValue) of '\(self.step)'"
         let report = self.report?.value ?? .neverSent
-        let reason = report.incompleteness(ofErrors: field == .standardError, subject)
+        let reason = report.flaw(ofErrors: field == .standardError, subject)
         return reason.map { .unknown($0) } ?? .string(self.keptText(of: field.rawValue) ?? "")
     }
 

@@ -15,11 +15,16 @@ struct OutputReader {
 
     private let step: String
     private let text: CELValue
+    private let isMasked: Bool
     private let document: JSON?
 
     init(_ result: CELRecord, of step: String) {
         self.step = step
-        self.text = result["stdout"] ?? result["body"] ?? .unknown(CELUnknown("'\(step)' has no output"))
+        let source = result.source as? any PartialTextSource
+        let masked = source?.maskedText(of: "stdout") ?? source?.maskedText(of: "body")
+        let whole: CELValue? = masked.map { .string($0) } ?? result["stdout"] ?? result["body"]
+        self.isMasked = masked != nil
+        self.text = whole ?? .unknown(CELUnknown("'\(step)' has no output"))
         self.document = if case .string(let text) = self.text { try? JSON(parsing: text) } else { nil }
     }
 
@@ -38,6 +43,9 @@ struct OutputReader {
             let place =
                 self.document == nil ? "is not JSON and has no line '\(output.source)=…'" : "has no '\(output.source)'"
             return .unknown(CELUnknown("the output of '\(self.step)' \(place)"))
+        }
+        guard !self.isMasked || !MaskedText.affects(found) else {
+            return .unknown(CELUnknown("the output '\(output.name)' of '\(self.step)' had a secret, which was masked"))
         }
         let isTooLarge = Self.isInteger(found, tooLargeFor: output.type.kind)
         guard !isTooLarge, let fact = output.type.fact(found) else {

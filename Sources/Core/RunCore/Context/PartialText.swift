@@ -10,6 +10,8 @@ import RunVocabulary
 protocol PartialTextSource: CELFieldSource {
     /// Returns the part of a text that was kept, whether or not it is complete.
     func keptText(of field: String) -> String?
+    /// Returns a text that is complete except for a masked secret, and `nil` for any other.
+    func maskedText(of field: String) -> String?
 }
 
 /// Lets messages, and only them, show the kept part of an incomplete text.
@@ -22,7 +24,7 @@ final class PartialText: CELFieldSource {
 
     /// A cheap test that rules out most expressions.
     static func mayBeRead(by expression: CELExpression) -> Bool {
-        OutputText.fields.contains { expression.text.contains($0) }
+        OutputText.fields.contains { expression.text.contains($0) } || expression.text.contains(".json")
     }
 
     /// Returns the value with the kept part in the place of each incomplete text.
@@ -45,6 +47,11 @@ final class PartialText: CELFieldSource {
         {
             return .string(text)
         }
+        if field == "json", let body = (self.record.source as? any PartialTextSource)?.maskedText(of: "body"),
+            let document = try? JSON(parsing: body)
+        {
+            return CELValue(document)
+        }
         return self.record[field].map(Self.revealed)
     }
 }
@@ -55,7 +62,18 @@ extension CommandReport {
     static let neverSent = CommandReport(.notSent(reason: ""))
 
     /// Returns the reason that a stream, which `subject` names, is not exactly what the command printed.
-    func incompleteness(ofErrors isError: Bool, _ subject: @autoclosure () -> String) -> String? {
+    func flaw(ofErrors isError: Bool, _ subject: @autoclosure () -> String) -> String? {
+        let isMasked = self.masked?.contains(isError ? "stderr" : "stdout") == true
+        return self.incompleteness(ofErrors: isError, subject()) ?? (isMasked ? "\(subject()) \(MaskedText.flaw)" : nil)
+    }
+
+    /// The standard output, if a masked secret is its only flaw.
+    var maskedOutput: String? {
+        let isMasked = self.masked?.contains("stdout") == true && self.incompleteness(ofErrors: false, "") == nil
+        return isMasked ? self.standardOutput : nil
+    }
+
+    private func incompleteness(ofErrors isError: Bool, _ subject: @autoclosure () -> String) -> String? {
         let (text, other) =
             isError ? (self.standardError, self.standardOutput) : (self.standardOutput, self.standardError)
         // One flag covers both streams. A response has no marker, because its end is dropped.

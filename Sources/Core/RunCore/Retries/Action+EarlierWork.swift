@@ -113,6 +113,7 @@ extension EarlierWork.Output {
             headers: report.headers
         )
         self.nonUTF8 = report.nonUTF8
+        self.masked = report.masked
     }
 }
 
@@ -127,5 +128,6 @@ extension CommandReport {
             headers: output?.headers
         )
         self.nonUTF8 = output?.nonUTF8
+        self.masked = output?.masked
     }
 }

@@ -9,6 +9,8 @@ package enum OutputText {
     package static let fields: Set<String> = ["stdout", "stderr", "body"]
     /// The fact that lists the fields of a probe's result whose bytes were not UTF-8.
     package static let nonUTF8Fact = "not_utf8"
+    /// The fact that lists the fields of a probe's result in which a secret was masked.
+    package static let maskedFact = "masked"
 
     /// Returns the names of the streams that are not UTF-8, or `nil` if there are none.
     package static func nonUTF8(among streams: KeyValuePairs<String, [UInt8]>) -> [String]? {
