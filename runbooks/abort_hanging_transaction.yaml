@@ -21,8 +21,11 @@ define:
   quorum_is_up: (size(ensemble) == 0 || has_quorum(ensemble)) && (size(controllers) == 0 || has_quorum(controllers))
   cluster_is_up: brokers.all(b, b.serving && !(symptom(b, 'focus') in ['quorum', 'brokers', 'nodes']))
   also_check: problems(steps.reach.results).map(p, ' Also check ' + p + '.').join('')
-  hanging: steps.check.results.map(r, r.hanging_transactions).flatten()
-  still_hanging: steps.check_again.results.map(r, r.hanging_transactions).flatten().filter(t, t in hanging)
+  # A probe names only the first 100 entries of a list.
+  hanging: steps.check.results.map(r, r.hanging_transactions.slice(0, [100, size(r.hanging_transactions)].min())).flatten()
+  still_hanging: >-
+    steps.check_again.results.map(r, r.hanging_transactions.slice(0, [100, size(r.hanging_transactions)].min())).flatten()
+    .filter(t, t in hanging)
 
 triggers:
   - title: A transaction hangs
@@ -105,7 +108,7 @@ steps:
     wait:
       targets: reachable
       kafka: { ask: [transactions] }
-      until: "!result.hanging_transactions.exists(t, t in still_hanging)"
+      until: "!result.hanging_transactions.slice(0, [100, size(result.hanging_transactions)].min()).exists(t, t in still_hanging)"
     timeout: 5m
   - finish:
       outcome: succeeded

@@ -32,10 +32,15 @@ define:
   before: steps.check.results[0]
   rest: steps.moves_end.results[0]
   later: steps.check_progress.results[0]
+  # A probe names only the first 100 entries of a list.
+  moves_before: before.moves.slice(0, [100, size(before.moves)].min())
+  moves_later: later.moves.slice(0, [100, size(later.moves)].min())
+  moves_left: rest.moves.slice(0, [100, size(rest.moves)].min())
   # Each entry of move_backlogs is 'PARTITION BYTES'.
   shrinking: >-
-    cel.bind(earlier, before.move_backlogs.map(e, e.split(' ')),
-    later.move_backlogs.map(l, l.split(' ')).filter(l, earlier.exists(e, e[0] == l[0] && int(l[1]) < int(e[1]))).map(l, l[0]))
+    cel.bind(earlier, before.move_backlogs.slice(0, [100, size(before.move_backlogs)].min()).map(e, e.split(' ')),
+    later.move_backlogs.slice(0, [100, size(later.move_backlogs)].min()).map(l, l.split(' '))
+    .filter(l, earlier.exists(e, e[0] == l[0] && int(l[1]) < int(e[1]))).map(l, l[0]))
   throttled: steps.check_throttles.results.filter(r, r.throttled).map(r, r.target)
 
 triggers:
@@ -83,7 +88,7 @@ steps:
     timeout: 30s
 
   - title: Select the moves whose target is gone
-    set: { stuck: before.stalled_partitions }
+    set: { stuck: "before.stalled_partitions.slice(0, [100, size(before.stalled_partitions)].min())" }
   - title: Are partitions being moved?
     if: before.reassigning > 0
     then:
@@ -97,7 +102,7 @@ steps:
             probe: *moves
             timeout: 30s
           - title: Select the moves without progress
-            set: { stuck: "cel.bind(moving, shrinking, before.moves.filter(m, m in later.moves && !(m in moving)))" }
+            set: { stuck: "cel.bind(moving, shrinking, moves_before.filter(m, m in moves_later && !(m in moving)))" }
           # Moves share the throttle, so one that waits for its turn is not stuck while the total shrinks.
           - title: Do they make progress?
             if: later.reassigning < before.reassigning || later.move_backlog < before.move_backlog || size(stuck) == 0
@@ -135,10 +140,15 @@ steps:
         timeout: 5m
       - id: moves_end
         title: Wait until these moves have ended
-        wait: { targets: "live.slice(0, 1)", kafka: { ask: [replication] }, until: "!stuck.exists(m, m in result.moves + result.stalled_partitions)" }
+        wait:
+          targets: live.slice(0, 1)
+          kafka: { ask: [replication] }
+          until: >-
+            !stuck.exists(m, m in result.moves.slice(0, [100, size(result.moves)].min())
+            + result.stalled_partitions.slice(0, [100, size(result.stalled_partitions)].min()))
         timeout: 5m
       - title: Do only the moves remain that were left alone?
-        if: rest.reassigning > 0 && rest.moves.all(m, m in before.moves && rest.stalled_moves == 0)
+        if: rest.reassigning > 0 && moves_left.all(m, m in moves_before && rest.stalled_moves == 0)
         then:
           - finish:
               outcome: succeeded

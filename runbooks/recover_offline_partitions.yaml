@@ -196,7 +196,10 @@ steps:
     then:
       - finish: *online
   - title: The loss is the one that was approved
-    ensure: after.election_plan == before.election_plan && after.election_losses + after.last_copies == before.election_losses + before.last_copies
+    ensure: >-
+      after.election_plan == before.election_plan
+      && after.election_losses + after.last_copies.slice(0, [100, size(after.last_copies)].min())
+      == before.election_losses + before.last_copies.slice(0, [100, size(before.last_copies)].min())
     else: >-
       No election was held in ${{ cluster.name }}: the offline partitions or their replicas changed during the approval. Run
       this runbook again to see the current loss.

@@ -133,7 +133,8 @@ steps:
   - title: The same partitions are offline
     ensure: >-
       steps.assess_again.results.all(r, r.offline == before.offline && size(r.election_losses) == 0
-      && r.unrecoverable_partitions == before.unrecoverable_partitions)
+      && r.unrecoverable_partitions.slice(0, [100, size(r.unrecoverable_partitions)].min())
+      == before.unrecoverable_partitions.slice(0, [100, size(before.unrecoverable_partitions)].min()))
   # selfheal: allow RB0420 because the directory is empty
   - id: format
     title: Format the empty directories

@@ -79,6 +79,24 @@ import Testing
         #expect(run.finish?.outcome == outcome)
     }
 
+    @Test(arguments: [
+        ("size(moves)", "150"), ("'t-0' in moves", "true"), ("'t-120' in moves", "(unknown: a probe keeps only"),
+        ("moves.slice(0, [100, size(moves)].min())[99]", "t-99"), ("moves.join(' ')", "t-99 and 50 more"),
+    ])
+    func `a cut list has its size, and unknown entries`(expression: String, shown: String) throws {
+        let steps = """
+              - { id: look, probe: { targets: "[brokers[0]]", kafka: { ask: [replication] } } }
+              - set: { moves: "steps.look.results[0].moves" }
+              - finish: { outcome: succeeded, message: "${{ \(expression) }}" }
+            """
+        var run = try Transcript(runbook(steps))
+        try run.start()
+        var facts: [String: Fact] = [:]
+        facts.setList("moves", to: (0..<150).map { "t-\($0)" })
+        try run.probed(["b1": facts])
+        #expect(run.finish?.reason.contains(shown) == true, "\(run.finish?.reason ?? "")")
+    }
+
     @Test func `a probe's text that is not UTF-8 is unknown`() throws {
         let steps = """
               - { id: look, probe: { targets: "[brokers[0]]", ssh: { command: [ls] } } }

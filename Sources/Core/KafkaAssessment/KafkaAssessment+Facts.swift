@@ -7,7 +7,6 @@ package import RunVocabulary
 extension KafkaAssessment {
     /// The characters that are kept of a text, so that it fits into a symptom.
     private static let textLimit = 900
-    private static let listLimit = 100
 
     /// Returns the result of the Kafka probe's query `assessment` for one server.
     package func facts(of name: NodeName) -> [String: Fact] {
@@ -27,7 +26,7 @@ extension KafkaAssessment {
         facts["needs_backup"] = .bool(finding?.needsBackup ?? false)
         facts["start_group"] = .int(Int64(finding?.startGroup ?? 0))
         facts["restores_writes"] = .bool(finding?.restoresWrites ?? false)
-        facts["unknown_brokers"] = .strings(self.unknownBrokers.prefix(Self.listLimit).map { "broker \($0)" })
+        facts["unknown_brokers"] = .strings(self.unknownBrokers.map { "broker \($0)" })
         facts["answered"] = server.port == .silent || server.isUnresponsive ? nil : .bool(server.port == .open)
         facts["serving"] = server.port == .refused ? .bool(false) : server.isListed.map { .bool($0) }
         facts["member"] = server.isMember.map { .bool($0) }

@@ -224,24 +224,24 @@ extension KafkaReport {
         facts["hosted_replicas"] = self.hostedReplicas.map { .int(Int64($0)) }
         facts["lagging_replicas"] = self.laggingReplicas.map { .int(Int64($0)) }
         facts["need_all_replicas"] = self.needAllReplicas.map { .int(Int64($0)) }
-        facts["single_replica_topics"] = self.singleReplicaTopics.map { .strings($0) }
-        facts["offline_partitions"] = self.offlinePartitions.map { .strings($0) }
+        facts.setList("single_replica_topics", to: self.singleReplicaTopics)
+        facts.setList("offline_partitions", to: self.offlinePartitions)
         facts["displaced_leaders"] = self.displacedLeaders.map { .int(Int64($0)) }
-        facts["moves"] = self.moves.map { .strings($0) }
+        facts.setList("moves", to: self.moves)
         facts["stalled_moves"] = self.stalledMoves.map { .int(Int64($0)) }
         facts["move_backlog"] = self.moveBacklog.map { .int($0) }
-        facts["stalled_partitions"] = self.stalledPartitions.map { .strings($0) }
-        facts["move_backlogs"] = self.moveBacklogs.map { .strings($0) }
+        facts.setList("stalled_partitions", to: self.stalledPartitions)
+        facts.setList("move_backlogs", to: self.moveBacklogs)
         facts["throttled"] = self.throttled.map { .bool($0) }
         facts["throttle_plan"] = self.throttlePlan.map { .string($0) }
-        facts["hanging_transactions"] = self.hangingTransactions.map { .strings($0) }
+        facts.setList("hanging_transactions", to: self.hangingTransactions)
         facts["drain_plan"] = self.drainPlan.map { .string($0) }
         facts["drain_partitions"] = self.drainPartitions.map { .int(Int64($0)) }
-        facts["drain_obstacles"] = self.drainObstacles.map { .strings($0) }
+        facts.setList("drain_obstacles", to: self.drainObstacles)
         facts["election_plan"] = self.electionPlan.map { .string($0) }
         facts["election_losses"] = self.electionLosses.map { .strings($0) }
-        facts["unrecoverable_partitions"] = self.unrecoverablePartitions.map { .strings($0) }
-        facts["last_copies"] = self.lastCopies.map { .strings($0) }
+        facts.setList("unrecoverable_partitions", to: self.unrecoverablePartitions)
+        facts.setList("last_copies", to: self.lastCopies)
         facts["lag_seconds"] = self.lagSeconds.map { .int($0) }
         facts["lag_messages"] = self.lagMessages.map { .int($0) }
         facts["lag_group"] = self.lagGroup.map { .string($0) }

@@ -79,13 +79,12 @@ extension KafkaProbe {
         if questions.contains(.drain), let adding, let own = report.id {
             let plan = DrainPlan(draining: own, in: crossCheck.view, moving: Set(adding.keys))
             (report.drainPlan, report.drainPartitions) = (plan.json, plan.moves.count)
-            report.drainObstacles = Array(plan.obstacles.prefix(KafkaReport.listLimit))
+            report.drainObstacles = plan.obstacles
         }
         if questions.contains(.moves), let adding {
             let backlogs = report.value(of: await self.backlogs(of: adding, crossCheck))
             report.moveBacklog = backlogs?.values.reduce(Int64(0)) { $0 + min($1, .max - $0) }
-            report.moveBacklogs = backlogs?.sorted { $0.key < $1.key }.prefix(KafkaReport.listLimit)
-                .map { "\($0.key.text) \($0.value)" }
+            report.moveBacklogs = backlogs?.sorted { $0.key < $1.key }.map { "\($0.key.text) \($0.value)" }
         }
         if questions.contains(.topicThrottles) {
             let names = topics.map(\.name)
@@ -97,7 +96,7 @@ extension KafkaProbe {
         }
         report.hangingTransactions = report.value(of: await hanging)
         report.electionPlan = election?.json
-        report.unrecoverablePartitions = election?.unrecoverable.prefix(KafkaReport.listLimit).map(\.text)
+        report.unrecoverablePartitions = election?.unrecoverable.map(\.text)
         report.lastCopies = election?.lastCopies
         report.lastCopyBrokers = election?.lastCopyBrokers.sorted()
         report.electionLosses = report.value(of: await losses)
@@ -283,13 +282,13 @@ extension KafkaReport {
     fileprivate mutating func list(_ view: ClusterView) {
         let adding = view.adding
         let single = view.topics.filter { $0.partitions.contains { $0.replicas == 1 } }
-        self.singleReplicaTopics = Array(single.map(\.name).sorted().prefix(Self.listLimit))
-        self.offlinePartitions = view.partitions(where: \.isOffline).sorted().prefix(Self.listLimit).map(\.text)
-        self.moves = adding?.keys.sorted().prefix(Self.listLimit).map(\.text)
+        self.singleReplicaTopics = single.map(\.name).sorted()
+        self.offlinePartitions = view.partitions(where: \.isOffline).sorted().map(\.text)
+        self.moves = adding?.keys.sorted().map(\.text)
         let alive = view.ids
         let stalled = adding?.filter { !alive.isSuperset(of: $0.value) }
         self.stalledMoves = stalled?.count
-        self.stalledPartitions = stalled?.keys.sorted().prefix(Self.listLimit).map(\.text)
+        self.stalledPartitions = stalled?.keys.sorted().map(\.text)
         guard let own = self.id else { return }
         let displaced = view.partitions { $0.prefersMember && $0.isMemberInSync && $0.leader >= 0 && $0.leader != own }
         self.displacedLeaders = displaced.isEmpty ? 0 : adding.map { displaced.subtracting($0.keys).count }

@@ -6,7 +6,7 @@
 /// `nil` always means unknown. A missing answer, or one that another broker contradicts, never becomes a number or
 /// `false`. A refused connection does.
 package struct KafkaReport: Hashable, Sendable {
-    /// The maximum number of entries in a list.
+    /// The maximum number of partitions in an election, and of a broker's features.
     static let listLimit = 100
 
     /// Whether it responded in Kafka's protocol.

@@ -334,6 +334,11 @@ final class ResultFields: PartialTextSource {
         if field == "headers", case .strings(let lines)? = self.said[field] {
             return ResponseHeaders.value(of: lines)
         }
+        if case .strings(let kept)? = self.said[field],
+            case .int(let omitted)? = self.said[CutList.omittedFact(of: field)]
+        {
+            return CutList.value(of: kept, lacking: omitted)
+        }
         return self.said[field]?.value
     }
 

@@ -30,7 +30,7 @@ final class PartialText: CELFieldSource {
     /// Returns the value with the kept part in the place of each incomplete text.
     static func revealed(_ value: CELValue) -> CELValue {
         switch value {
-        case .list(let elements): .list(elements.map(self.revealed))
+        case .list(let elements): .list(CutList.shown(elements).map(self.revealed))
         case .record(let record) where record.identity == nil:
             .record(CELRecord(record.typeName, source: PartialText(record)))
         default: value

@@ -44,7 +44,8 @@ extension RunContext {
         insteadOf value: CELValue,
         with extra: NamedValues
     ) -> String? {
-        guard value.innerUncertainty != nil, PartialText.mayBeRead(by: expression) else {
+        guard let unknown = value.innerUncertainty, unknown == CutList.omission || PartialText.mayBeRead(by: expression)
+        else {
             return nil
         }
         let variables = self.variables(of: expression, with: extra).mapValues(PartialText.revealed)

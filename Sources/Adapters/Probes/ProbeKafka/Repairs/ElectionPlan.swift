@@ -31,7 +31,7 @@ struct ElectionPlan: Sendable {
     private(set) var unrecoverable: [TopicPartition] = []
     /// A sentence for each offline partition, which names the brokers with its last in-sync copy.
     private(set) var lastCopies: [String] = []
-    /// These brokers, including those of the partitions beyond the list's limit.
+    /// These brokers.
     private(set) var lastCopyBrokers: Set<Int32> = []
 
     /// Plans for a view that has the ids of the replicas.
@@ -62,7 +62,7 @@ struct ElectionPlan: Sendable {
         let isListed = !partition.complete.isEmpty
         let holders = (isListed ? partition.complete : partition.replicas).filter { !live.contains($0) }.sorted()
         self.lastCopyBrokers.formUnion(holders)
-        guard !holders.isEmpty, self.lastCopies.count < KafkaReport.listLimit else { return }
+        guard !holders.isEmpty else { return }
         let places = holders.map { "broker \($0) (\(alive.contains($0) ? "log directory offline" : "not alive"))" }
         self.lastCopies.append(
             "\(name.text): the last in-sync copy \(isListed ? "is" : "may be") on \(places.joined(separator: " and "))"

@@ -21,7 +21,7 @@ extension KafkaProbe {
             let coordinated = try await self.transactions(of: Set(idle.map(\.producer)).sorted(), crossCheck)
             let after = try await self.openTransactions(in: Set(idle.map(\.partition)), at: own, crossCheck)
             let hanging = OpenTransaction.hanging(before: idle, coordinated: coordinated, after: after, now: self.now)
-            return .success(hanging.prefix(KafkaReport.listLimit).map(\.text))
+            return .success(hanging.map(\.text))
         } catch {
             return .failure(error)
         }
