@@ -117,7 +117,7 @@ import Testing
         return try await Self.run("simulate", "roll.yaml", "--scenario", "scenario.yaml", "--verbose", files: files)
     }
 
-    @Test(arguments: [("", 0), (assumption, 1)])
+    @Test(arguments: [("", 0), (assumption, 1)] as [(String, Int32)])
     func `a runbook's own quorum is protected, also when it is called`(head: String, status: Int32) async throws {
         let files = [
             "roll.yaml": Self.runbook(Self.twoAtOnce, head: head),
