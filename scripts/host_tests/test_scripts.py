@@ -95,6 +95,13 @@ class Scripts(HostCase):
             self.assertEqual(self.host.shell("cat /srv/out/job.sh.files/bin/*").strip(), day)
         self.assertEqual(self.leftovers(), "")
 
+    def test_the_files_of_a_failed_script_replace_no_good_ones(self) -> None:
+        self.add("job.sh", BASH + f'cd {HERE}\necho "$1" >backup.sql\n[ "$1" = whole ]\n')
+        self.send("job.sh", args=["whole"], files="common.sh")
+        self.send("job.sh", status=1, args=["partial"], files="common.sh")
+        saved = self.host.shell("cat /srv/out/job.sh.files/bin/* /srv/out/job.sh.failed/bin/*")
+        self.assertEqual(saved.split(), ["whole", "partial"])
+
     def test_a_timeout_leaves_no_files(self) -> None:
         self.add("job.sh", BASH + "echo began >out\nsleep 600\n")
         self.send("job.sh", status=1, timeout="5s")

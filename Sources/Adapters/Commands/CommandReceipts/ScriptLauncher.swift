@@ -90,12 +90,14 @@ package struct ScriptLauncher {
         # A background process keeps the files. It is sought twice, because its environment is empty during an exec.
         h_used() { h_seen "$1" || h_seen "$1"; }
         # Copies what the script wrote beside itself, such as a backup, to a directory that lasts.
+        # The files of a failed script may be incomplete, so they do not replace those of a successful one.
         h_save() {
+            [ "$h_status" = 0 ] && h_suffix=files || h_suffix=failed
             h_remove_sent
             find "$h_root" -name __pycache__ -prune -exec rm -rf {} +
             [ "$(find "$h_root" -type f -size +0 | head -n 1)" ] || return 0
             for h_saved in "$PWD" "${HOME:-$PWD}"; do
-                h_saved=$h_saved/${h_script##*/}.files
+                h_saved=$h_saved/${h_script##*/}.$h_suffix
                 mkdir -m 700 "$h_saved"
                 [ -O "$h_saved" ] && [ ! -L "$h_saved" ] && cp -RPfp "$h_root/." "$h_saved" || continue
                 printf 'the files that the script wrote beside itself are now in %s\n' "$h_saved" >&7
