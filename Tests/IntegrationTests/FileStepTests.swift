@@ -61,6 +61,25 @@ struct FileStepTests {
         }
     }
 
+    @Test func `a write and its undo keep the extended attributes`() async throws {
+        try await Self.withHost { host in
+            _ = try await Self.shell(#"python3 -c 'import os; os.setxattr("etc/x", "user.label", b"kept")'"#, host)
+            _ = try Selfheal.write(
+                "import os\nprint(open('etc/x').read(1), os.getxattr('etc/x', 'user.label').decode())\n",
+                "read.py",
+                in: host.directory
+            )
+            let steps = """
+                  - file: { targets: web, path: ETC/x, content: new }
+                  - run: { targets: web, script: "cd ETC/..; python3 read.py >seen; exit 1", effect: changes }
+                on_failure: undo
+                """
+            let undone = try await Self.run(steps, host)
+            #expect(host.text(of: "seen") == "n kept\n", "\(undone)")
+            #expect(try await Self.shell("python3 read.py", host) == "a kept\n")
+        }
+    }
+
     @Test func `the undo restores a file and removes a new one, but not one that has changed since`() async throws {
         try await Self.withHost { host in
             func steps(_ script: String) -> String {

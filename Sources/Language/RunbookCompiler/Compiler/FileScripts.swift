@@ -33,7 +33,7 @@ enum FileScripts {
             new=$work/new
         }
         duplicate() {
-            cp -p "$1" "$2"
+            cp -a "$1" "$2"
             [ "$(stat -c %u:%g "$1")" = "$(stat -c %u:%g "$2")" ] ||
                 fail "$(id -un) cannot keep the owner and group of $FILE_PATH; set 'become'"
         }
