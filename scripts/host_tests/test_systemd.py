@@ -184,6 +184,9 @@ class Commands(UnitCase):
         self.configure({"systemctl": self.name}, become="root")
         self.do("start")
         self.assertEqual(self.show("ActiveState"), "active")
+        self.host.set_sudoers("selfheal ALL=(root) NOPASSWD: /usr/bin/true")
+        self.assertIn("not sent", self.do("stop", status=1))
+        self.assertEqual(self.show("ActiveState"), "active")
 
     def test_a_unit_at_its_start_limit_is_started(self) -> None:
         self.unit(FAIL, "Restart=on-failure", limit=2)

@@ -10,8 +10,8 @@ package struct Service: Hashable, Sendable, Codable {
         case sudo
         /// Like a step with `become: root`, which can send a password.
         case root
-        /// As the login user, and through sudo if systemd denies that user.
-        case sudoIfDenied
+        /// Through sudo if that needs no password, and otherwise as the login user.
+        case sudoIfAllowed
     }
 
     /// The key of the optional command that prints the end of the service's log.
@@ -59,7 +59,7 @@ package struct Service: Hashable, Sendable, Codable {
         let (becomesRoot, hasPassword) = (access.become?.user == "root", access.sudoPassword != nil)
         switch self.usesSudo {
         case true?: return becomesRoot || hasPassword ? .root : .sudo
-        case nil where isSystemd && becomesRoot: return hasPassword ? .root : .sudoIfDenied
+        case nil where isSystemd && becomesRoot: return hasPassword ? .root : .sudoIfAllowed
         case false?, nil: return .login
         }
     }

@@ -170,8 +170,9 @@ final class ServiceCommands: ActionStage {
         case .systemd(let unit)?:
             let words =
                 ["sh", "-c", ServiceScripts.send, "service", verb.rawValue, unit, seconds] + prefix + ["systemctl"]
-            let mayRepeat = service.privilege(for: verb, on: subject.node) == .sudoIfDenied && act.setting.become == nil
-            return mayRepeat ? ["sh", "-c", ServiceScripts.repeatAsRoot, "service"] + words : words
+            let prefersRoot =
+                service.privilege(for: verb, on: subject.node) == .sudoIfAllowed && act.setting.become == nil
+            return prefersRoot ? ["sh", "-c", ServiceScripts.preferRoot, "service"] + words : words
         case .container(let engine, let name)? where verb.effect.takesDown:
             return ["sh", "-c", ServiceScripts.stopContainer, "service", verb.rawValue, name, seconds] + prefix + [
                 engine.rawValue

@@ -76,12 +76,10 @@ enum ServiceScripts {
         exit "$status"
         """#
 
-    /// Runs its arguments, and again as root if systemd has denied them, which changes nothing.
-    static let repeatAsRoot = #"""
-        { errors=$(LC_ALL=C "$@" 2>&1 >&3 3>&-); status=$?; } 3>&1
-        case $status:$errors in [1-9]*'\#(denials[0])'* | [1-9]*'\#(denials[1])'*) exec sudo -n "$@" ;; esac
-        [ -z "$errors" ] || printf '%s\n' "$errors" >&2
-        exit "$status"
+    /// Runs its arguments, a call of `sh`, once: as root if sudo allows that, and otherwise as the login user.
+    static let preferRoot = #"""
+        if sudo -n sh -c : </dev/null >/dev/null 2>&1; then set -- sudo -n "$@"; fi
+        LC_ALL=C exec "$@"
         """#
 
     /// Runs its arguments where a timeout does not kill them, and waits for their exit status.

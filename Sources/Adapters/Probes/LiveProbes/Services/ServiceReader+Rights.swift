@@ -22,7 +22,7 @@ extension ServiceReader {
 
     func rights(given reading: ServiceReading) async throws(NoReply) -> Rights {
         switch self.service.privilege(for: .start, on: self.node) {
-        case .root, .sudoIfDenied: try await self.rightsOfRoot()
+        case .root, .sudoIfAllowed: try await self.rightsOfRoot()
         case .sudo: try await self.rightsOfSudo()
         case .login: try await self.rightsOfLogin(given: reading)
         }
