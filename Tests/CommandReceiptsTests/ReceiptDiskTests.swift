@@ -14,6 +14,21 @@ import Testing
         #expect(ReceiptRefusal.storeUnwritable("mkdir: \(error)").description.contains("'become.receipts'") == hasHint)
     }
 
+    @Test(arguments: [
+        ("sync: /srv/a: Invalid argument", true), ("sync: /srv/options: Input/output error", false),
+        ("sync: /srv/a: Input/output error\nsync: /srv: Invalid argument", false),
+    ])
+    func `only a file system without fsync is synced as a whole`(errors: String, opens: Bool) async throws {
+        let host = try await TargetHost()
+        try await writeProgram(
+            "#!/bin/sh\n[ $# != 0 ] || exit 0\necho '\(errors)' >&2\nexit 1\n",
+            to: host.file("tools/sync")
+        )
+        let wrapper = try host.wrapper()
+        let answer = try await host.send(wrapper.open(), wrapper).answer
+        #expect((answer == .opened) == opens && "\(answer)".contains("Input/output error") != opens)
+    }
+
     @Test func `a directory that cannot be created is refused with the system's error`() async throws {
         let host = try await TargetHost()
         try "in the way".write(toFile: host.file(".selfheal"), atomically: true, encoding: .utf8)

@@ -131,13 +131,15 @@ extension ShellText {
             h_answer refused unwritable "$h_err"
             return 1
         }
-        # Syncs the named files, or everything if this version of sync takes no arguments.
+        # Syncs the named files, or everything if their file system has no fsync for them. Only the name of the
+        # system's error tells that from a failed write.
         h_sync() {
-            h_err=$(sync "$@" 2>&1) && return
-            case $h_err in
-            *sage:* | *nvalid* | *ption* | *rgument* | *perand*) sync && h_err= ;;
-            *) return 1 ;;
-            esac
+            h_err=$(LC_ALL=C sync "$@" 2>&1) && return
+            printf '%s\n' "$h_err" | (
+                while read -r h_line; do
+                    case $h_line in *': Invalid argument') ;; *) exit 1 ;; esac
+                done
+            ) && sync && h_err=
         }
         h_highest() {
             h_top=0
