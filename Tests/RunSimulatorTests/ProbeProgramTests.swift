@@ -137,13 +137,11 @@ import Testing
         }
     }
 
-    @Test(arguments: ["--admin.config", "--command-config"])
-    func `an election gets the newest option that its tool lists`(option: String) async throws {
+    @Test func `an election gets the option that every version of its tool takes`() async throws {
         try await Self.withFolder { directory in
-            let tool = "#!/bin/sh\n[ $1 = --help ] || exec echo $3 $4\nprintf '%s\\n' --admin.config \(option) >&2\n"
-            try await Self.write(tool, directory, "kafka-leader-election.sh")
+            try await Self.write("#!/bin/sh\necho $3 $4\n", directory, "kafka-leader-election.sh")
             let (_, output) = try await Self.run(["-c", "run_tool kafka-leader-election"], config: "a", in: directory)
-            #expect(output == "\(option) a\n")
+            #expect(output == "--admin.config a\n")
         }
     }
 

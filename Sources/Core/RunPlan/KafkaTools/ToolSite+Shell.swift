@@ -31,7 +31,7 @@ extension ToolSite {
 
     /// Finds and runs a tool, in the tool's own place.
     ///
-    /// `kafka-leader-election` has `--command-config` since Kafka 4.2, which deprecates `--admin.config`. The pipe from
+    /// `kafka-leader-election` has `--command-config` only since Kafka 4.2, which still takes `--admin.config`. The pipe from
     /// `cat` belongs to the tool's user, so the tool can open it as `/dev/stdin`. The text must have no single quote.
     private static let launcher = #"""
         bin=$1 server=$2 config=$3 place=$4 mode=$5 name=$6; shift 6
@@ -47,9 +47,7 @@ extension ToolSite {
             *:--command-config) set -- --bootstrap-server "$server" "$@" ;;
             *)
                 option=--command-config
-                if [ -n "$config" ] && [ "$name" = kafka-leader-election ]; then
-                    "$tool" --help </dev/null 2>&1 | grep -q -e ^--command-config || option=--admin.config
-                fi
+                [ "$name" != kafka-leader-election ] || option=--admin.config
                 [ -z "$config" ] || set -- "$option" "$config" "$@"
                 set -- --bootstrap-server "$server" "$@" ;;
         esac
