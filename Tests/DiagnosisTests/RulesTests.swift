@@ -100,6 +100,21 @@ import Testing
         }
     }
 
+    @Test func `the process that listens on a port is found`() async throws {
+        let port = try ClosedPort()
+        let node = Node(name: "web1", host: "127.0.0.1", roles: ["web"])
+        let inventory = Inventory(clusterName: "c", clusterID: "", nodes: [node], services: [])
+        let words = HostEvidence.command(for: node, in: inventory, port: Int(port.port), configPaths: [])
+        func facts() async throws -> [String: Fact] {
+            HostEvidence(output: try await Running(Array(words.dropFirst()), program: "/bin/sh").end().output).facts
+        }
+        #expect(try await facts()["host.listening"] == .bool(false))
+        port.listenWithoutAnswering()
+        let found = try await facts()
+        #expect(found["host.listening"] == .bool(true) && found["process.pid"] == .int(Int64(getpid())))
+        withExtendedLifetime(port) {}
+    }
+
     @Test func `output that makes no sense is no evidence`() {
         let facts = HostEvidence(output: "uptime nan\nload 1e400\nprocessors 0\nMemTotal: 0\ndata %\nlisteners -1")
             .facts

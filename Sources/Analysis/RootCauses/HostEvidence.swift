@@ -22,17 +22,17 @@ package struct HostEvidence {
         sed 's/^/load /' /proc/loadavg
         echo "processors $(getconf _NPROCESSORS_ONLN || nproc)"
         grep -E '^Mem(Total|Available):' /proc/meminfo
-        if [ "$port" = 0 ]; then
-            :
-        elif ! sockets=$(ss -ltnp "sport = :$port"); then
-            [ -r /proc/net/tcp ] &&
-                echo "listeners $(cat /proc/net/tcp /proc/net/tcp6 | grep -c ":$(printf %04X "$port") [0:]* 0A ")"
-        else
-            # Nodes with different loopback addresses share a host, and often a port.
-            sockets=$(printf '%s\n' "$sockets" | awk -v host="$host" 'NR > 1 &&
-                (host !~ /^127\./ || $4 !~ /127\./ || $4 ~ /127\.0\.0\.1[^0-9]/ || index($4, host ":") || index($4, host "]"))')
+        if [ "$port" != 0 ] && [ -r /proc/net/tcp ]; then
+            # Nodes with different loopback addresses share a host, and often a port. An address has its last byte first.
+            sockets=$(cat /proc/net/tcp /proc/net/tcp6 | awk -v host="$host" -v port="$port" '
+                BEGIN { split(host, byte, "."); own = sprintf("%02X%02X%02X7F", byte[4], byte[3], byte[2]) }
+                $4 != "0A" || $2 !~ sprintf(":%04X$", port) { next }
+                { address = $2; sub(/:.*/, "", address); sub(/^0000000000000000FFFF0000/, "", address) }
+                host !~ /^127\./ || address !~ /^......7F$/ || address == "0100007F" || address == own { print $10 }')
             echo "listeners $(printf %s "$sockets" | grep -c .)"
-            pid=$(printf '%s\n' "$sockets" | sed -n 's/.*pid=\([0-9]*\).*/\1/p' | head -n 1)
+            pid=$(for inode in $sockets; do
+                find /proc/[0-9]*/fd -maxdepth 1 -lname "socket:\[$inode\]" -print -quit | grep . && break
+            done | cut -d / -f 3)
             if [ -n "$pid" ] && [ -r "/proc/$pid/fd" ]; then
                 echo "pid $pid"
                 echo "files $(ls "/proc/$pid/fd" | wc -l)"
@@ -138,7 +138,7 @@ package struct HostEvidence {
                 $1
             }
         }
-        let reason = listeners == 0 ? "no process listens" : "'ss' does not show the process to the SSH user"
+        let reason = listeners == 0 ? "no process listens" : "the SSH user cannot find the process in /proc"
         var facts = DiagnosisFacts.unknown(["process"], because: reason)
         facts["host.listening"] = .bool(listeners > 0)
         for (keyword, name) in [("pid", "pid"), ("files", "open_files"), ("limit", "open_files_limit")] {
