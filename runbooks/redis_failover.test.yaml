@@ -13,8 +13,8 @@ given:
   timeline: [{ at: 1s, kill: redis1 }]
   # The approval comes at about 72s. The answers from 110s show the effects of the commands.
   answers:
-    - { redis: main, on: redis2, role: replica, link_up: false, offset: 100 }
-    - { redis: main, on: redis3, role: replica, link_up: false, offset: 200 }
+    - { redis: main, on: redis2, role: replica, link_up: false, primary_address: "redis1:6379", offset: 100 }
+    - { redis: main, on: redis3, role: replica, link_up: false, primary_address: "redis1:6379", offset: 200 }
     - { redis: main, on: redis3, role: primary, from: 110s }
     - { redis: main, on: redis2, role: replica, link_up: true, from: 110s }
   durations: { command: 10s, probe: 10ms }
@@ -30,9 +30,9 @@ cases:
   - case: replica-priority comes before the amount of data
     table:
       - row: the most current replica must never be promoted
-        answers: [{ redis: main, on: redis3, role: replica, link_up: false, offset: 200, priority: 0, from: 1s }]
+        answers: [{ redis: main, on: redis3, role: replica, link_up: false, primary_address: "redis1:6379", offset: 200, priority: 0, from: 1s }]
       - row: another replica is preferred
-        answers: [{ redis: main, on: redis2, role: replica, link_up: false, offset: 100, priority: 10, from: 1s }]
+        answers: [{ redis: main, on: redis2, role: replica, link_up: false, primary_address: "redis1:6379", offset: 100, priority: 10, from: 1s }]
     answers:
       - { redis: main, on: redis2, role: primary, from: 111s }
       - { redis: main, on: redis3, role: replica, link_up: true, from: 111s }
@@ -40,6 +40,19 @@ cases:
       outcome: succeeded
       commands: [{ redis1: stop redis }, { redis1: script }, { redis2: script }, { redis3: script }]
       notices: [..., redis2 is the Redis primary now]
+
+  - case: replicas that have lost another address need a confirmation
+    answers:
+      - { redis: main, on: redis2, role: replica, link_up: false, primary_address: "10.0.0.9:6379", offset: 100, from: 1s }
+      - { redis: main, on: redis3, role: replica, link_up: false, primary_address: "10.0.0.9:6379", offset: 200, from: 1s }
+    table:
+      - row: it is the same server
+        people: { ada: { after: 30s } }
+        expect: { outcome: succeeded, notices: ["have lost 10.0.0.9:6379, but redis1 has the address redis1:6379", ...] }
+      - row: it is another
+        people: { ada: { answer: deny } }
+        expect: &unconfirmed { outcome: escalated, avoids: [may_i], commands: [] }
+      - { row: there is no answer, people: { ada: { answer: never } }, expect: *unconfirmed }
 
   - case: a primary that the requester has fenced is not contacted
     parameters: { primary_is_fenced: true }
@@ -95,8 +108,8 @@ cases:
         expect: { path: [..., links_are_down, ...], reason: No replica was promoted }
       - row: every replica has the priority 0
         answers:
-          - { redis: main, on: redis2, role: replica, link_up: false, priority: 0, from: 1s }
-          - { redis: main, on: redis3, role: replica, link_up: false, priority: 0, from: 1s }
+          - { redis: main, on: redis2, role: replica, link_up: false, primary_address: "redis1:6379", priority: 0, from: 1s }
+          - { redis: main, on: redis3, role: replica, link_up: false, primary_address: "redis1:6379", priority: 0, from: 1s }
         expect: { notices: [none reports a replica-priority above 0] }
       - row: the approver denies it
         people: { ada: { answer: deny } }
@@ -127,13 +140,13 @@ cases:
       - row: it starts again
         timeline: [{ at: 88s, start: redis1 }]
       - row: another replica has more data now
-        answers: [{ redis: main, on: redis2, role: replica, link_up: false, offset: 300, from: 40s }]
+        answers: [{ redis: main, on: redis2, role: replica, link_up: false, primary_address: "redis1:6379", offset: 300, from: 40s }]
         expect: { reason: the replicas have changed since the approval }
       - row: the chosen replica has the priority 0 now
-        answers: [{ redis: main, on: redis3, role: replica, link_up: false, offset: 200, priority: 0, from: 40s }]
+        answers: [{ redis: main, on: redis3, role: replica, link_up: false, primary_address: "redis1:6379", offset: 200, priority: 0, from: 40s }]
         expect: { reason: the replicas have changed since the approval }
       - row: a replica that must never be promoted has more data now
-        answers: [{ redis: main, on: redis2, role: replica, link_up: false, offset: 300, priority: 0, from: 40s }]
+        answers: [{ redis: main, on: redis2, role: replica, link_up: false, primary_address: "redis1:6379", offset: 300, priority: 0, from: 40s }]
         expect: { reason: the replicas have changed since the approval }
       - row: another replica was promoted in the meantime
         answers: [{ redis: main, on: redis2, role: primary, from: 40s }]

@@ -43,6 +43,8 @@ define:
   candidates: steps.links_are_down.results.filter(r, r.priority > 0).sortBy(r, -r.offset).sortBy(r, r.priority)
   candidates_now: steps.look_again.results.filter(r, r.priority > 0).sortBy(r, -r.offset).sortBy(r, r.priority)
   most_current: steps.links_are_down.results.sortBy(r, -r.offset)[0]
+  lost_address: steps.links_are_down.results[0].primary_address
+  configured_address: "(old_primary[0].host.contains(':') ? '[%s]:%d' : '%s:%d').format([old_primary[0].host, old_primary[0].ports.main])"
 
 report_to: [oncall]
 steps:
@@ -86,7 +88,18 @@ steps:
               message: >-
                 No replica was promoted: Sentinel manages these servers, and would promote another one or undo the change.
                 Use 'SENTINEL FAILOVER'.
-        if_unknown: continue               # the next step reports a server that does not answer
+        if_unknown:
+          - id: confirm_no_sentinel
+            title: Are these servers without Sentinel?
+            when: steps.look.results.all(r, r.problem == '')   # the next step reports a server that does not answer
+            confirm:
+              message: |
+                A Redis server refuses 'PUBSUB NUMSUB', so it is unknown whether Sentinel manages it. Sentinel would promote another replica.
+                Confirm only if no Sentinel watches these servers. To avoid this question, allow that command for the user default.
+              from: [role:sre]
+              timeout: 10m
+              channels: [oncall]
+            if_failed: &not_promoted { escalate: "No replica was promoted. Stopped: ${{ run.reason }}" }
       - title: Every other server is a replica   # a silent one may be a primary, or have the most data
         ensure: steps.look.results.all(r, r.role == 'replica' && !r.loading)
         else: &not_all_replicas
@@ -103,7 +116,18 @@ steps:
           every: 1s
           consecutive: 2
         timeout: 90s                       # a replica notices a silent primary after repl-timeout, 60s by default
-        if_timed_out: &not_promoted { escalate: "No replica was promoted. Stopped: ${{ run.reason }}" }
+        if_timed_out: *not_promoted
+      - id: confirm_primary
+        title: Is the lost primary the named node?
+        when: lost_address != configured_address
+        confirm:
+          message: |
+            The replicas have lost ${{ lost_address }}, but ${{ parameters.primary }} has the address ${{ configured_address }}.
+            Confirm only if both are the same server. Otherwise the wrong node is fenced, and there may be two primaries.
+          from: [role:sre]
+          timeout: 10m
+          channels: [oncall]
+        if_failed: *not_promoted
       - id: has_candidate
         title: A replica may be promoted
         ensure: size(candidates) > 0
@@ -123,7 +147,7 @@ steps:
           message: |
             Promote ${{ chosen[0].name }} in place of ${{ parameters.primary }}, which ${{ parameters.primary_is_fenced
             ? 'the requester says is fenced' : 'will be stopped or powered off' }}?
-            The replicas have lost ${{ steps.links_are_down.results[0].primary_address }}.
+            The replicas have lost ${{ lost_address }}.
             Risk: writes that did not reach ${{ chosen[0].name }} are lost. Offsets: ${{
             steps.links_are_down.results.map(r, '%s %d'.format([r.target.name, r.offset])).join(', ') }}.${{
             highest_offset > chosen_offset ? ' replica-priority prefers it, although %s has more data.'.format([most_current.target.name]) : '' }}
@@ -193,7 +217,7 @@ steps:
         probe: { targets: replicas, redis: *login }
       - title: The chosen replica is still the first choice, and lacks no more data
         ensure: >-
-          steps.look_again.results.all(r, r.role == 'replica' && !r.loading && !r.link_up)
+          steps.look_again.results.all(r, r.role == 'replica' && !r.loading && !r.link_up && r.primary_address == lost_address)
           && size(candidates_now) > 0 && candidates_now[0].target == chosen[0] && candidates_now[0].offset >= chosen_offset
           && steps.look_again.results.all(r, r.offset <= highest_offset || r.offset <= candidates_now[0].offset)
         else: &replicas_changed
