@@ -37,6 +37,9 @@ cases:
       - row: no file matches
         answers: [{ ssh: old-files, exit_status: 1, from: 1s }]
         expect: { notices: [{ severity: critical, says: no file was found }] }
+      - row: the pattern matches a broker's segments
+        answers: [{ ssh: old-files, exit_status: 3, stderr: "*.gz matches files in /var/log/app/kafka", from: 1s }]
+        expect: { notices: [{ severity: critical, says: "matches files in /var/log/app/kafka. Name another directory" }] }
       - row: the search takes too long
         answers: [{ ssh: old-files, silent: true, from: 1s }]
         expect: { reason: but no file was found that matches }

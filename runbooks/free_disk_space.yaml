@@ -5,6 +5,7 @@ severity: warning
 description: |
   Deletes old files from one directory after an approval, if its file system is too full. It deletes only regular files
   that match the pattern and the age, follows no symbolic link below the directory, and stays on the directory's file system.
+  It refuses a pattern that matches data of Kafka, ZooKeeper or etcd.
 
 parameters:
   node: { type: string, description: The name of the node in the configuration }
@@ -80,6 +81,15 @@ steps:
           - -c
           - |
             cd -P "$1" || exit 2
+            # Data is recognized by its layout, because a container's directory has another name on the host.
+            data=$(find "$PWD" -xdev -type f -name "$2" -printf '%h\n' | uniq | while IFS= read -r path; do
+              while [ "$path" != "${path%/*}" ]; do
+                case $path in */version-2 | */member/wal | */member/snap) echo "$path"; exit ;; esac
+                [ ! -e "$path/meta.properties" ] || { echo "$path"; exit; }
+                path=${path%/*}
+              done
+            done)
+            [ -z "$data" ] || { echo "$2 matches files in $data, which has the data of Kafka, ZooKeeper or etcd" >&2; exit 3; }
             find . -xdev -type f -name "$2" -mmin "+$3" -printf '%k %P\n' | awk '
               { kib += $1; if (NR <= 5) { sub(/^[0-9]+ /, ""); names = names (NR > 1 ? ", " : "") $0 } }
               END { if (NR == 0) exit 1; printf "%d files, %.1f MiB: %s%s\n", NR, kib / 1024, names, (NR > 5 ? ", ..." : "") }'
@@ -88,6 +98,12 @@ steps:
           - ${{ parameters.pattern }}
           - ${{ minutes }}
     timeout: 5m
+  - title: The pattern matches no data
+    ensure: steps.list_files.results.all(r, r.problem != '' || r.exit_status != 3)
+    else:
+      escalate: >-
+        No file was deleted on ${{ parameters.node }}: ${{ listing_error }}. Name another directory or pattern. For a
+        broker, run broker_disk_full.
   - title: There are files to delete
     ensure: steps.list_files.results.all(r, r.exit_status == 0)
     else: &no_files

@@ -86,9 +86,17 @@ struct EverydayRunbookTests {
             try FileManager.default.createSymbolicLink(atPath: "\(logs)/\(link)", withDestinationPath: target)
             kept.append("\(logs)/\(link)")
         }
+        kept += try [
+            file("meta.properties", in: "\(logs)/kafka"), file("0.index", in: "\(logs)/kafka/orders-0"),
+            file("log.1", in: "\(logs)/zookeeper/version-2"),
+        ]
         #expect(try await runProgram("/bin/cp", ["/dev/zero", "\(host.home)/ballast"]) != 0)
 
-        for (directory, pattern) in [("my logs", "*.gz"), ("\(logs)/none", "*.gz"), (logs, "../data/*")] {
+        let refused = [
+            ("my logs", "*.gz"), ("\(logs)/none", "*.gz"), (logs, "../data/*"), (logs, "*.index"),
+            ("\(logs)/kafka/orders-0", "*"), (logs, "log.*"),
+        ]
+        for (directory, pattern) in refused {
             let run = try host.start("free_disk_space", "node=web1", "directory=\(directory)", "pattern=\(pattern)")
             let outcome = try await run.end()
             #expect(outcome.status == 1 && "\(outcome)".contains("No file was deleted"), "\(outcome)")
