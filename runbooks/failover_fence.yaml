@@ -157,9 +157,18 @@ steps:
         for name in fence unfence is-fenced; do
           [ -x "$4/$name" ] || { echo "$4/$name is not an executable file" >&2; exit 2; }
         done'''
+      # It comes before either script. The sixth argument is the setting fence_brokers, which may have changed since the fence.
+      reminder: |
+        r'''mark=$HOME/.selfheal/fenced-brokers-$1
+        case $0:${5-} in
+          fence:true) { mkdir -p "${mark%/*}" && touch "$mark"; } || : ;;
+          unfence:true) rm -f "$mark" ;;
+          unfence:*) [ ! -e "$mark" ] || { echo "the brokers of $1 were fenced too; set 'fence_brokers: true', and run it again" >&2; exit 2; } ;;
+        esac
+        '''
   - id: choose_method
     set:
-      script: "is_firewall ? firewall : programs"
+      script: "reminder + (is_firewall ? firewall : programs)"
       directory: "is_firewall ? settings.fence_directory : parameters.site_folder"
       mistake: >-
         !is_firewall ? (size(control) == 1 ? '' : 'exactly one node needs the role failover_control')
@@ -186,7 +195,8 @@ steps:
     run:
       targets: nodes
       command:
-        [sh, -c, "${{ script }}", fence, "${{ parameters.datacenter }}", "${{ brokers }}", "${{ settings.fence_allow }}", "${{ directory }}"]
+        [sh, -c, "${{ script }}", fence, "${{ parameters.datacenter }}", "${{ brokers }}", "${{ settings.fence_allow }}", "${{ directory }}",
+         "${{ settings.fence_brokers }}"]
       effect: changes                      # 'fences' would mean that the node itself is taken down
       repeat: safe                         # it writes the whole table
     timeout: 5m
@@ -198,7 +208,8 @@ steps:
     run:
       targets: nodes
       command:
-        [sh, -c, "${{ script }}", unfence, "${{ parameters.datacenter }}", "${{ brokers }}", "${{ settings.fence_allow }}", "${{ directory }}"]
+        [sh, -c, "${{ script }}", unfence, "${{ parameters.datacenter }}", "${{ brokers }}", "${{ settings.fence_allow }}", "${{ directory }}",
+         "${{ settings.fence_brokers }}"]
       effect: changes
       repeat: safe                         # removing it twice is harmless
     timeout: 5m

@@ -142,6 +142,31 @@ import Testing
         withExtendedLifetime(server) {}
     }
 
+    @Test func `a fence with the brokers' rules is not lifted without them`() async throws {
+        let server = try await TestServer.withOwnHome(self.project)
+        let directory = self.project.directory
+        for (name, line) in ["fence": "echo on >state", "unfence": "echo off >state", "is-fenced": "grep -q on state"] {
+            try await writeProgram("#!/bin/sh\ncd \(directory) && \(line)\n", to: "\(directory)/\(name)")
+        }
+        let rows = [
+            ("fence", true, "succeeded", "on\n"), ("unfence", false, "failed", "on\n"),
+            ("unfence", true, "succeeded", "off\n"), ("unfence", false, "succeeded", "off\n"),
+        ]
+        for (action, fencesBrokers, outcome, state) in rows {
+            let settings = "settings: { fence_method: program, fence_brokers: \(fencesBrokers) }"
+            try self.configure(server, nodes: ["roles: [failover_control], datacenter: east"], settings)
+            let run = try await self.project.runBuiltin(
+                "failover_fence",
+                "action=\(action)",
+                "datacenter=east",
+                "brokers=127.0.0.2:9092",
+                "site_folder=\(directory)"
+            )
+            #expect(run.runOutcome == outcome && self.project.text("state") == state, "\(run)")
+        }
+        withExtendedLifetime(server) {}
+    }
+
     @Test func `clients are switched in stages by their properties files`() async throws {
         let server = try await TestServer.withOwnHome(self.project)
         let old = "acks=all\n bootstrap.servers = e1:9092\nclient.id=shop"
