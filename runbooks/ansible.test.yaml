@@ -5,7 +5,7 @@ given:
   cluster:
     zookeeper: { zk1: {}, zk2: {}, zk3: {} }
     brokers: { kafka1: {}, kafka2: {}, kafka3: {} }
-    nodes: { web1: { roles: ansible }, db1: { roles: db } }
+    nodes: { web1: { roles: web } }
   parameters: { playbook: /etc/ansible/heal.yml, nodes: kafka1 }
   people: { ada: { roles: sre, after: 1m } }
   durations: { command: 5s, start_member: 3s, start_broker: 20s }
@@ -46,9 +46,7 @@ cases:
 
   - case: invalid nodes are refused
     table:
-      - { row: none, parameters: { nodes: "" } }
-      - { row: a pattern, parameters: { nodes: "kafka1,all" } }
-      - { row: a node without the role, parameters: { nodes: db1 } }
+      - { row: none, parameters: { nodes: [] } }
       - { row: two nodes to recover, parameters: { nodes: "kafka1,kafka2", recover: true } }
     expect: { outcome: escalated, commands: [], notices: [{ severity: warning, says: No playbook was run }] }
 

@@ -10,7 +10,7 @@ description: |
 
 parameters:
   playbook: { type: string, default: "", description: "The playbook's absolute path on the engine's machine; required" }
-  nodes: { type: string, description: "The names of the nodes in the configuration, separated by commas" }
+  nodes: { type: nodes, description: The nodes to run it on }
   recover: { type: bool, default: false, description: Whether the playbook repairs one ZooKeeper member or broker that is down }
   timeout: { type: duration, default: 30m, description: The time after which the playbook is killed }
 
@@ -22,27 +22,27 @@ targets:
   ensemble: { role: zookeeper }            # empty in a KRaft cluster, which has controllers instead
   controllers: { role: kraft_controller }
   brokers: { role: kafka_broker }
-  others: { role: ansible }
 
 define:
-  limit: "chosen.map(n, settings.ansible_names == 'host' ? n.host : n.name).distinct().join(',')"
+  names: parameters.nodes.map(n, n.name)
+  limit: "parameters.nodes.map(n, settings.ansible_names == 'host' ? n.host : n.name).distinct().join(',')"
   printed: steps.play.results[0].stdout.trim().split('\n')
   # Ansible ends with a line for each host.
-  last_lines: printed.slice([0, size(printed) - size(chosen)].max(), size(printed)).join('\n')
+  last_lines: printed.slice([0, size(printed) - size(names)].max(), size(printed)).join('\n')
 
 triggers:
   # The conditions of restart_service, with a longer delay so that a restart is tried first.
   - title: A ZooKeeper member is down
     for_each: { as: node, in: ensemble }
     condition: node.health == 'down' && has_quorum(ensemble)
-    parameters: { nodes: node.name, recover: "true" }
+    parameters: { nodes: "[node.name]", recover: "true" }
     for: 5m
     cooldown: 10m
     limit: 6 per 24h
   - title: A broker is down
     for_each: { as: node, in: brokers }
     condition: node.health == 'down'
-    parameters: { nodes: node.name, recover: "true" }
+    parameters: { nodes: "[node.name]", recover: "true" }
     for: 5m
     cooldown: 10m
     limit: 6 per 24h
@@ -64,17 +64,11 @@ if_failed: escalate
 steps:
   - title: Find the nodes
     set:
-      chosen: (ensemble + controllers + brokers + others).filter(n, n.name in parameters.nodes.split(',')).distinct()
-      member: ensemble.filter(n, parameters.recover && n.name == parameters.nodes)
-      broker: brokers.filter(n, parameters.recover && n.name == parameters.nodes)
-  - title: Every name is a node of the configuration
-    ensure: size(chosen) == size(parameters.nodes.split(','))
-    else:
-      severity: warning
-      escalate: >-
-        No playbook was run: '${{ parameters.nodes }}' must name nodes of the configuration, each once, separated by commas.
-        It can name the brokers (${{ size(brokers) }}), the controllers (${{ size(controllers) }}), the ZooKeeper members
-        (${{ size(ensemble) }}) and the nodes with the role 'ansible' (${{ size(others) }}).
+      member: ensemble.filter(n, parameters.recover && names == [n.name])
+      broker: brokers.filter(n, parameters.recover && names == [n.name])
+  - title: A node is named                 # an empty limit would select every host
+    ensure: size(names) > 0
+    else: { severity: warning, escalate: "No playbook was run: 'nodes' must name at least one node." }
   - title: Is this a repair?
     if: parameters.recover
     then:
@@ -82,11 +76,11 @@ steps:
         ensure: size(member + broker) > 0
         else:
           severity: warning
-          escalate: "No playbook was run: 'recover' needs one ZooKeeper member or one broker, not '${{ parameters.nodes }}'."
+          escalate: "No playbook was run: 'recover' needs one ZooKeeper member or one broker, not '${{ names.join(', ') }}'."
       - title: Is the node serving again?  # for example, restart_service has healed it
         if: (member + broker).all(n, n.serving)
         then:
-          - finish: { outcome: not_needed, message: "${{ parameters.nodes }} is serving" }
+          - finish: { outcome: not_needed, message: "${{ names.join(', ') }} is serving" }
 
   # Ansible exits with 0 if no play matches the limit, and reads a name as a group if there is one.
   - id: check_limit
@@ -158,7 +152,7 @@ steps:
     # The engine's availability rules do not apply to a local command.
     require: >-
       !parameters.recover || ((member + broker).all(n, !n.serving)
-      && (size(ensemble) == 0 || has_quorum(ensemble, parameters.nodes))
+      && (size(ensemble) == 0 || has_quorum(ensemble, names[0]))
       && (size(controllers) == 0 || has_quorum(controllers))
       && (size(broker) == 0 || brokers.filter(b, !(b in broker)).all(b, b.serving)
       || (broker.all(b, !b.answered) && brokers.exists(b, b.serving))))
@@ -185,4 +179,4 @@ steps:
     timeout: 10m                           # after an unclean shutdown the port opens when the logs are recovered
   - finish:
       outcome: succeeded
-      message: "${{ parameters.playbook }} succeeded on ${{ parameters.nodes }}.\n${{ last_lines }}"
+      message: "${{ parameters.playbook }} succeeded on ${{ names.join(', ') }}.\n${{ last_lines }}"

@@ -5,7 +5,8 @@ given:
   cluster: { brokers: { kafka1: {}, kafka2: {} } }
   parameters: { template: 7, nodes: kafka1 }
   outputs:
-    read_template: { takes_limit: true, slices: 1 }
+    read_template: { takes_limit: true, slices: 1, inventory: 3 }
+    read_groups: { count: 0 }
     launch: { job: 42, limit: kafka1 }
   answers:
     - { http: /api/v2/jobs/42/, body: '{"status": "running", "event_processing_finished": false}' }
@@ -42,14 +43,21 @@ cases:
 
   - case: no job is launched
     table:
-      - { row: without nodes, parameters: { nodes: "" }, expect: { outcome: escalated } }
-      - { row: for a pattern, parameters: { nodes: "kafka1,all" }, expect: { outcome: escalated } }
+      - { row: without nodes, parameters: { nodes: [] }, expect: { outcome: escalated } }
       - row: if the template would ignore the limit
         outputs: { read_template: { takes_limit: false } }
         expect: { outcome: escalated, notices: [{ says: would ignore the limit }] }
       - row: if the template is sliced
         outputs: { read_template: { slices: 3 } }
         expect: { outcome: escalated, notices: [{ says: is sliced }] }
+      - row: if a name is a group
+        outputs: { read_groups: { count: 1 } }
+        expect: { outcome: escalated, notices: [{ says: could run on the whole group }] }
+      - row: if the token may not read the inventory
+        answers: [{ http: &groups "/api/v2/inventories/3/groups/?page_size=1&name__in=kafka1", status: 403 }]
+        expect: { outcome: failed }
+      - { row: if the groups are not JSON, answers: [{ http: *groups, body: maintenance }], expect: { outcome: escalated } }
+      - { row: if the groups time out, answers: [{ http: *groups, silent: true }], expect: { outcome: failed } }
       - row: if the answer is not a template
         answers: [{ http: /api/v2/job_templates/7/launch/, body: "{}" }]
         expect: { outcome: escalated }

@@ -10,22 +10,16 @@ description: |
 
 parameters:
   template: { type: int, description: The id of the job template }
-  nodes: { type: string, description: "The names of up to 50 nodes in the configuration, separated by commas" }
+  nodes: { type: nodes, description: "The nodes to run it on, at most 50" }
   timeout: { type: duration, default: 30m, description: The time after which the job is cancelled }
 
 settings:
   awx_api: { type: string, default: "http://localhost/api/v2", description: "The address of AWX's API, without a final slash" }
   ansible_names: { type: enum, values: [name, host], default: name, description: "The key of a node that is its name in Ansible's inventory" }
 
-targets:
-  ensemble: { role: zookeeper }
-  controllers: { role: kraft_controller }
-  brokers: { role: kafka_broker }
-  others: { role: ansible }
-
 define:
-  chosen: (ensemble + controllers + brokers + others).filter(n, n.name in parameters.nodes.split(',')).distinct()
-  hosts: "chosen.map(n, settings.ansible_names == 'host' ? n.host : n.name).distinct()"
+  names: parameters.nodes.map(n, n.name).join(', ')
+  hosts: "parameters.nodes.map(n, settings.ansible_names == 'host' ? n.host : n.name).distinct()"
   job: steps.launch.outputs.job
   recap: >-
     steps.read_hosts.result.json.results.map(h, '%s: ok=%d changed=%d unreachable=%d failed=%d'
@@ -35,11 +29,10 @@ deadline: 12h
 locks: [cluster]
 
 assume:
-  nodes: { ensemble: 1, controllers: 1, brokers: 1 }   # no step reads the state of a node
-  begin: { ensemble: [up] }
   prints: ['{"job": 1, "limit": "kafka1"}']
 properties:
   - before: { first: read_template, then: launch }
+  - before: { first: read_groups, then: launch }
   - every_path: { notifies: oncall }
   - every_path: { ends_within: 12h15m }    # the deadline, plus the time to cancel the job and to notify
   - possible: { ends: succeeded }
@@ -47,14 +40,9 @@ properties:
 report_to: [oncall]
 steps:
   # An empty limit would select every host. The results of more hosts may exceed the size of a response.
-  - title: The names are 1 to 50 nodes of the configuration
-    ensure: size(chosen) == size(parameters.nodes.split(',')) && size(chosen) <= 50
-    else:
-      severity: warning
-      escalate: >-
-        No job was launched: '${{ parameters.nodes }}' must name 1 to 50 nodes of the configuration, each once, separated by commas.
-        It can name the brokers (${{ size(brokers) }}), the controllers (${{ size(controllers) }}), the ZooKeeper members
-        (${{ size(ensemble) }}) and the nodes with the role 'ansible' (${{ size(others) }}).
+  - title: There are 1 to 50 nodes
+    ensure: size(parameters.nodes) > 0 && size(parameters.nodes) <= 50
+    else: { severity: warning, escalate: "No job was launched: 'nodes' must name 1 to 50 nodes." }
   - id: read_template
     title: Read the template
     request: { url: "${{ settings.awx_api }}/job_templates/${{ parameters.template }}/launch/" }
@@ -62,6 +50,7 @@ steps:
     outputs:
       takes_limit: { type: bool, from: ask_limit_on_launch }
       slices: { type: int, from: defaults.job_slice_count }
+      inventory: { type: int, from: defaults.inventory.id }
   - title: The template takes a limit, and is not sliced   # a sliced template starts a workflow in place of a job
     ensure: steps.read_template.outputs.takes_limit && steps.read_template.outputs.slices <= 1
     else:
@@ -70,6 +59,18 @@ steps:
         No job was launched: template ${{ parameters.template }} ${{ steps.read_template.outputs.takes_limit
         ? 'is sliced. Set its job slicing to 1'
         : 'would ignore the limit and run on all of its hosts. Turn on "Prompt on launch" for its limit' }}.
+  - id: read_groups
+    title: Look for groups with the names of the nodes
+    request: { url: "${{ settings.awx_api }}/inventories/${{ steps.read_template.outputs.inventory }}/groups/?page_size=1&name__in=${{ hosts.join(',') }}" }
+    retry: { attempts: 3 }
+    outputs: { count: { type: int } }
+  - title: No name is a group              # the limit would select all of its hosts
+    ensure: steps.read_groups.outputs.count == 0
+    else:
+      severity: warning
+      escalate: >-
+        No job was launched: the inventory of template ${{ parameters.template }} has a group with the name of a node in
+        ${{ hosts.join(',') }}, and the job could run on the whole group. Rename the group or the node.
 
   - id: launch
     title: Launch the job
@@ -111,11 +112,11 @@ steps:
   - title: Did the job succeed on exactly these hosts?   # it is also successful if none of its plays matches a host
     if: steps.follow.outputs.status == 'successful' && steps.read_hosts.outputs.count == size(hosts)
     then:
-      - finish: { outcome: succeeded, message: "AWX job ${{ job }} succeeded on ${{ parameters.nodes }}.\n${{ recap }}" }
+      - finish: { outcome: succeeded, message: "AWX job ${{ job }} succeeded on ${{ names }}.\n${{ recap }}" }
   - finish:
       outcome: failed
       message: |-
-        AWX job ${{ job }} did not succeed on exactly ${{ parameters.nodes }}. Its status is '${{ steps.follow.outputs.status }}'. Hosts with a result: ${{ steps.read_hosts.outputs.count }}.
+        AWX job ${{ job }} did not succeed on exactly ${{ names }}. Its status is '${{ steps.follow.outputs.status }}'. Hosts with a result: ${{ steps.read_hosts.outputs.count }}.
         ${{ recap }}
 
 finally:
@@ -140,6 +141,6 @@ finally:
           channels: [oncall]
           severity: critical
           message: >-
-            AWX job ${{ job }}, with the limit '${{ steps.launch.outputs.limit }}' for ${{ parameters.nodes }},
+            AWX job ${{ job }}, with the limit '${{ steps.launch.outputs.limit }}' for ${{ names }},
             ${{ steps.cancel_job.succeeded ? 'is being cancelled or had ended. Its hosts may be partly changed.'
             : 'could not be cancelled and may still be running: ' + run.reason }}

@@ -107,6 +107,29 @@ import WatchSettings
         #expect(run.pause(&records) == nil && run.isReleased(records))
     }
 
+    @Test(arguments: [("v2", true), ("v3", false)] as [(NodeName, Bool)])
+    func `a local command counts for each node of a list parameter`(held: NodeName, pauses: Bool) throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: job
+            parameters: { hosts: { type: nodes } }
+            steps: [{ id: act, run: { local: true, command: [play], effect: changes } }]
+            """
+        )
+        var records = NodeClaims(stored: [Self.hold(held)])
+        let run = try Run(in: &records) { binding in
+            binding = RunBinding(
+                run: binding.run,
+                plan: plan,
+                parameters: ["hosts": .strings(["app", "v2"])],
+                inventory: binding.inventory,
+                requestedBy: "lin"
+            )
+        }
+        #expect(run.binding.nodesThatMayChange == ["app", "v2"])
+        #expect((run.pause(&records) != nil) == pauses && run.isReleased(records) != pauses)
+    }
+
     @Test func `a triggered run that has changed nothing is refused instead`() throws {
         var records = NodeClaims(stored: [Self.hold("app")])
         var run = try Run(isTriggered: true, in: &records)

@@ -14,6 +14,7 @@ class AWX(Mock):
     prompts_at_launch = True
     loses_reply = False
     hosts = ("kafka1", "kafka2", "kafka3")
+    groups: tuple[str, ...] = ("brokers",)
     # The status of the job at each poll. The last one stays.
     statuses: tuple[str, ...] = ("pending", "running", "successful")
     polls = 0
@@ -27,7 +28,10 @@ class AWX(Mock):
         has_results = self.polls > len(self.statuses) + 1
         match request.method, request.path.removeprefix("/api/v2"):
             case "GET", "/job_templates/7/launch/":
-                return Reply(200, {"ask_limit_on_launch": self.prompts, "defaults": {"job_slice_count": 1}})
+                defaults = {"job_slice_count": 1, "inventory": {"name": "site", "id": 3}}
+                return Reply(200, {"ask_limit_on_launch": self.prompts, "defaults": defaults})
+            case "GET", "/inventories/3/groups/":
+                return Reply(200, {"count": len(set(self.groups) & set(request.query["name__in"].split(",")))})
             case "POST", "/job_templates/7/launch/":
                 return self.launch(request)
             case "GET", "/jobs/42/":
@@ -78,6 +82,11 @@ class AWXTests(RunbookCase):
     def test_a_template_that_would_ignore_the_limit_is_refused(self) -> None:
         self.awx.prompts = False
         self.end(self.begin("template=7", "nodes=kafka1"), "escalated", "would ignore the limit")
+        self.assertEqual(self.awx.limits, ())
+
+    def test_a_name_that_is_a_group_is_refused(self) -> None:
+        self.awx.groups = ("kafka3",)
+        self.end(self.begin("template=7", "nodes=kafka1,kafka3"), "escalated", "could run on the whole group")
         self.assertEqual(self.awx.limits, ())
 
     def test_a_job_whose_limit_was_ignored_is_cancelled(self) -> None:

@@ -288,4 +288,11 @@ extension RunBinding {
             self.parameters[$0.name]
         }.map { NodeName($0.text) }
     }
+
+    /// The nodes in the parameters of the types `node` and `nodes`.
+    package var allParameterNodes: [NodeName] {
+        self.plan.parameters.filter(\.kind.holdsNodes).flatMap { parameter in
+            self.parameters[parameter.name].map(parameter.nodeNames) ?? []
+        }
+    }
 }

@@ -40,8 +40,13 @@ extension Action {
     }
 
     /// Returns the nodes whose holds apply to it: those that it changes, and those that it is known to be about.
-    package func concernedNodes(in inventory: Inventory) -> [NodeName] {
-        self.changedNodes(in: inventory).map(\.name) + self.subjects + self.traffic.drained + self.traffic.returned
+    package func concernedNodes(in binding: RunBinding) -> [NodeName] {
+        // Outside a loop over nodes, the subjects are those of the `node` parameters, without the lists.
+        let isAboutParameters =
+            self.target == nil && self.effectClass.isMutating && self.subjects == binding.parameterNodes
+        let subjects = isAboutParameters ? binding.allParameterNodes : self.subjects
+        return self.changedNodes(in: binding.inventory).map(\.name) + subjects + self.traffic.drained
+            + self.traffic.returned
     }
 }
 

@@ -52,7 +52,7 @@ package struct HoldRules: Sendable {
 
     /// Returns the hold that keeps a command from being sent, or `nil`.
     func conflict(with act: Action, in records: NodeClaims, at moment: Instant) -> Conflict? {
-        for node in act.concernedNodes(in: self.binding.inventory) {
+        for node in act.concernedNodes(in: self.binding) {
             // A run that had the node down before a hold which has lapsed may bring it back once it is resumed.
             let claimedAt = records.claimTime(of: node, by: self.binding)
             let holds = records.holds(on: node, for: self.binding, at: moment).filter { hold in
@@ -74,7 +74,7 @@ package struct HoldRules: Sendable {
     /// A hold that has lapsed has left its node in an unknown state.
     package func isReleased(_ act: Action, in records: NodeClaims, at moment: Instant) -> Bool {
         self.conflict(with: act, in: records, at: moment) == nil
-            && act.concernedNodes(in: self.binding.inventory).allSatisfy { node in
+            && act.concernedNodes(in: self.binding).allSatisfy { node in
                 records.holds(on: node, for: self.binding, at: moment).allSatisfy { $0.isActive(at: moment) }
             }
     }
@@ -114,7 +114,7 @@ extension RunBinding {
     /// The nodes that a command of the run may change, including every candidate of a computed target.
     ///
     /// A local command or a request names no node, so it counts for those of the loops around it, or else for the `node`
-    /// parameters.
+    /// and `nodes` parameters.
     package var nodesThatMayChange: Set<NodeName> {
         var nodes: Set<NodeName> = []
         var loops: [PlanPreview.Step] = []
@@ -125,7 +125,7 @@ extension RunBinding {
                 loops.append(step)
             } else if step.state.action.acting?.effect.isMutating == true {
                 let around = loops.flatMap { $0.targets?.candidates ?? [] }
-                let targets = Set(step.targets?.candidates ?? (around.isEmpty ? self.parameterNodes : around))
+                let targets = Set(step.targets?.candidates ?? (around.isEmpty ? self.allParameterNodes : around))
                     .subtracting(leftOut)
                 nodes.formUnion(targets)
                 for target in step.state.action.affectsMachine ? targets : [] {

@@ -110,7 +110,7 @@ extension Engine {
                 else {
                     continue
                 }
-                let nodes = Set(acts.flatMap { $0.concernedNodes(in: binding.inventory) })
+                let nodes = Set(acts.flatMap { $0.concernedNodes(in: binding) })
                 if other.runbook != own.runbook {
                     return "run \(other.id) of '\(other.runbook)' has made changes under the same lock in the meantime"
                 } else if request.mayChange(anyOf: nodes),

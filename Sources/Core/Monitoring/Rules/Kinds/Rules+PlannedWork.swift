@@ -148,7 +148,7 @@ extension Rules {
 
         func answer(to command: PendingCommand) -> Answer {
             guard let leftOut = command.run.holdRules.binding.leftOut else { return .pass }
-            let node = command.act.concernedNodes(in: command.run.inventory).first(where: leftOut.contains)
+            let node = command.act.concernedNodes(in: command.run.holdRules.binding).first(where: leftOut.contains)
             return .refuse(if: node.map { "the command would change \($0), which is left out of this run" })
         }
     }
