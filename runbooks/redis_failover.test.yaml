@@ -48,7 +48,7 @@ cases:
     table:
       - row: it is the same server
         people: { ada: { after: 30s } }
-        expect: { outcome: succeeded, notices: ["have lost 10.0.0.9:6379, but redis1 has the address redis1:6379", ...] }
+        expect: { outcome: succeeded, path: [..., confirm_primary, ..., may_i, ...] }
       - row: it is another
         people: { ada: { answer: deny } }
         expect: &unconfirmed { outcome: escalated, avoids: [may_i], commands: [] }
@@ -176,3 +176,4 @@ cases:
 
 cannot_be_walked:
   - { step: can_be_fenced, on: "false", because: a primary that answers has already ended the run }
+  - { step: confirm_primary, on: refused, because: the wait before it has compared the addresses }

@@ -88,25 +88,16 @@ steps:
               message: >-
                 No replica was promoted: Sentinel manages these servers, and would promote another one or undo the change.
                 Use 'SENTINEL FAILOVER'.
-        if_unknown:
-          - id: confirm_no_sentinel
-            title: Are these servers without Sentinel?
-            when: steps.look.results.all(r, r.problem == '')   # the next step reports a server that does not answer
-            confirm:
-              message: |
-                A Redis server refuses 'PUBSUB NUMSUB', so it is unknown whether Sentinel manages it. Sentinel would promote another replica.
-                Confirm only if no Sentinel watches these servers. To avoid this question, allow that command for the user default.
-              from: [role:sre]
-              timeout: 10m
-              channels: [oncall]
-            if_failed: &not_promoted { escalate: "No replica was promoted. Stopped: ${{ run.reason }}" }
-      - title: Every other server is a replica   # a silent one may be a primary, or have the most data
+        if_unknown:                        # a silent server may also be a primary, or have the most data
+          escalate: >-
+            No replica was promoted: every other server must answer, and allow 'PUBSUB NUMSUB', which shows whether Sentinel
+            manages it. ${{ problems(steps.look.results).join('; ') }}
+      - title: Every other server is a replica
         ensure: steps.look.results.all(r, r.role == 'replica' && !r.loading)
-        else: &not_all_replicas
+        else:
           escalate: >-
             No replica was promoted: every other server must be a replica that has loaded its data. Found:
             ${{ steps.look.results.map(r, r.target.name + ': ' + (r.problem != '' ? r.problem : r.loading ? 'loading' : r.role)) }}
-        if_unknown: *not_all_replicas
       - id: links_are_down
         title: Wait until every replica has lost the same primary
         wait:
@@ -116,7 +107,7 @@ steps:
           every: 1s
           consecutive: 2
         timeout: 90s                       # a replica notices a silent primary after repl-timeout, 60s by default
-        if_timed_out: *not_promoted
+        if_timed_out: &not_promoted { escalate: "No replica was promoted. Stopped: ${{ run.reason }}" }
       - id: confirm_primary
         title: Is the lost primary the named node?
         when: lost_address != configured_address

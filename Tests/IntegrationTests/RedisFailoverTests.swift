@@ -150,16 +150,14 @@ struct RedisFailoverTests {
         }
     }
 
-    @Test func `the operator is asked if an ACL hides Sentinel`() async throws {
+    @Test func `no replica is promoted if an ACL hides Sentinel`() async throws {
         let site = try await Site(password: nil)
         defer { site.host.stop() }
         try await site.start()
         try await site.send(2, "ACL", "SETUSER", "default", "-pubsub")
         try await site.host.control("stop", "redis1")
-        let run = try site.failOver()
-        defer { run.signal(SIGKILL) }
-        try await waitUntil("the question") { site.host.notices.contains("refuses 'PUBSUB NUMSUB'") }
-        #expect(site.host.ledger == [] && !site.host.notices.contains("in place of redis1"))
+        let run = try await site.failOver().end()
+        #expect(run.status == 1 && site.host.notices.contains("PUBSUB NUMSUB") && site.host.ledger == [], "\(run)")
     }
 
     @Test func `no replica is promoted beside a primary`() async throws {
