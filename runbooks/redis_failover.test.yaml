@@ -9,12 +9,12 @@ given:
       redis2: { roles: redis, ports: { main: 6379 } }
       redis3: { roles: redis, ports: { main: 6379 } }
   parameters: { primary: redis1 }
-  people: { ada: { roles: sre, after: 1m } }
+  people: { ada: { roles: sre, after: 50s } }
   timeline: [{ at: 1s, kill: redis1 }]
   # The approval comes at about 72s. The answers from 110s show the effects of the commands.
   answers:
-    - { redis: main, on: redis2, role: replica, link_up: false, primary_address: "redis1:6379", offset: 100 }
-    - { redis: main, on: redis3, role: replica, link_up: false, primary_address: "redis1:6379", offset: 200 }
+    - { redis: main, on: redis2, role: replica, link_up: false, offset: 100 }
+    - { redis: main, on: redis3, role: replica, link_up: false, offset: 200 }
     - { redis: main, on: redis3, role: primary, from: 110s }
     - { redis: main, on: redis2, role: replica, link_up: true, from: 110s }
   durations: { command: 10s, probe: 10ms }
@@ -24,35 +24,38 @@ cases:
   - case: the old primary is stopped, and the most current replica is promoted
     expect:
       outcome: succeeded
-      commands: [{ redis1: stop redis }, { redis1: script }, { redis3: script }, { redis2: script }]
+      commands: [{ engine: script }, { redis1: stop redis }, { redis1: script }, { redis3: script }, { redis2: script }]
       notices: [..., { says: redis3 is the Redis primary now }]
 
   - case: replica-priority comes before the amount of data
     table:
       - row: the most current replica must never be promoted
-        answers: [{ redis: main, on: redis3, role: replica, link_up: false, primary_address: "redis1:6379", offset: 200, priority: 0, from: 1s }]
+        answers: [{ redis: main, on: redis3, role: replica, link_up: false, offset: 200, priority: 0, from: 1s }]
       - row: another replica is preferred
-        answers: [{ redis: main, on: redis2, role: replica, link_up: false, primary_address: "redis1:6379", offset: 100, priority: 10, from: 1s }]
+        answers: [{ redis: main, on: redis2, role: replica, link_up: false, offset: 100, priority: 10, from: 1s }]
     answers:
       - { redis: main, on: redis2, role: primary, from: 111s }
       - { redis: main, on: redis3, role: replica, link_up: true, from: 111s }
     expect:
       outcome: succeeded
-      commands: [{ redis1: stop redis }, { redis1: script }, { redis2: script }, { redis3: script }]
+      commands: [{ engine: script }, { redis1: stop redis }, { redis1: script }, { redis2: script }, { redis3: script }]
       notices: [..., redis2 is the Redis primary now]
 
   - case: replicas that have lost another address need a confirmation
-    answers:
-      - { redis: main, on: redis2, role: replica, link_up: false, primary_address: "10.0.0.9:6379", offset: 100, from: 1s }
-      - { redis: main, on: redis3, role: replica, link_up: false, primary_address: "10.0.0.9:6379", offset: 200, from: 1s }
+    commands: [{ step: same_address, fails: always }]
     table:
       - row: it is the same server
-        people: { ada: { after: 30s } }
+        people: { ada: { after: 25s } }
         expect: { outcome: succeeded, path: [..., confirm_primary, ..., may_i, ...] }
       - row: it is another
         people: { ada: { answer: deny } }
-        expect: &unconfirmed { outcome: escalated, avoids: [may_i], commands: [] }
+        expect: &unconfirmed { outcome: escalated, avoids: [may_i] }
       - { row: there is no answer, people: { ada: { answer: never } }, expect: *unconfirmed }
+
+  - case: so do addresses that could not be compared
+    commands: [{ step: same_address, hangs: always }]
+    people: { ada: { answer: deny } }
+    expect: *unconfirmed
 
   - case: a primary that the requester has fenced is not contacted
     parameters: { primary_is_fenced: true }
@@ -62,7 +65,7 @@ cases:
       - row: a firewall refuses its connections
     expect:
       outcome: succeeded
-      commands: [{ engine: script }, { redis3: script }, { redis2: script }]
+      commands: [{ engine: script }, { engine: script }, { redis3: script }, { redis2: script }]
       notices: [..., redis1 must not start]
 
   - case: no replica is promoted if the host cannot be fenced
@@ -78,13 +81,13 @@ cases:
 
   - case: a single replica is promoted
     cluster: { nodes: { redis2: { roles: web } } }
-    expect: { outcome: succeeded, commands: [{ redis1: stop redis }, { redis1: script }, { redis3: script }] }
+    expect: { outcome: succeeded, commands: [{ engine: script }, { redis1: stop redis }, { redis1: script }, { redis3: script }] }
 
   - case: a node without the role is refused
     cluster: { nodes: { redis1: { roles: web } } }
     expect: { outcome: failed, commands: [] }
 
-  - case: no command is sent
+  - case: no server is changed
     table:
       - row: the primary runs
         timeline: [{ at: 2s, start: redis1 }]
@@ -108,8 +111,8 @@ cases:
         expect: { path: [..., links_are_down, ...], reason: No replica was promoted }
       - row: every replica has the priority 0
         answers:
-          - { redis: main, on: redis2, role: replica, link_up: false, primary_address: "redis1:6379", priority: 0, from: 1s }
-          - { redis: main, on: redis3, role: replica, link_up: false, primary_address: "redis1:6379", priority: 0, from: 1s }
+          - { redis: main, on: redis2, role: replica, link_up: false, priority: 0, from: 1s }
+          - { redis: main, on: redis3, role: replica, link_up: false, priority: 0, from: 1s }
         expect: { notices: [none reports a replica-priority above 0] }
       - row: the approver denies it
         people: { ada: { answer: deny } }
@@ -120,7 +123,7 @@ cases:
       - row: the primary returns before the approval
         timeline: [{ at: 40s, start: redis1 }]
         expect: { reason: so there would be two primaries }
-    expect: { outcome: escalated, commands: [] }
+    expect: { outcome: escalated, avoids: [stop_primary, fence_host, promote] }
 
   - case: no replica is promoted unless the old primary has stopped
     table:
@@ -131,7 +134,7 @@ cases:
         timeline: [{ at: 80s, start: redis1 }]
       - row: the stop is in doubt
         timeline: [{ at: 75s, cut: redis1 }]
-    expect: { outcome: escalated, commands: [{ redis1: stop redis }] }
+    expect: { outcome: escalated, commands: [{ engine: script }, { redis1: stop redis }] }
 
   - case: no replica is promoted if the old primary could return, or the replicas have changed
     table:
@@ -140,13 +143,13 @@ cases:
       - row: it starts again
         timeline: [{ at: 88s, start: redis1 }]
       - row: another replica has more data now
-        answers: [{ redis: main, on: redis2, role: replica, link_up: false, primary_address: "redis1:6379", offset: 300, from: 40s }]
+        answers: [{ redis: main, on: redis2, role: replica, link_up: false, offset: 300, from: 40s }]
         expect: { reason: the replicas have changed since the approval }
       - row: the chosen replica has the priority 0 now
-        answers: [{ redis: main, on: redis3, role: replica, link_up: false, primary_address: "redis1:6379", offset: 200, priority: 0, from: 40s }]
+        answers: [{ redis: main, on: redis3, role: replica, link_up: false, offset: 200, priority: 0, from: 40s }]
         expect: { reason: the replicas have changed since the approval }
       - row: a replica that must never be promoted has more data now
-        answers: [{ redis: main, on: redis2, role: replica, link_up: false, primary_address: "redis1:6379", offset: 300, priority: 0, from: 40s }]
+        answers: [{ redis: main, on: redis2, role: replica, link_up: false, offset: 300, priority: 0, from: 40s }]
         expect: { reason: the replicas have changed since the approval }
       - row: another replica was promoted in the meantime
         answers: [{ redis: main, on: redis2, role: primary, from: 40s }]
@@ -154,7 +157,7 @@ cases:
       - row: a replica has become unreachable
         timeline: [{ at: 40s, cut: redis2 }]
         expect: { reason: the replicas have changed since the approval }
-    expect: { outcome: escalated, commands: [{ redis1: stop redis }, { redis1: script }] }
+    expect: { outcome: escalated, commands: [{ engine: script }, { redis1: stop redis }, { redis1: script }] }
 
   - case: a command of the failover does not succeed
     table:
@@ -176,4 +179,3 @@ cases:
 
 cannot_be_walked:
   - { step: can_be_fenced, on: "false", because: a primary that answers has already ended the run }
-  - { step: confirm_primary, on: refused, because: the wait before it has compared the addresses }

@@ -108,17 +108,26 @@ steps:
           consecutive: 2
         timeout: 90s                       # a replica notices a silent primary after repl-timeout, 60s by default
         if_timed_out: &not_promoted { escalate: "No replica was promoted. Stopped: ${{ run.reason }}" }
-      - id: confirm_primary
-        title: Is the lost primary the named node?
-        when: lost_address != configured_address
-        confirm:
-          message: |
-            The replicas have lost ${{ lost_address }}, but ${{ parameters.primary }} has the address ${{ configured_address }}.
-            Confirm only if both are the same server. Otherwise the wrong node is fenced, and there may be two primaries.
-          from: [role:sre]
-          timeout: 10m
-          channels: [oncall]
-        if_failed: *not_promoted
+      - id: same_address                   # a command, because 'verify' cannot decide a condition on a node's port
+        title: Check that the lost primary is the named node
+        run:
+          local: true
+          script: |
+            [ "$LOST" = "$NAMED" ] || { echo "the replicas have lost $LOST, not $NAMED" >&2; exit 1; }
+          env: { LOST: "${{ lost_address }}", NAMED: "${{ configured_address }}" }
+          effect: reads
+        if_failed:
+          - id: confirm_primary
+            title: Is the lost primary the named node?
+            confirm:
+              message: |
+                The replicas have lost ${{ lost_address }}, but ${{ parameters.primary }} has the address ${{ configured_address }}.
+                Confirm only if both are the same server. Otherwise the wrong node is fenced, and there may be two primaries.
+              from: [role:sre]
+              timeout: 10m
+              channels: [oncall]
+            if_failed: *not_promoted
+            next: has_candidate
       - id: has_candidate
         title: A replica may be promoted
         ensure: size(candidates) > 0
@@ -208,7 +217,7 @@ steps:
         probe: { targets: replicas, redis: *login }
       - title: The chosen replica is still the first choice, and lacks no more data
         ensure: >-
-          steps.look_again.results.all(r, r.role == 'replica' && !r.loading && !r.link_up && r.primary_address == lost_address)
+          steps.look_again.results.all(r, r.role == 'replica' && !r.loading && !r.link_up)
           && size(candidates_now) > 0 && candidates_now[0].target == chosen[0] && candidates_now[0].offset >= chosen_offset
           && steps.look_again.results.all(r, r.offset <= highest_offset || r.offset <= candidates_now[0].offset)
         else: &replicas_changed

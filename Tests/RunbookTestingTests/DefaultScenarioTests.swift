@@ -39,8 +39,8 @@ import Testing
         ("kraft_quorum_loss", "kills controller1, controller2 so that the trigger fires"),
         ("redis_failover", "the parameter 'primary' is redis1"),
         ("zookeeper_member_lost", "kills zk1 to make the runbook act"),
-        ("ansible", "starts zk1"), ("free_disk_space", "is false"), ("reboot_host", "is true"),
-        ("awx_job", "the parameter 'nodes' is zk1"), ("scale_statefulset", "the parameter 'replicas' is 1"),
+        ("ansible", "starts kafka1"), ("free_disk_space", "is false"), ("reboot_host", "is true"),
+        ("awx_job", "the parameter 'nodes' is host1"), ("scale_statefulset", "the parameter 'replicas' is 1"),
     ])
     func `a built-in runbook acts and succeeds, and the assumptions are stated`(name: String, stated: String) throws {
         let result = try Self.simulate(TestFixture.plan(text: TestFixture.text("runbooks/\(name).yaml")))
