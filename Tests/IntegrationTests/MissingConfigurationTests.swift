@@ -104,6 +104,22 @@ import Testing
         #expect(doctor.status == 1 && doctor.output.contains("cannot determine its health"), "\(doctor)")
     }
 
+    @Test func `doctor names a monitor's redirect although no runbook is watched`() async throws {
+        let server = try ScriptedServer { connection, _ in
+            guard connection.request() != nil else { return }
+            connection.send("HTTP/1.1 302 Found\r\nLocation: http://status.invalid/sorry\r\n\r\n")
+        }
+        defer { server.stop() }
+        let project = try Project([
+            "selfheal.yaml": """
+            cluster: { nodes: [{ name: web1, host: 127.0.0.1, roles: [web], ports: { http: \(server.port) } }] }
+            monitoring: { monitors: [{ http: { port: http, path: / } }] }
+            """
+        ])
+        let doctor = try await project.run("doctor", "--format", "json")
+        #expect(doctor.status == 1 && doctor.output.contains("status.invalid"), "\(doctor)")
+    }
+
     @Test func `a trigger on a node without a monitor is reported by every check`() async throws {
         let project = try Project([
             "selfheal.yaml": "\(Self.web)\n\(Self.people)\nwatch: { runbooks: [it.yaml], ask: { from: ['role:sre'] } }",

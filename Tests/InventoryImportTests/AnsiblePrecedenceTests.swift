@@ -44,10 +44,29 @@ import Testing
         #expect(inventory.nodes.map(\.login.port) == [2] && inventory.omissions == [])
     }
 
+    @Test func `a conflict between labels is reported with both lines`() throws {
+        let inventory = try Self.inventory("[a]\nh rack=r1\n[b]\nh rack=r2")
+        #expect(inventory.nodes.map(\.rack) == ["r2"] && inventory.omissions.map(\.place.line) == [2])
+        #expect(inventory.omissions.first?.reason.contains("hosts:4") == true)
+    }
+
+    @Test(arguments: [("a", "a.yml"), ("a.yml", "a.yaml"), ("a.yaml", "a.json")])
+    func `only the first of a group's variable files counts`(first: String, second: String) throws {
+        var inventory = try AnsibleInventory(SourceText(path: "hosts", bytes: Array("[a]\nh".utf8)))
+        for (entry, text) in [(first, "ansible_user: u"), (second, "ansible_port: 2")] {
+            let file = SourceText(path: entry, bytes: Array(text.utf8))
+            inventory.add(variables: file, entry: entry, among: [first, second], in: .groups)
+        }
+        let imported = try inventory.converted()
+        #expect(imported.nodes.map(\.login.user) == ["u"] && imported.nodes.map(\.login.port) == [nil])
+        #expect(imported.omissions.map(\.place.path) == [second])
+    }
+
     @Test(arguments: [
         "<?xml version=\"1.0\"?>\n<project>\n  <node name=\"web1\" hostname=\"10.0.0.1\"/>\n</project>",
         "web1:\n  nodename: web1\n  hostname: 10.0.0.1\n  tags: web", "name,address\nweb1,10.0.0.1\nweb2,10.0.0.2",
         "---\n- nodename: web1\n  hostname: 10.0.0.1", "127.0.0.1 localhost\n10.0.0.1 web1 web1.example.com",
+        "[web.hosts]\nweb1 = { ansible_host = \"10.0.0.1\" }\n[web.vars]\ntier = \"front\"",
     ])
     func `another format gets one message that names the known ones`(text: String) {
         let failure = #expect(throws: ImportFailure.self) { try Self.inventory(text) }

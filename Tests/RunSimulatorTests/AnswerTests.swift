@@ -92,7 +92,7 @@ import Testing
               - { tls: 9093, days_left: 3, names: [a.example] }
               - { tls: "b.example:443", trusted: false }
               - { prometheus: up == 0 }
-              - { prometheus: load, value: 1.5 }
+              - { prometheus: load, value: "1.5" }
               - { prometheus: lag, values: [{ labels: { group: a }, value: 7 }, { value: .nan }] }
               - { dns: a.example, addresses: [192.0.2.1, 192.0.2.2] }
               - { dns: gone.example }

@@ -94,11 +94,14 @@ extension YAMLScalar {
         return PlainNumber(self.text)?.resolved ?? .string(self.text)
     }
 
-    /// The value where a whole number is expected, so that quotes around it make no difference.
-    package var wholeNumber: Int64? {
+    /// The value where a number is expected, so that quotes around it make no difference.
+    package var unquoted: Resolved {
         let isQuoted = self.style == .singleQuoted || self.style == .doubleQuoted
-        let scalar = isQuoted ? YAMLScalar(text: self.text, style: .plain, span: self.span) : self
-        return if case .int(let number) = scalar.resolved { number } else { nil }
+        return (isQuoted ? YAMLScalar(text: self.text, style: .plain, span: self.span) : self).resolved
+    }
+
+    package var wholeNumber: Int64? {
+        if case .int(let number) = self.unquoted { number } else { nil }
     }
 
     /// Whether the scalar is a spelling of null.

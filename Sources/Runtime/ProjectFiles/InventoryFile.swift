@@ -22,11 +22,14 @@ package enum InventoryFile {
         var inventory = try AnsibleInventory(source)
         let base = source.path.contains("/") ? TextFile.directory(of: source.path) + "/" : ""
         for directory in AnsibleInventory.VariableDirectory.allCases {
-            for entry in self.entries(in: base + directory.rawValue) {
+            let entries = self.entries(in: base + directory.rawValue)
+            let all = Set(entries)
+            for entry in entries {
                 for path in self.files(at: "\(base)\(directory.rawValue)/\(entry)", depth: 1) {
                     switch TextFile.readStored(path) {
                     case .success(let bytes):
-                        inventory.add(variables: SourceText(path: path, bytes: bytes), entry: entry, in: directory)
+                        let file = SourceText(path: path, bytes: bytes)
+                        inventory.add(variables: file, entry: entry, among: all, in: directory)
                     case .failure(let problem): inventory.skip(file: path, because: problem.reason)
                     }
                 }

@@ -60,7 +60,7 @@ extension ScenarioFields {
         guard let node = self.take(key) else {
             return nil
         }
-        switch node.scalar?.resolved {
+        switch node.scalar?.unquoted {
         case .int(let value): return Double(value)
         case .double(let value): return value
         default:

@@ -37,7 +37,8 @@ struct WatchedRunbookChecks {
         let hasNeeds =
             !(self.configuration.watchedRunbooks + self.configuration.manualRunbooks).isEmpty || !needs.isEmpty
         // The built-in runbooks read the disks of Kafka's servers, and can be run without being configured.
-        guard hasNeeds || self.configuration.spanningInventory.nodes.contains(where: \.isKafkaServer) else {
+        let allNodes = self.configuration.spanningInventory.nodes
+        guard hasNeeds || allNodes.contains(where: { $0.isKafkaServer || $0.monitors?.isEmpty == false }) else {
             return
         }
         let (prober, client, transfer) = (try SocketProber(), try SSHClient(), CurlTransfer())
@@ -55,7 +56,11 @@ struct WatchedRunbookChecks {
             await self.add(needs, to: &report, using: runner)
         }
         let answering = Set(report.hosts.filter { $0.grade != .wrong }.map(\.node))
+        let failed = Set(report.hosts.map(\.node)).subtracting(answering)
         for cluster in self.clusters {
+            // The daemon monitors the nodes even if it has no runbook to start.
+            let monitored = cluster.inventory.nodes.filter { !failed.contains($0.name.text) }
+            report.prerequisites += await Self.monitors(of: monitored, in: cluster.inventory, runner)
             let nodes = cluster.inventory.nodes.filter { answering.contains($0.name.text) }
             report.prerequisites += await DiskCheck.findings(about: nodes, in: cluster.inventory, using: runner)
         }
@@ -89,7 +94,6 @@ struct WatchedRunbookChecks {
         let skipped = Set(failed.map(\.node))
         for cluster in self.clusters where !cluster.watchedRunbooks.isEmpty {
             let nodes = cluster.inventory.nodes.filter { !skipped.contains($0.name.text) }
-            report.prerequisites += await Self.monitors(of: nodes, in: cluster.inventory, runner)
             report.prerequisites += await Self.symptoms(
                 of: nodes,
                 in: cluster.inventory,

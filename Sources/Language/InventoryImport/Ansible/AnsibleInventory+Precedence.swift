@@ -10,7 +10,7 @@ extension AnsibleInventory {
         case host(isFile: Bool)
     }
 
-    /// Returns the winning variable of each name, and lists the connection settings that lose without being overridden.
+    /// Returns the winning variable of each name, and lists the settings and labels that lose without being overridden.
     ///
     /// `groups` are ordered from the lowest precedence to the highest.
     func variables(
@@ -26,8 +26,9 @@ extension AnsibleInventory {
         let winners = Dictionary(all.map { ($0.variable.name, $0) }) { earlier, later in
             earlier.variable.isPreferred && !later.variable.isPreferred ? earlier : later
         }
-        for (level, loser) in all where loser.name.hasPrefix("ansible_") && loser.name != Self.priorityName {
+        for (level, loser) in all where loser.name != Self.priorityName {
             guard let winner = winners[loser.name], winner.variable.value != loser.value,
+                loser.name.hasPrefix("ansible_") || winner.variable.isLabel,
                 !self.overrides(winner.level, level)
             else {
                 continue

@@ -51,6 +51,9 @@ package struct AnsibleInventory {
                 at: source.whole
             )
         }
+        guard !source.path.hasSuffix(".toml") else {
+            throw ImportFailure(InventoryFormat.unknown, at: source.whole)
+        }
         self.groups = ["all": Group(place: source.whole)]
         guard !source.isVault else {
             throw ImportFailure("the file is encrypted; \(Self.exportAdvice)", at: source.whole)
@@ -66,7 +69,8 @@ package struct AnsibleInventory {
         // Lines and keys of another format are either not converted, or taken for hosts with impossible names.
         let hasAddress = { (host: Host) in host.variables.contains { $0.name == "ansible_host" } }
         let usable = self.hosts.count { Characters.isHost($0.key) || hasAddress($0.value) }
-        let hasSections = !source.isYAML && source.lines.contains { $0.text.hasPrefix("[") }
+        let hasOnlySettings = usable == 0 && source.lines.contains { $0.text.contains(" = ") }
+        let hasSections = !source.isYAML && !hasOnlySettings && source.lines.contains { $0.text.hasPrefix("[") }
         let allowance = source.isYAML && usable > 0 ? Int.max : usable
         guard hasSections || self.result.omissions.count + self.hosts.count - usable <= allowance else {
             throw ImportFailure(InventoryFormat.unknown, at: source.whole)
@@ -121,10 +125,18 @@ package struct AnsibleInventory {
 
     /// Adds a file from `group_vars` or `host_vars`.
     ///
-    /// `entry` is the name of the file or subdirectory in that directory.
-    package mutating func add(variables source: SourceText, entry: String, in directory: VariableDirectory) {
-        let ending = [".yml", ".yaml", ".json"].first(where: entry.hasSuffix) ?? ""
-        let name = String(entry.dropLast(ending.count))
+    /// `entry` is the name of the file or subdirectory in that directory, and `entries` are all such names.
+    package mutating func add(
+        variables source: SourceText,
+        entry: String,
+        among entries: Set<String> = [],
+        in directory: VariableDirectory
+    ) {
+        let endings = [".yml", ".yaml", ".json"]
+        let name = String(entry.dropLast(endings.first(where: entry.hasSuffix)?.count ?? 0))
+        if let first = ([""] + endings).map({ name + $0 }).first(where: entries.contains), first != entry {
+            return self.skip(file: source.path, because: "Ansible reads only \(first.quotedIfPlain); keep one of them")
+        }
         guard directory == .groups ? self.groups[name] != nil : self.hosts[name] != nil else {
             return self.skip(file: source.path, because: "the inventory has no group or host with its name")
         }
