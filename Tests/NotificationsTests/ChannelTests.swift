@@ -244,7 +244,7 @@ import Testing
             #expect(report.attempts == 1)
             guard case .failed(let message) = report.outcome else { return #expect(Bool(false)) }
             #expect(
-                message.hasPrefix("http://127.0.0.1:\(server.port) responded with \(status) ('bad <secret> [2J'); ")
+                message.hasPrefix("http://127.0.0.1:\(server.port) responded with \(status) ('bad <secret>'); ")
             )
             for secret in ["hunter2", "T0KEN", "s3cret"] { #expect(!String(reflecting: report).contains(secret)) }
         }

@@ -48,7 +48,7 @@ import Testing
         let server = try await TestServer(options: ["Banner \(banner.path)"])
         try await server.makeKey("other", type: "ed25519")
         let error = try await self.refusal(by: try server.host(key: "other"))
-        #expect(error.message.contains("the host said: 'Closed for \u{FFFD}[2Jmaintenance'"), "\(error)")
+        #expect(error.message.contains("the host said: 'Closed for maintenance'"), "\(error)")
     }
 
     @Test func `a host key of a type that is not pinned is refused`() async throws {

@@ -199,7 +199,9 @@ extension CurlFailure {
     /// Sanitizes the peer's text for operators: removes control characters and our secrets, and limits its length.
     private func shown(_ text: String) -> String {
         var text = String(
-            String.UnicodeScalarView(text.unicodeScalars.filter { $0.properties.generalCategory != .control })
+            String.UnicodeScalarView(
+                text.plainOutput.unicodeScalars.filter { $0.properties.generalCategory != .control }
+            )
         )
         for secret in self.secrets where text.contains(secret) {
             text = text.split(separator: secret, omittingEmptySubsequences: false).joined(separator: "<secret>")

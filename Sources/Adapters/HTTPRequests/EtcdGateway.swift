@@ -43,8 +43,8 @@ package struct EtcdGateway: Sendable {
         }
         guard response.status == 200, let answer = try? JSON(parsing: response.body) else {
             // The gateway's own refusals, such as that of a certificate with a common name, are plain text.
-            let text = response.etcdError ?? String(decoding: response.body.prefix(200), as: UTF8.self)
-            let reason = text.prefix { !$0.isNewline }.printable
+            let text = response.etcdError ?? String(decoding: response.body, as: UTF8.self)
+            let reason = text.plainOutput.prefix(200).prefix { !$0.isNewline }
             let detail = reason.isEmpty ? "" : " (\(reason))"
             throw Failure(message: "\(request.origin) answered with status \(response.status)\(detail)")
         }

@@ -18,7 +18,7 @@ package struct KubernetesClient: Sendable {
         package var problem: String {
             let texts = [self.json["message"], self.json["details"]?["causes"]?[0]?["message"]]
             let text = texts.compactMap { $0?.stringValue }.joined(separator: " ")
-            return "Kubernetes answered \(self.status): \(text.prefix(500))"
+            return "Kubernetes answered \(self.status): \(text.plainLine.prefix(500))"
         }
 
         /// Returns the body of a successful response.

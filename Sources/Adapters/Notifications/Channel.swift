@@ -107,7 +107,8 @@ extension ChannelFailure {
 
     /// Returns the start of the response body, where receivers explain a rejection.
     private static func words(of response: HTTPResponse, without secrets: [Secret<String>]) -> String {
-        var text = SanitizedText.line(String(decoding: response.body.prefix(2000), as: UTF8.self), limit: 2000)
+        let body = String(decoding: response.body.prefix(2000), as: UTF8.self).plainOutput
+        var text = SanitizedText.line(body, limit: 2000)
         for secret in secrets.map({ $0.reveal() }).sorted(by: { $0.count > $1.count }) where !secret.isEmpty {
             text = text.split(separator: secret, omittingEmptySubsequences: false).joined(separator: "<secret>")
         }

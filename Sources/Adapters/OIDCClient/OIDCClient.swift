@@ -272,7 +272,7 @@ package final class OIDCClient: Sendable {
     }
 
     static func quoted(_ texts: String?...) -> String {
-        String(texts.compactMap { $0 }.joined(separator: ": ").unicodeScalars.prefix(self.quoteLimit)).printable
+        String(texts.compactMap { $0 }.joined(separator: ": ").plainLine.unicodeScalars.prefix(self.quoteLimit))
     }
 
     private static func form(_ fields: [(String, String)]) -> String {

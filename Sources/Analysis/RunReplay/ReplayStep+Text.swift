@@ -46,7 +46,7 @@ extension ProbeReport {
         guard !self.facts.isEmpty else {
             return "no result"
         }
-        let facts = self.facts.sorted { $0.key < $1.key }.map { "\($0.key) = \($0.value.text.oneLine)" }
+        let facts = self.facts.sorted { $0.key < $1.key }.map { "\($0.key) = \($0.value.text.plainOutput.oneLine)" }
         return facts.joined(separator: ", ")
     }
 }

@@ -72,7 +72,7 @@ package struct ShellChecks: Sendable {
 extension ShellChecks.Reading {
     fileprivate init?(_ answer: ProbeReport, to request: ProbeRequest, of step: StepKey) {
         func text(_ name: String) -> String {
-            if case .string(let text)? = answer.facts[name] { text } else { "" }
+            OutputText.kept(name, in: answer.facts) ?? ""
         }
         let question = answer.target.map(request.question(for:)) ?? request.question
         var report = CommandReport(.exited(status: 0), standardOutput: text("stdout"), standardError: text("stderr"))

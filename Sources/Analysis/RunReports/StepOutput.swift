@@ -103,26 +103,12 @@ extension Action {
 extension String {
     /// Returns a stream of output for people: without control sequences, the last line feed, and the name of a file's copy.
     package func shownOutput(isOfFileStep: Bool) -> String {
-        var text = self.withoutCutColours.plainOutput
+        var text = self.plainOutput
         if isOfFileStep {
             let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
             text = lines.filter { !$0.namesSavedCopy }.joined(separator: "\n")
         }
         return text.utf8.last == UInt8(ascii: "\n") ? String(text.dropLast()) : text
-    }
-
-    /// The text without the end of a colour sequence, such as `32m`, after each gap.
-    private var withoutCutColours: String {
-        guard self.utf8.contains(0x1B) else {
-            return self
-        }
-        let parts = self.utf8.split(separator: CommandReport.gap.utf8, omittingEmptySubsequences: false)
-        return parts.enumerated().map { index, part in
-            let rest = part.prefix(40).drop { "[;0123456789".utf8.contains($0) }
-            let isCut = index > 0 && rest.startIndex > part.startIndex && rest.first == UInt8(ascii: "m")
-            return String(decoding: isCut ? part[rest.startIndex...].dropFirst() : part, as: UTF8.self)
-        }
-        .joined(separator: CommandReport.gap)
     }
 }
 

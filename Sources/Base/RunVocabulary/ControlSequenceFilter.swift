@@ -26,6 +26,10 @@ package struct ControlSequenceFilter: Sendable {
 
     package init() {}
 
+    var isInSequence: Bool {
+        self.state != .text
+    }
+
     /// Whether the filter may drop this byte outside a sequence.
     package static func isControl(_ byte: UInt8) -> Bool {
         byte < 0x20 && byte != 0x09 && byte != 0x0A && byte != 0x0D || byte == 0x7F
@@ -57,33 +61,5 @@ package struct ControlSequenceFilter: Sendable {
         case (_, 0x30...0x7E): .text
         default: nil
         }
-    }
-}
-
-extension StringProtocol {
-    /// A program's output as printable lines, with its tabs and blanks.
-    ///
-    /// Text after a carriage return replaces its line, so a progress bar is its last state.
-    package var plainOutput: String {
-        guard self.utf8.contains(where: { !(0x20..<0x7F).contains($0) && $0 != 0x0A }) else {
-            return String(self)
-        }
-        var (filter, bytes, followsReturn) = (ControlSequenceFilter(), [UInt8](), false)
-        var (isASCII, lineStart) = (true, 0)
-        bytes.reserveCapacity(self.utf8.count)
-        for byte in self.utf8 where filter.keeps(byte) {
-            if byte == 0x0D {
-                followsReturn = true
-                continue
-            }
-            if followsReturn, byte != 0x0A {
-                bytes.removeSubrange(lineStart...)
-            }
-            (followsReturn, isASCII) = (false, isASCII && byte < 0x80)
-            bytes.append(byte)
-            lineStart = byte == 0x0A ? bytes.count : lineStart
-        }
-        let text = String(decoding: bytes, as: UTF8.self)
-        return isASCII ? text : text.printableLines
     }
 }

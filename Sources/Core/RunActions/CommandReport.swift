@@ -24,7 +24,7 @@ package struct CommandReport: Hashable, Sendable {
     /// The default size limit of one stream of one command.
     package static let outputLimit = OutputLimit.standard
     /// The marker for omitted output.
-    package static let gap = "\n[…]\n"
+    package static let gap = PlainOutput.gap
 
     package var ending: Ending
     /// The start and end of the output, within the action's limit.

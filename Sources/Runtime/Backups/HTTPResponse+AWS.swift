@@ -31,7 +31,7 @@ extension HTTPResponse {
         for name in ["Code", "Message"] {
             guard var detail = self.text.elements(name).first.map({ String($0) }) else { continue }
             if let token, !token.isEmpty { detail = detail.replacing(token, with: "<secret>") }
-            parts.append(detail.prefix(200).printable)
+            parts.append(String(detail.plainLine.prefix(200)))
         }
         return parts.joined(separator: ": ")
     }

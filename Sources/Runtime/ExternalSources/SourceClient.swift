@@ -87,11 +87,11 @@ extension SourceFailure {
         for secret in secrets where !secret.reveal().isEmpty {
             detail.replace(secret.reveal(), with: "\(secret)")
         }
-        let words = detail.split(whereSeparator: \.isWhitespace).joined(separator: " ").prefix(Self.detailLimit)
+        let words = detail.plainLine.prefix(Self.detailLimit)
         let isOutage = (300..<400).contains(status) || [412, 429, 502, 503, 504].contains(status)
         self.init(
             isOutage ? .outage : .refused,
-            "\(what) (status \(status)\(words.isEmpty ? "" : ": ")\(words.printable))"
+            "\(what) (status \(status)\(words.isEmpty ? "" : ": ")\(words))"
         )
     }
 }

@@ -35,9 +35,11 @@ final class PeerAnswer: Sendable {
         let (status, headers) = try await call.head()
         let signature = headers.first { $0.name == PeerClaim.answerHeader }?.value ?? ""
         guard signer.isValid(signature, for: "\(status)") || Self.sizeRefusals.contains(status) else {
-            let text = String(decoding: (try? await call.lines()) ?? [], as: UTF8.self).prefix { $0 != "\n" }
+            let text = String(decoding: (try? await call.lines()) ?? [], as: UTF8.self).plainOutput.prefix {
+                $0 != "\n"
+            }
             throw HTTPCall.Failure(
-                "it did not accept this instance (status \(status)): \(text.prefix(Self.quotedLength).printable)",
+                "it did not accept this instance (status \(status)): \(text.prefix(Self.quotedLength))",
                 mayHaveArrived: status != 403
             )
         }
@@ -55,7 +57,7 @@ final class PeerAnswer: Sendable {
     /// Throws the text of an answer that is not a success.
     func requireSuccess() async throws(HTTPCall.Failure) {
         if self.status != 200 {
-            let text = String(decoding: try await self.call.body(), as: UTF8.self).prefix { $0 != "\n" }
+            let text = String(decoding: try await self.call.body(), as: UTF8.self).plainOutput.prefix { $0 != "\n" }
             throw HTTPCall.Failure("it answered \(self.status): \(text)", mayHaveArrived: false)
         }
     }

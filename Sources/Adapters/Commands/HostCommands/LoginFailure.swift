@@ -57,7 +57,7 @@ struct LoginFailure {
 
     /// Returns the end of a stream on one line, without our own prompt.
     private static func quote(_ bytes: [UInt8]) -> String {
-        String(decoding: bytes.suffix(self.quotedBytes), as: UTF8.self).replacing(Sudo.prompt, with: " ")
-            .split(whereSeparator: \.isWhitespace).joined(separator: " ").printable
+        let line = String(decoding: bytes, as: UTF8.self).replacing(Sudo.prompt, with: " ").plainLine
+        return String(decoding: line.utf8.suffix(self.quotedBytes), as: UTF8.self)
     }
 }

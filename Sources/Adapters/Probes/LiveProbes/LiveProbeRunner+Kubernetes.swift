@@ -151,7 +151,11 @@ struct KubernetesAnswer {
             ]
         }
         let reason = json["reason"]?.stringValue ?? "status \(status)"
-        return ["problem": .string(MetricText.cut("\(reason): \(json["message"]?.stringValue ?? "no reason given")"))]
+        return [
+            "problem": .string(
+                MetricText.cut("\(reason): \(json["message"]?.stringValue?.plainLine ?? "no reason given")")
+            )
+        ]
     }
 
     private static func list(_ asked: ProbeCall<String>, _ json: JSON) -> [String: Fact] {

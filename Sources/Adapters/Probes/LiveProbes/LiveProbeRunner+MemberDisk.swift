@@ -113,7 +113,7 @@ extension LiveProbeRunner {
                 outputLimit: DiskStateScript.outputLimit
             )
             guard output.exitStatus == 0 else {
-                let words = String(decoding: output.standardError.prefix(200), as: UTF8.self)
+                let words = String(decoding: output.standardError, as: UTF8.self).plainLine.prefix(200)
                 return .unknown("the disk check exited with status \(output.exitStatus): \(words)")
             }
             guard !output.isOutputCut else {

@@ -39,7 +39,7 @@ extension KafkaConnection {
             reason = String(decoding: answer.bytes, as: UTF8.self)
             _ = try? await self.ask(SaslAuthenticateRequest(bytes: [1]))
         }
-        let words = reason.replacing(token.reveal(), with: "<secret>").prefix(300).printable
+        let words = reason.replacing(token.reveal(), with: "<secret>").plainLine.prefix(300)
         throw self.problem(.login("the broker refused the token: \(words)"), Self.loginAction)
     }
 }

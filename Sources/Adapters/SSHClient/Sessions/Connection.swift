@@ -105,8 +105,8 @@ import RunVocabulary
         guard let pointer = unsafe ssh_get_issue_banner(self.session) else { return nil }
         defer { unsafe ssh_string_free_char(pointer) }
         let text = unsafe String(cString: pointer)
-        let line = text.suffix(Self.bannerLimit).split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        return line.isEmpty ? nil : line.printable
+        let line = text.plainLine.suffix(Self.bannerLimit)
+        return line.isEmpty ? nil : String(line)
     }
 
     private static let bannerLimit = 400

@@ -67,7 +67,9 @@ struct Graph: AsyncParsableCommand {
                 error: .string(limit: 64 << 10)
             )
             guard result.terminationStatus.isSuccess else {
-                Terminal.printMessage("Graphviz failed (\(result.terminationStatus)): \(result.standardError)")
+                Terminal.printMessage(
+                    "Graphviz failed (\(result.terminationStatus)): \(result.standardError.plainOutput)"
+                )
                 throw ExitCode.weFailed
             }
             Terminal.write(result.standardOutput, to: STDOUT_FILENO)

@@ -84,9 +84,8 @@ final class ProgressPrinter: RunObserver {
             let end = text.lastIndex(of: UInt8(ascii: "\n")).map { text.index(after: $0) } ?? text.startIndex
             state.unfinished[stream] =
                 end == text.endIndex ? nil : String(Substring(text[end...]).suffix(Self.maxLineLength))
-            var lines = Array(
-                Substring(text[..<end]).plainOutput.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
-            )
+            var lines = Substring(text[..<end]).plainOutput.split(separator: "\n", omittingEmptySubsequences: false)
+            if lines.last?.isEmpty == true { lines.removeLast() }
             lines.removeAll { state.timeline?.shows($0, of: output.effect) == false }
             return (lines, state.timeline?.target(of: output.effect))
         }

@@ -29,7 +29,7 @@ enum SystemProgram {
                 output: .discarded,
                 error: .string(limit: 64 << 10)
             )
-            let complaint = result.standardError.split(separator: "\n").first ?? "no message"
+            let complaint = result.standardError.plainOutput.split(separator: "\n").first ?? "no message"
             return result.terminationStatus.isSuccess ? nil : "'\(name)' failed: \(complaint)"
         } catch let error as SubprocessError where error.code == .executableNotFound {
             return "'\(name)' is not on the PATH; install it"

@@ -198,7 +198,8 @@ extension RemoteClient {
                 let awaitsRestart = restartDeadline.map { .now < $0 } ?? false
                 guard entry.outcome == nil && entry.state != "stopped" || awaitsRestart else {
                     for command in printsOutput ? run.commands : [] {
-                        for line in [command.stdout, command.stderr].flatMap({ $0.split(separator: "\n") }) {
+                        for line in [command.stdout, command.stderr].flatMap({ $0.plainOutput.split(separator: "\n") })
+                        {
                             Terminal.printMessage("\(command.target ?? "") │ \(line)".printable)
                         }
                     }

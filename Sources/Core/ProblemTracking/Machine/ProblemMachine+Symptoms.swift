@@ -56,7 +56,7 @@ extension ProblemMachine {
             return subjects.map { (Problem.Key(.symptom, "\(name) of \($0)"), "\($0.printable) has \(name)", true) }
         }
         let text: String? =
-            if case .string(let text)? = facts[symptom.factName] { String(text.prefix(200)).printable } else { nil }
+            if case .string(let text)? = facts[symptom.factName] { String(text.plainLine.prefix(200)) } else { nil }
         guard !losesService else {
             return [(Problem.Key(.symptom, name), "clients are refused (\(text ?? name))", true)]
         }

@@ -260,7 +260,7 @@ extension Action {
 
     /// Describes a status that means failure.
     func words(for status: Int, _ report: CommandReport) -> String {
-        let quote = report.withPlainOutput.errorLine.map { ": \($0)" } ?? ""
+        let quote = report.errorLine.map { ": \($0)" } ?? ""
         return switch self.command {
         case .arguments, .script: "exit status \(status)\(quote)"
         case .request: status == 0 ? "no answer\(quote)" : "answered \(status)\(quote)"

@@ -20,35 +20,32 @@ extension CommandReport {
     /// The last lines among which an error is sought; an earlier one has often been handled.
     private static let searchedLines = 6
 
-    /// The report without control sequences in its output.
-    var withPlainOutput: CommandReport {
-        var report = self
-        (report.standardOutput, report.standardError) = (
-            self.standardOutput.plainOutput, self.standardError.plainOutput
-        )
-        return report
-    }
-
-    /// The lines of the error output, or of the standard output if there is none.
-    var outputLines: [Substring] {
-        (self.standardError.isEmpty ? self.standardOutput : self.standardError).split(whereSeparator: \.isNewline)
+    /// The cleaned lines of the error output, or of the standard output if there is none.
+    private var outputLines: [Substring] {
+        let errors = self.standardError.plainOutput
+        return (errors.isEmpty ? self.standardOutput.plainOutput : errors).split(whereSeparator: \.isNewline)
     }
 
     /// The ``causeLine`` after the first marked error near it, because statistics or further errors often follow one.
     var errorLine: Substring? {
-        let marked = self.outputLines.suffix(Self.searchedLines).first { line in
+        let lines = self.outputLines
+        let cause = Self.cause(among: lines)
+        let marked = lines.suffix(Self.searchedLines).first { line in
             let text = line.lowercased()
             return !text.contains("warn") && Self.errorMarks.contains { text.contains($0) }
         }
-        guard let first = marked?.prefix(200), let last = self.causeLine, first != last else {
-            return self.causeLine
+        guard let first = marked?.prefix(200), let last = cause, first != last else {
+            return cause
         }
         return "\(first) … \(last.drop(while: \.isWhitespace))"
     }
 
     /// The first 200 characters of the last line that states something.
     package var causeLine: Substring? {
-        let lines = self.outputLines
+        Self.cause(among: self.outputLines)
+    }
+
+    private static func cause(among lines: [Substring]) -> Substring? {
         let cause = lines.last { line in
             !line.allSatisfy(\.isWhitespace) && !Self.trailers.contains { line.hasPrefix($0) }
         }

@@ -69,7 +69,8 @@ extension TargetCommandMachine {
         guard self.report?.value.isOutputCut == true || isAnswered && flaw != nil else {
             return .record(CELRecord(ResultTypes.request.name, fields: fields))
         }
-        let source = ResponseFields(fields, body: body, isOnlyMasked: maskedBody != nil)
+        let kept = self.report?.value.isOutputCut == true ? body.plainOutput(isCut: true) : body
+        let source = ResponseFields(fields, body: kept, isOnlyMasked: maskedBody != nil)
         return .record(CELRecord(ResultTypes.request.name, source: source))
     }
 }

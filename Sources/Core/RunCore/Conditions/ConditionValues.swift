@@ -109,7 +109,7 @@ struct ConditionValues {
             let name = element.isNamed ? element.displayName : nil
             var statements = self.explain(predicate, holds, &inspector)
             if !holds, !statements.isEmpty, let problem = element.problem {
-                statements[statements.count - 1].text += " (\(problem.cut(to: Self.problemLength)))"
+                statements[statements.count - 1].text += " (\(problem.plainLine.cut(to: Self.problemLength)))"
             }
             found[holds, default: []] += statements.map { Statement(subject: $0.subject ?? name, text: $0.text) }
         }
@@ -138,7 +138,7 @@ struct ConditionValues {
         let isSimple = ValuePairs.name(of: left) != nil || left.sized != nil
         if self.isFailure, isSimple, statements.count == 1, !right.reads(Self.outputFields),
             let required = result ? operation.negated : operation, let expected = inspector.value(of: right),
-            let expectation = ValuePairs.expectation(required, expected, isConstant: right.isConstant)
+            let expectation = ValuePairs.expectation(required, expected, of: right)
         {
             // `x = 0, expected != 0` would add nothing.
             let isPlain = required == .notEqual
@@ -180,7 +180,7 @@ struct ConditionValues {
             subject = owner.displayName
         }
         guard case .bool(let holds) = value, Self.states.contains(name) || name == "answered" else {
-            return [Statement(subject: subject, text: ValuePairs.statement(name, value))]
+            return [Statement(subject: subject, text: ValuePairs.statement(name, value, of: node))]
         }
         return [Statement(subject: subject, text: holds ? name : name == "answered" ? "no answer" : "not \(name)")]
     }
@@ -189,20 +189,26 @@ struct ConditionValues {
         ValuePairs.emptiness(of: ValuePairs.name(of: macro.target), isAboutVoters: isAboutVoters)
     }
 
-    /// Returns a short text of a value.
-    static func shown(_ value: CELValue) -> String {
+    /// Returns a short text of a node's value; literals and parameters keep their control characters, as escapes.
+    static func shown(_ value: CELValue, of node: CELNode) -> String {
         switch value {
+        case .string(let whole) where node.isConstant || node.readsParameters: return self.shown(whole)
         case .string(let whole):
-            let text = String(whole.prefix(1_000)).maskingCredentials.cut(to: self.valueLength)
-            let isWord = text.allSatisfy { $0.isLetter || $0.isNumber || "_-.".contains($0) }
-            return text.isEmpty ? "\"\"" : isWord ? text : CELValue.string(text).cel
+            let quoted = QuotedText(whole)
+            return self.shown(quoted.text) + quoted.remark
         case .list(let elements):
-            return "[\(self.names(elements.map(self.shown)))]"
+            return "[\(self.names(elements.map { self.shown($0, of: node) }))]"
         case .record: return value.displayName
         case .unknown: return "unknown"
-        case .optional(let inner): return inner.map(self.shown) ?? "missing"
-        default: return value.text.cut(to: self.valueLength)
+        case .optional(let inner): return inner.map { self.shown($0, of: node) } ?? "missing"
+        default: return (node.readsParameters ? value.text : value.text.plainOutput).cut(to: self.valueLength)
         }
+    }
+
+    private static func shown(_ whole: String) -> String {
+        let text = String(whole.prefix(1_000)).maskingCredentials.cut(to: self.valueLength)
+        let isWord = text.allSatisfy { $0.isLetter || $0.isNumber || "_-.".contains($0) }
+        return text.isEmpty ? "\"\"" : isWord ? text : CELValue.string(text).cel
     }
 
     // MARK: Counts
@@ -377,7 +383,11 @@ extension CELNode {
         return true
     }
 
-    fileprivate func reads(_ fields: Set<String>) -> Bool {
+    fileprivate var readsParameters: Bool {
+        if case .global("parameters") = self.kind { true } else { self.children.contains(where: \.readsParameters) }
+    }
+
+    func reads(_ fields: Set<String>) -> Bool {
         switch self.kind {
         case .select(let selection) where fields.contains(selection.field),
             .optionalSelect(let selection) where fields.contains(selection.field):

@@ -28,8 +28,8 @@ enum ValuePairs {
         }
     }
 
-    static func statement(_ name: String, _ value: CELValue) -> String {
-        "\(name) = \(ConditionValues.shown(value))"
+    static func statement(_ name: String, _ value: CELValue, of node: CELNode) -> String {
+        "\(name) = \(ConditionValues.shown(value, of: node))"
     }
 
     static func size(of name: String, _ size: CELValue) -> String {
@@ -46,7 +46,7 @@ enum ValuePairs {
     }
 
     /// Returns the words after "expected", or `nil` if both operands should be shown instead.
-    static func expectation(_ operation: CELOperator, _ value: CELValue, isConstant: Bool) -> String? {
+    static func expectation(_ operation: CELOperator, _ value: CELValue, of node: CELNode) -> String? {
         let sign: String? =
             switch operation {
             case .equal: ""
@@ -55,10 +55,10 @@ enum ValuePairs {
             case .lessOrEqual: "<= "
             case .greater: "> "
             case .greaterOrEqual: ">= "
-            case .contained: isConstant ? "in " : nil
+            case .contained: node.isConstant ? "in " : nil
             case .add, .subtract, .multiply, .divide, .remainder: nil
             }
-        return sign.map { $0 + ConditionValues.shown(value) }
+        return sign.map { $0 + ConditionValues.shown(value, of: node) }
     }
 
     /// Returns the words after a count of the elements that pass a macro's `clauses`.

@@ -306,7 +306,7 @@ final class ResultFields: PartialTextSource {
 
     func keptText(of field: String) -> String? {
         switch self.said {
-        case .facts(let facts): if case .string(let text)? = facts[field] { text } else { nil }
+        case .facts(let facts): OutputText.kept(field, in: facts)
         case .command(let result): result.keptText(of: field)
         }
     }

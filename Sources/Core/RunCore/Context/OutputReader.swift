@@ -49,12 +49,12 @@ struct OutputReader {
         }
         let isTooLarge = Self.isInteger(found, tooLargeFor: output.type.kind)
         guard !isTooLarge, let fact = output.type.fact(found) else {
-            let shown = String(found.prefix(Self.quoteLimit)).printable
+            let shown = QuotedText(found).quotation(limit: Self.quoteLimit)
             let flaw =
                 isTooLarge
                 ? "which has too many digits for '\(output.type.kind.rawValue)'; declare 'type: string'"
                 : "not \(output.type.expectation)"
-            return .unknown(CELUnknown("the output '\(output.name)' of '\(self.step)' is '\(shown)', \(flaw)"))
+            return .unknown(CELUnknown("the output '\(output.name)' of '\(self.step)' is \(shown), \(flaw)"))
         }
         return fact.value
     }

@@ -27,7 +27,7 @@ final class PartialText: CELFieldSource {
         OutputText.fields.contains { expression.text.contains($0) } || expression.text.contains(".json")
     }
 
-    /// Returns the value with the kept part in the place of each incomplete text.
+    /// Returns the value with the kept part, cleaned, in the place of each incomplete text.
     static func revealed(_ value: CELValue) -> CELValue {
         switch value {
         case .list(let elements): .list(CutList.shown(elements).map(self.revealed))
@@ -45,7 +45,7 @@ final class PartialText: CELFieldSource {
         if OutputText.fields.contains(field),
             let text = (self.record.source as? any PartialTextSource)?.keptText(of: field)
         {
-            return .string(text)
+            return .string(text.plainOutput)
         }
         if field == "json", let body = (self.record.source as? any PartialTextSource)?.maskedText(of: "body"),
             let document = try? JSON(parsing: body)

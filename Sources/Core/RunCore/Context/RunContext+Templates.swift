@@ -25,32 +25,61 @@ extension RunContext {
                     text += interpolation.expression.placeholder
                     continue
                 }
-                let shown =
-                    self.partialText(of: interpolation.expression, insteadOf: value, with: extra)
-                    ?? value.uncertainty.map { "(unknown: \($0))" } ?? value.text
-                // What a requester has typed must not hide a part of itself from an approver.
-                let plain = shown.plainOutput
-                let mayHide =
-                    plain != shown && self.binding.parameters.values.contains { $0.text != $0.text.plainOutput }
-                text += mayHide ? shown : plain
+                let clean = self.cleaner(for: interpolation.expression)
+                text +=
+                    self.partialValue(of: interpolation.expression, insteadOf: value, with: extra)
+                    .map { "\($0.text(cleanedBy: clean)) (incomplete output)" }
+                    ?? value.uncertainty.map { clean("(unknown: \($0))") } ?? value.text(cleanedBy: clean)
             }
         }
         return text
     }
 
-    /// Returns the marked text of a value that is unknown only because it reads incomplete output.
-    private func partialText(
+    /// Returns the function that cleans an expression's text for a message.
+    ///
+    /// A parameter must not hide a part of itself from an approver. In a text that may contain one, the control characters
+    /// that the requester has typed therefore stay, and only the text between them is cleaned.
+    private func cleaner(for expression: CELExpression) -> (String) -> String {
+        { text in
+            let plain = text.plainOutput
+            guard plain != text else {
+                return text
+            }
+            let typed = self.binding.parameters.values.map(\.text).filter { $0 != $0.plainOutput }
+            guard !self.readsOnlyResults(expression) || typed.contains(where: { text.utf8.contains($0.utf8) }) else {
+                return plain
+            }
+            let kept = Set(typed.flatMap(\.unicodeScalars).filter { $0 != "\n" && "\($0)".printable != "\($0)" })
+            let parts = text.unicodeScalars.split(omittingEmptySubsequences: false, whereSeparator: kept.contains)
+            return parts.map { Substring($0).plainOutput + String(text.unicodeScalars[$0.endIndex...].prefix(1)) }
+                .joined()
+        }
+    }
+
+    /// Whether a value comes only from the results of steps and the configuration, directly or through `set`.
+    private func readsOnlyResults(_ expression: CELExpression, followsVariables: Bool = true) -> Bool {
+        // The outputs of a call may be computed from a parameter.
+        !expression.root.reads([DeclaredFields.outputs])
+            && expression.readsOnly { name in
+                let assigned = followsVariables ? self.expressions(assignedTo: name) : []
+                return name == "steps"
+                    || !assigned.isEmpty && assigned.allSatisfy { self.readsOnlyResults($0, followsVariables: false) }
+            }
+    }
+
+    /// Returns the kept part of a value that is unknown only because it reads incomplete output.
+    private func partialValue(
         of expression: CELExpression,
         insteadOf value: CELValue,
         with extra: NamedValues
-    ) -> String? {
+    ) -> CELValue? {
         guard let unknown = value.innerUncertainty, unknown == CutList.omission || PartialText.mayBeRead(by: expression)
         else {
             return nil
         }
         let variables = self.variables(of: expression, with: extra).mapValues(PartialText.revealed)
         let partial = self.evaluate(expression, among: variables)
-        return partial.uncertainty == nil && partial.text != value.text ? "\(partial.text) (incomplete output)" : nil
+        return partial.uncertainty == nil && partial.text != value.text ? partial : nil
     }
 
     /// Renders a template for a command, a request or a probe.
@@ -121,6 +150,14 @@ extension CELExpression {
 }
 
 extension CELValue {
+    /// Returns the text, cleaning each element of a list separately, so that a progress bar erases no other element.
+    fileprivate func text(cleanedBy clean: (String) -> String) -> String {
+        guard case .list(let elements) = self else {
+            return clean(self.text)
+        }
+        return CELValue.list(elements.map { .string($0.text(cleanedBy: clean)) }).text
+    }
+
     /// Whether a text in it has the placeholder that replaces a secret in output.
     fileprivate var isMasked: Bool {
         switch self {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import RunVocabulary
 
 /// The text that a command prints, or that a server sends as a body.
 package enum OutputText {
@@ -11,6 +12,15 @@ package enum OutputText {
     package static let nonUTF8Fact = "not_utf8"
     /// The fact that lists the fields of a probe's result in which a secret was masked.
     package static let maskedFact = "masked"
+
+    /// Returns a text of a probe's result for display; a cut one is cleaned here, because it has no marker for the cut.
+    package static func kept(_ field: String, in facts: [String: Fact]) -> String? {
+        guard case .string(let text)? = facts[field] else {
+            return nil
+        }
+        let isCut = if case .strings(let fields)? = facts[OutputLimit.cutFact] { fields.contains(field) } else { false }
+        return isCut ? text.plainOutput(isCut: true) : text
+    }
 
     /// Returns the names of the streams that are not UTF-8, or `nil` if there are none.
     package static func nonUTF8(among streams: KeyValuePairs<String, [UInt8]>) -> [String]? {

@@ -71,7 +71,8 @@ struct CheckReview {
                     state?.action.acting?.verify?.expect.text
                 }
             guard case .int(1...)? = facts["exit_status"], condition?.contains("exit_status") == false,
-                let line = facts["stderr"]?.text.split(separator: "\n").first, !line.contains("No such file")
+                let line = facts["stderr"]?.text.plainOutput.split(separator: "\n").first,
+                !line.contains("No such file")
             else {
                 return nil
             }

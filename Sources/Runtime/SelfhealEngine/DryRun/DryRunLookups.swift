@@ -117,7 +117,8 @@ struct DryRunLookups {
         }
         guard facts["exit_status"] == .int(0) else {
             self.failedLogins.insert(login)
-            let problem = ["problem", "stderr"].compactMap { facts[$0]?.text.split(separator: "\n").first }.first
+            let problem = ["problem", "stderr"].compactMap { facts[$0]?.text.plainOutput.split(separator: "\n").first }
+                .first
             let user = act.setting.become.map { " as \($0.user)" } ?? ""
             // Without the host's name, the same failure on several hosts is one finding.
             let reason = problem?.replacing(" (\(node.name)\(user))", with: "") ?? "it runs no commands"

@@ -104,7 +104,7 @@ struct FilePreview {
         guard facts["exit_status"] == .int(0), case .string(let output)? = facts["stdout"] else {
             let fact = self.secrets.mask(facts["stderr"] ?? facts["problem"] ?? .string(""))
             let reason = if case .string(let text) = fact { text } else { "" }
-            let line = reason.split(separator: "\n").last.map { String($0) } ?? "it could not be read"
+            let line = reason.plainOutput.split(separator: "\n").last.map { String($0) } ?? "it could not be read"
             return facts["exit_status"] == .int(Self.unwritableStatus) ? .unwritable(line) : .unreadable(line)
         }
         let head = output.utf8.prefix { $0 != 0x0A }

@@ -121,7 +121,7 @@ struct AlertmanagerSilences {
             throw Failure(text: error.message)
         }
         guard (200..<300).contains(response.status) else {
-            let text = String(decoding: response.body.prefix(200), as: UTF8.self).printable
+            let text = String(decoding: response.body, as: UTF8.self).plainLine.prefix(200)
             throw Failure(text: "status \(response.status): \(text)")
         }
         return (try? JSON(parsing: response.body, limits: .ofStoredData)) ?? .null

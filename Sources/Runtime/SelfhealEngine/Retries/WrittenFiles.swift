@@ -63,7 +63,7 @@ struct WrittenFiles {
     private static func state(in facts: [String: Fact]) -> State {
         let words = (facts["stdout"]?.text ?? "").split(whereSeparator: \.isWhitespace)
         guard facts["exit_status"] == .int(0), words.count >= 2, let mode = Int(words[0], radix: 8) else {
-            let reason = (facts["stderr"] ?? facts["problem"])?.text.split(separator: "\n").last
+            let reason = (facts["stderr"] ?? facts["problem"])?.text.plainOutput.split(separator: "\n").last
             return .unreadable(String(reason?.prefix(200) ?? "there was no answer"))
         }
         return .file(mode: mode, checksum: String(words[1]))

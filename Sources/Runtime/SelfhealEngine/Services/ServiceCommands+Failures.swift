@@ -64,7 +64,7 @@ extension ServiceCommands {
     ///
     /// Podman can print warnings after it, and `docker start` adds a line that only names the container.
     static func engineError(in errors: String) -> Substring? {
-        let lines = errors.split(whereSeparator: \.isNewline)
+        let lines = errors.plainOutput.split(whereSeparator: \.isNewline)
         return lines.last?.contains("failed to start containers: ") == true
             ? lines.dropLast().last : lines.last { $0.hasPrefix("Error") }
     }

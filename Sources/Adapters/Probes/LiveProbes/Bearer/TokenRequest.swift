@@ -63,7 +63,7 @@ struct TokenRequest: Hashable, Sendable {
             for form in [credentials, secret, WebURL.escaped(secret)] where !form.isEmpty {
                 reason.replace(form, with: "<secret>")
             }
-            let detail = reason.isEmpty ? " and no token" : ": \(reason.prefix(200).printable)"
+            let detail = reason.isEmpty ? " and no token" : ": \(reason.plainLine.prefix(200))"
             throw KafkaTokenFailure("\(request.origin) answered with status \(response.status)\(detail)")
         }
         return (json.text, request.origin)

@@ -130,7 +130,7 @@ extension HTTPResponse {
 
     /// The status and the start of the body.
     var summary: String {
-        let text = String(decoding: self.body.prefix(200), as: UTF8.self).prefix { !$0.isNewline }
-        return "status \(self.status)\(text.isEmpty ? "" : " \(text.printable)")"
+        let text = String(decoding: self.body, as: UTF8.self).plainOutput.prefix(200).prefix { !$0.isNewline }
+        return "status \(self.status)\(text.isEmpty ? "" : " \(text)")"
     }
 }
